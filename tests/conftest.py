@@ -1,14 +1,18 @@
 """Options of the whole suite, and what every run needs."""
 
+import asyncio
 import gc
+import inspect
 import itertools
 import os
 import random
 import signal
 import sys
+from collections.abc import Generator
 from types import SimpleNamespace
 
 import pytest
+import uvloop
 from hypothesis import HealthCheck, settings
 
 import pegel.client
@@ -55,6 +59,30 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
     for marker in INSTALLERS:
         if item.get_closest_marker(marker) and (missing := install(marker)):
             pytest.fail(missing, pytrace=False)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, object]:
+    """Runs each ``async def`` test in an event loop of its own, as ``asyncio.run`` would.
+
+    The marker ``uvloop`` chooses that loop instead. A test that is parametrized over several loops
+    names their factory ``new_loop``.
+    """
+    test = pyfuncitem.obj
+    if not inspect.iscoroutinefunction(test):
+        return (yield)
+
+    def run(**arguments: object) -> object:
+        on_uvloop = pyfuncitem.get_closest_marker("uvloop")
+        new_loop = uvloop.new_event_loop if on_uvloop else arguments.get("new_loop")
+        with asyncio.Runner(loop_factory=new_loop) as runner:
+            return runner.run(test(**arguments))
+
+    pyfuncitem.obj = run
+    try:
+        return (yield)
+    finally:
+        pyfuncitem.obj = test  # pytest begins the traceback of a failure at this function
 
 
 @pytest.fixture(autouse=True)

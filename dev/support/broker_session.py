@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 from typing import Any
 from uuid import UUID
 
@@ -148,10 +149,8 @@ class Session:
         await self.until(lambda: len(self.controller.named("heartbeat")) >= count)
 
 
-def run(test: Callable[[Session], Coroutine[Any, Any, None]], interval: float = NEVER) -> None:
-    async def body() -> None:
-        session = Session(interval)
-        await test(session)
-        await session.session.close()
-
-    asyncio.run(body())
+@asynccontextmanager
+async def running_session(interval: float = NEVER) -> AsyncIterator[Session]:
+    session = Session(interval)
+    yield session
+    await session.session.close()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import random
 import uuid
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from dev.support.disk_queue import LoopDiskQueues
@@ -144,10 +144,3 @@ async def drain(turns: int = 200) -> None:
 
 def timestamps(data: bytes) -> list[int]:
     return decode_batch(data).timestamps
-
-
-def run(main: Callable[[], Awaitable[None]]) -> None:
-    async def body() -> None:
-        await main()
-
-    asyncio.run(body())

@@ -9,7 +9,7 @@ import asyncio
 import random
 import struct
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
+from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import TypeVar, cast
@@ -227,16 +227,6 @@ async def unhurried_node() -> AsyncIterator[NodeUnderTest]:
 
 def _text(value: object) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
-
-
-def run(main: Callable[[NodeUnderTest], Coroutine[None, None, None]], **settings: object) -> None:
-    """Run a test against its own node."""
-
-    async def body() -> None:
-        async with running_node(**settings) as node:
-            await main(node)
-
-    asyncio.run(body())
 
 
 # -- requests for one partition

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import Callable, Coroutine, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from uuid import UUID
 
@@ -482,7 +482,3 @@ async def _nobody(message: Message) -> Message:
 
 async def _no_ids() -> tuple[int, int]:
     raise AssertionError("nobody asks for a producer id here")
-
-
-def run(main: Callable[[], Coroutine[None, None, None]]) -> None:
-    asyncio.run(main())

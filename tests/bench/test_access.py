@@ -7,7 +7,7 @@ import asyncio
 
 import pytest
 
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel.errors import ConnectionFailedError
 from pegel_bench.load import access
 from pegel_bench.load.blocking_client import BlockingClient
@@ -21,8 +21,8 @@ def _forget(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv(access._VARIABLE)
 
 
-def test_plain_sockets_authenticate() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_plain_sockets_authenticate() -> None:
+    async with running_node(users="alice:secret") as node:
         host, port = node.node.addresses.client or ("", 0)
 
         def ask(**chosen: str) -> int:
@@ -37,8 +37,6 @@ def test_plain_sockets_authenticate() -> None:
             assert await asyncio.to_thread(ask, mechanism=mechanism) == 1
         with pytest.raises(ConnectionFailedError, match="refused user 'alice'"):
             await asyncio.to_thread(ask, password="wrong")
-
-    run(main, users="alice:secret")
 
 
 def test_librdkafka_gets_the_same_credentials() -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 from pathlib import Path
 
@@ -18,7 +17,7 @@ from pegel_bench.report.table import COLUMNS
 from pegel_bench.result import Report, Row
 from pegel_bench.verdict import judge
 from tests.bench.test_reports import report as report_of
-from tests.bench.test_runs import bench, finished, with_brokers
+from tests.bench.test_runs import bench, finished
 
 
 def row(target: str, number: int, rate: float, **case: object) -> Row:
@@ -112,8 +111,8 @@ def test_each_goal_refers_to_a_metric_of_its_workload() -> None:
 
 
 @pytest.mark.long
-def test_a_row_with_an_existing_cluster_is_measured_and_evaluated(tmp_path: Path) -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_row_with_an_existing_cluster_is_measured_and_evaluated(tmp_path: Path) -> None:
+    async with FakeCluster() as cluster:
         file = tmp_path / "tables.md"
         code, out, err = await finished(
             await bench(
@@ -141,14 +140,9 @@ def test_a_row_with_an_existing_cluster_is_measured_and_evaluated(tmp_path: Path
         assert {g["holds"] for g in document["goals"]} == {None}  # nothing to compare with
         assert "### latency" in file.read_text()
 
-    with_brokers(body)
-
 
 @pytest.mark.process
-def test_an_unknown_row_is_rejected_by_name() -> None:
-    async def main() -> None:
-        code, _, err = await finished(await bench("baseline", "--rows", "fetsch"))
-        assert code == 2
-        assert "'fetsch' is not one of footprint, produce-1mb" in err
-
-    asyncio.run(main())
+async def test_an_unknown_row_is_rejected_by_name() -> None:
+    code, _, err = await finished(await bench("baseline", "--rows", "fetsch"))
+    assert code == 2
+    assert "'fetsch' is not one of footprint, produce-1mb" in err

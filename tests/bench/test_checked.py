@@ -19,7 +19,7 @@ from pegel_bench.load.consuming import Meter
 from pegel_bench.load.control import Control
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.spec import LoadResult, LoadSpec
-from tests.bench.test_runs import bench, finished, honest, with_brokers
+from tests.bench.test_runs import bench, finished, honest
 
 pytestmark = pytest.mark.long
 
@@ -52,8 +52,10 @@ def drop(broker: FakeBroker, message: Message, version: int) -> Message | None:
 
 @pytest.mark.parametrize("acks", ["0", "1"])
 @pytest.mark.parametrize("client", ["raw", "pegel", "librdkafka"])
-def test_records_dropped_by_a_broker_are_detected_for_every_client(client: str, acks: str) -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_records_dropped_by_a_broker_are_detected_for_every_client(
+    client: str, acks: str
+) -> None:
+    async with FakeCluster() as cluster:
         cluster.script(ApiKey.PRODUCE, drop)  # on a slow machine there is only one
         code, out, err = await finished(
             await bench(
@@ -78,11 +80,9 @@ def test_records_dropped_by_a_broker_are_detected_for_every_client(client: str, 
         assert "LOST" in out
         assert "all there" not in out
 
-    with_brokers(body)
 
-
-def test_a_topic_that_lost_records_is_not_read() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_topic_that_lost_records_is_not_read() -> None:
+    async with FakeCluster() as cluster:
         cluster.script(ApiKey.PRODUCE, honest, drop)
         code, out, err = await finished(
             await bench(
@@ -105,8 +105,6 @@ def test_a_topic_that_lost_records_is_not_read() -> None:
         assert "filling the topic" in err
         assert "acknowledged records lost" in err
         assert "all there" not in out
-
-    with_brokers(body)
 
 
 def read(*runs: tuple[int, int, int, int]) -> LoadResult:
@@ -131,8 +129,8 @@ def test_records_missing_between_others_are_lost() -> None:
     assert read((0, 0, 10, 8), (1, 0, 10, 10)).lost == 2
 
 
-def test_megabytes_read_count_only_values_for_every_client() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_megabytes_read_count_only_values_for_every_client() -> None:
+    async with FakeCluster() as cluster:
         code, out, err = await finished(
             await bench(
                 "consume",
@@ -162,10 +160,8 @@ def test_megabytes_read_count_only_values_for_every_client() -> None:
             figures = row["figures"]
             assert figures["mb_per_s"] * 1e6 == pytest.approx(figures["records_per_s"] * 100)
 
-    with_brokers(body)
 
-
-def test_with_acks_1_cpu_time_counts_until_the_replicas_are_complete(
+async def test_with_acks_1_cpu_time_counts_until_the_replicas_are_complete(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     def behind(broker: FakeBroker, message: Message, version: int) -> Message | None:
@@ -175,7 +171,7 @@ def test_with_acks_1_cpu_time_counts_until_the_replicas_are_complete(
         answer.topics[0].partitions[0].offset = 0
         return answer
 
-    async def body(cluster: FakeCluster) -> None:
+    async with FakeCluster() as cluster:
         # Once after the warm-up, once at the end.
         cluster.script(ApiKey.LIST_OFFSETS, *[behind, behind, honest] * 2)
         cluster.add_topic("t")
@@ -192,14 +188,12 @@ def test_with_acks_1_cpu_time_counts_until_the_replicas_are_complete(
         assert result.verified
         assert not result.lost
 
-    with_brokers(body)
 
-
-def test_replicas_are_awaited_across_leader_changes_but_not_for_ever() -> None:
+async def test_replicas_are_awaited_across_leader_changes_but_not_for_ever() -> None:
     def wait(asker: BlockingClient, longest_wait: float) -> int:
         return await_replicas(asker, "t", {0: 7}, longest_wait)[1]
 
-    async def body(cluster: FakeCluster) -> None:
+    async with FakeCluster() as cluster:
         partition = cluster.add_topic("t").partitions[0]
         asker = BlockingClient(cluster.bootstrap)
         assert await asyncio.to_thread(wait, asker, 0.01) == 7
@@ -207,5 +201,3 @@ def test_replicas_are_awaited_across_leader_changes_but_not_for_ever() -> None:
         cluster.script(ApiKey.LIST_OFFSETS, ErrorCode.NOT_LEADER_OR_FOLLOWER)
         assert await asyncio.to_thread(wait, asker, 10.0) == 0
         asker.close()
-
-    with_brokers(body)

@@ -61,22 +61,19 @@ def test_a_single_crowd_can_be_selected(
 
 @pytest.mark.long
 @pytest.mark.process
-def test_ctrl_c_ends_a_crowd_of_partitions_at_once_with_a_message() -> None:
-    async def main() -> None:
-        # Each number takes seconds: even a test that stood still for a while interrupts the first.
-        process = await bench("crowd", "--partitions", "10,11,12,13", "--brokers", "1")
-        assert process.stdout is not None
-        while b"waiting for quiet" not in (line := await process.stdout.readline()):
-            assert line
-        process.send_signal(signal.SIGINT)
-        code, out, err = await finished(process)
-        assert code == 130, err
-        assert "stopping the brokers …" in out
-        assert "nan" not in out
-        assert "13 partitions: " not in out  # the rest is omitted
-        assert err == "pegel: interrupted: the results above are partial\n"
-
-    asyncio.run(main())
+async def test_ctrl_c_ends_a_crowd_of_partitions_at_once_with_a_message() -> None:
+    # Each number takes seconds: even a test that stood still for a while interrupts the first.
+    process = await bench("crowd", "--partitions", "10,11,12,13", "--brokers", "1")
+    assert process.stdout is not None
+    while b"waiting for quiet" not in (line := await process.stdout.readline()):
+        assert line
+    process.send_signal(signal.SIGINT)
+    code, out, err = await finished(process)
+    assert code == 130, err
+    assert "stopping the brokers …" in out
+    assert "nan" not in out
+    assert "13 partitions: " not in out  # the rest is omitted
+    assert err == "pegel: interrupted: the results above are partial\n"
 
 
 @pytest.mark.long

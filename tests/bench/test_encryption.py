@@ -47,13 +47,11 @@ def _play(address: tuple[str, int]) -> None:
     link.close()
 
 
-def test_frames_of_any_size_are_received_when_they_arrive(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_frames_of_any_size_are_received_when_they_arrive(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setenv(encryption._VARIABLE, AUTHORITY)
-
-    async def main() -> None:
-        network = EncryptedNetwork(RealNetwork(), to_accept=_context)
-        listener = await network.listen(_Echo, "127.0.0.1", 0)
-        await asyncio.to_thread(_play, listener.address)
-        listener.close()
-
-    asyncio.run(main())
+    network = EncryptedNetwork(RealNetwork(), to_accept=_context)
+    listener = await network.listen(_Echo, "127.0.0.1", 0)
+    await asyncio.to_thread(_play, listener.address)
+    listener.close()

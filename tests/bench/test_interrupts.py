@@ -19,7 +19,7 @@ from pegel_bench.kafka import VERSION
 from pegel_bench.processes import run_to_end, signals_held
 from pegel_bench.targets import Target
 from pegel_bench.workloads.footprint import _ready_seconds
-from tests.bench.test_runs import finished, with_brokers
+from tests.bench.test_runs import finished
 
 
 def strike() -> None:
@@ -88,7 +88,7 @@ def test_an_interrupt_while_waiting_for_a_program_leaves_no_process(tmp_path: Pa
 
 @pytest.mark.process
 @pytest.mark.parametrize("hangs", ["format", "kafka.Kafka"])
-def test_ctrl_c_while_kafka_starts_leaves_nothing_behind(tmp_path: Path, hangs: str) -> None:
+async def test_ctrl_c_while_kafka_starts_leaves_nothing_behind(tmp_path: Path, hangs: str) -> None:
     """``java`` is a script here: it hangs while it formats the storage, or while a node runs."""
     cache = tmp_path / "pegel-bench" / f"kafka-{VERSION}"
     cache.mkdir(parents=True)
@@ -101,7 +101,7 @@ def test_ctrl_c_while_kafka_starts_leaves_nothing_behind(tmp_path: Path, hangs: 
     )
     java.chmod(0o755)
 
-    async def body(cluster: FakeCluster) -> None:
+    async with FakeCluster() as cluster:
         process = await asyncio.create_subprocess_exec(
             sys.executable,
             "-m",
@@ -133,8 +133,6 @@ def test_ctrl_c_while_kafka_starts_leaves_nothing_behind(tmp_path: Path, hangs: 
             assert not Path(f"/proc/{pid}").exists()
         assert not list(scratch.iterdir())
         assert not cluster.topics
-
-    with_brokers(body)
 
 
 class _Cluster:

@@ -50,29 +50,26 @@ def test_topics_are_changed_while_other_programs_write(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == []
 
 
-def test_topics_are_changed_on_brokers_with_tls(tmp_path: Path) -> None:
-    async def main() -> tuple[int, str, str]:
-        return await finished(
-            await bench(
-                "pressure",
-                "--tls",
-                "--brokers",
-                "1",
-                "--programs",
-                "0",
-                "--rate",
-                "50",
-                "--folder",
-                str(tmp_path),
-                "--seconds",
-                "1",
-                "--warm-up",
-                "0",
-                "--json",
-            )
+async def test_topics_are_changed_on_brokers_with_tls(tmp_path: Path) -> None:
+    code, out, err = await finished(
+        await bench(
+            "pressure",
+            "--tls",
+            "--brokers",
+            "1",
+            "--programs",
+            "0",
+            "--rate",
+            "50",
+            "--folder",
+            str(tmp_path),
+            "--seconds",
+            "1",
+            "--warm-up",
+            "0",
+            "--json",
         )
-
-    code, out, err = asyncio.run(main())
+    )
     assert code == 0, err
     (row,) = json.loads(out)["rows"]
     assert row["figures"]["changes"] > 0

@@ -19,7 +19,6 @@ from tests.bench.test_runs import (
     finished,
     honest,
     row_of,
-    with_brokers,
 )
 
 pytestmark = pytest.mark.long
@@ -51,12 +50,11 @@ def stalls_then_refuses(cluster: FakeCluster, count: int, *others: ApiKey) -> No
 
 
 @pytest.mark.parametrize("command", ["latency", "end-to-end"])
-def test_latency_of_requests_rejected_after_a_pause_counts_from_their_due_time(
+async def test_latency_of_requests_rejected_after_a_pause_counts_from_their_due_time(
     command: str,
 ) -> None:
     """Like a broker whose lease expired meanwhile: it rejects everything in its queue."""
-
-    async def body(cluster: FakeCluster) -> None:
+    async with FakeCluster() as cluster:
         cluster.script(ApiKey.PRODUCE, *[honest] * 50)
         stalls_then_refuses(cluster, 150, *[ApiKey.FETCH] * (command == "end-to-end"))
         mode = ["--mode", "open"] if command == "latency" else []
@@ -91,8 +89,6 @@ def test_latency_of_requests_rejected_after_a_pause_counts_from_their_due_time(
             assert min(late) <= 100 - 100 * 95 / 200
         assert figures["max_ms"] >= 1450
 
-    with_brokers(body)
-
 
 @pytest.mark.parametrize(
     "arguments",
@@ -102,7 +98,7 @@ def test_latency_of_requests_rejected_after_a_pause_counts_from_their_due_time(
         ["end-to-end", "--rate", "100"],
     ],
 )
-def test_a_load_follows_a_new_leader(arguments: list[str]) -> None:
+async def test_a_load_follows_a_new_leader(arguments: list[str]) -> None:
     def move(broker: FakeBroker, message: Message, version: int) -> Message | None:
         """Triggered by a request, not by time: a load that was paused may send all the rest at
         once."""
@@ -111,7 +107,7 @@ def test_a_load_follows_a_new_leader(arguments: list[str]) -> None:
         broker.cluster.move(topic.name, topic.partition_data[0].index, 3 - broker.node_id)
         return broker.answer(message, version)
 
-    async def body(cluster: FakeCluster) -> None:
+    async with FakeCluster(brokers=2) as cluster:
         cluster.script(ApiKey.PRODUCE, honest, move)
         process = await bench(
             *arguments,
@@ -134,8 +130,6 @@ def test_a_load_follows_a_new_leader(arguments: list[str]) -> None:
         assert row["figures"]["acknowledged"] == row["figures"]["sent"]
         assert any("sent again: NOT_LEADER_OR_FOLLOWER (" in note for note in row["notes"])
 
-    with_brokers(body, brokers=2)
-
 
 @pytest.mark.parametrize(
     "arguments",
@@ -145,7 +139,7 @@ def test_a_load_follows_a_new_leader(arguments: list[str]) -> None:
         ["end-to-end", "--rate", "100"],
     ],
 )
-def test_a_load_continues_after_losing_a_broker(arguments: list[str]) -> None:
+async def test_a_load_continues_after_losing_a_broker(arguments: list[str]) -> None:
     def end(broker: FakeBroker, message: Message, version: int) -> Message | None:
         """Stops the second broker; half a second later the first leads all partitions."""
         cluster = broker.cluster
@@ -154,7 +148,7 @@ def test_a_load_continues_after_losing_a_broker(arguments: list[str]) -> None:
         asyncio.get_running_loop().call_later(0.5, cluster.move, name, 1, 1)
         return None if broker.node_id == 2 else broker.answer(message, version)
 
-    async def body(cluster: FakeCluster) -> None:
+    async with FakeCluster(brokers=2) as cluster:
         cluster.script(ApiKey.PRODUCE, honest, end)
         process = await bench(
             *arguments,
@@ -178,13 +172,9 @@ def test_a_load_continues_after_losing_a_broker(arguments: list[str]) -> None:
         if "--rate" in arguments:  # a closed loop waits and sends nothing new
             assert row["figures"]["max_ms"] >= 450
 
-    with_brokers(body, brokers=2)
 
-
-def test_after_over_a_thousand_errors_the_row_remains_and_says_that_the_rate_was_not_reached() -> (
-    None
-):
-    async def body(cluster: FakeCluster) -> None:
+async def test_after_over_a_thousand_errors_the_row_remains_and_says_that_the_rate_was_not_reached():  # noqa: E501
+    async with FakeCluster() as cluster:
         stalls_then_refuses(cluster, 1200)
         process = await bench(
             "latency",
@@ -211,11 +201,9 @@ def test_after_over_a_thousand_errors_the_row_remains_and_says_that_the_rate_was
         # Either the broker fell behind, or a busy machine did not even send that many.
         assert any("requests a second: " in note for note in row["notes"])
 
-    with_brokers(body)
 
-
-def test_a_run_whose_requests_all_fail_has_no_rate_and_fails() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_run_whose_requests_all_fail_has_no_rate_and_fails() -> None:
+    async with FakeCluster() as cluster:
         cluster.script(ApiKey.PRODUCE, *[ErrorCode.MESSAGE_TOO_LARGE] * 50)
         process = await bench(
             "latency",
@@ -243,11 +231,9 @@ def test_a_run_whose_requests_all_fail_has_no_rate_and_fails() -> None:
         assert not {"requests_per_s", "records_per_s", "mb_per_s"} & set(row["figures"])
         assert "max_ms" in row["lower_bounds"]
 
-    with_brokers(body)
 
-
-def test_missing_acknowledgements_make_latencies_lower_bounds() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_missing_acknowledgements_make_latencies_lower_bounds() -> None:
+    async with FakeCluster() as cluster:
         cluster.script(ApiKey.PRODUCE, *[ErrorCode.MESSAGE_TOO_LARGE] * 5)
         process = await bench(
             "latency",
@@ -272,5 +258,3 @@ def test_missing_acknowledgements_make_latencies_lower_bounds() -> None:
         assert "open loop 100/s" in line
         assert line.count("≥") == 3  # p99, p99.9 and the maximum
         assert "5 records were never acknowledged: MESSAGE_TOO_LARGE" in out
-
-    with_brokers(body)

@@ -10,7 +10,7 @@ import json
 import platform
 import signal
 import sys
-from collections.abc import AsyncIterator, Callable, Coroutine
+from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
@@ -42,16 +42,6 @@ async def finished(process: asyncio.subprocess.Process) -> tuple[int, str, str]:
     return process.returncode, out.decode(), err.decode()
 
 
-def with_brokers(
-    body: Callable[[FakeCluster], Coroutine[None, None, None]], brokers: int = 1
-) -> None:
-    async def main() -> None:
-        async with FakeCluster(brokers) as cluster:
-            await body(cluster)
-
-    asyncio.run(main())
-
-
 async def until_produced(cluster: FakeCluster, requests: int) -> None:
     while len(cluster.requests(ProduceRequest)) < requests:
         await asyncio.sleep(0.005)
@@ -81,11 +71,10 @@ async def stalled_for_a_second(cluster: FakeCluster) -> AsyncIterator[None]:
 
 @pytest.mark.long
 @pytest.mark.parametrize("client", ["raw", "pegel"])
-def test_a_pause_of_a_second_counts_for_all_requests_due_in_it(client: str) -> None:
+async def test_a_pause_of_a_second_counts_for_all_requests_due_in_it(client: str) -> None:
     """No coordinated omission: 100 requests were due, and half of them were at least half a
     second late."""
-
-    async def body(cluster: FakeCluster) -> None:
+    async with FakeCluster() as cluster:
         process = await bench(
             "latency",
             "-b",
@@ -118,12 +107,10 @@ def test_a_pause_of_a_second_counts_for_all_requests_due_in_it(client: str) -> N
         late = [p for p, milliseconds in row_of(out)["curve"] if milliseconds >= 500]
         assert min(late) <= 100 - 100 * 45 / 300
 
-    with_brokers(body)
-
 
 @pytest.mark.long
-def test_our_client_sends_no_batches_above_the_brokers_limit() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_our_client_sends_no_batches_above_the_brokers_limit() -> None:
+    async with FakeCluster() as cluster:
         process = await bench(
             "throughput",
             "-b",
@@ -149,11 +136,9 @@ def test_our_client_sends_no_batches_above_the_brokers_limit() -> None:
         ]
         assert 900_000 < max(sent) <= 1_000_000
 
-    with_brokers(body)
-
 
 @pytest.mark.process
-def test_a_lost_acknowledged_record_fails_the_run() -> None:
+async def test_a_lost_acknowledged_record_fails_the_run() -> None:
     def lie(broker: FakeBroker, message: Message, version: int) -> Message | None:
         """Acknowledges a record and removes it from the log."""
         answer = broker.answer(message, version)
@@ -161,7 +146,7 @@ def test_a_lost_acknowledged_record_fails_the_run() -> None:
         topic.partitions[0].batches.pop()
         return answer
 
-    async def body(cluster: FakeCluster) -> None:
+    async with FakeCluster() as cluster:
         cluster.script(ApiKey.PRODUCE, lie)
         process = await bench(
             "latency",
@@ -185,11 +170,9 @@ def test_a_lost_acknowledged_record_fails_the_run() -> None:
         assert "3 acknowledged records lost" in out
         assert "LOST" in out
 
-    with_brokers(body)
-
 
 @pytest.mark.process
-def test_a_batch_with_other_content_counts_as_lost() -> None:
+async def test_a_batch_with_other_content_counts_as_lost() -> None:
     def swap(broker: FakeBroker, message: Message, version: int) -> Message | None:
         """There is a batch, but it is the previous one."""
         answer = broker.answer(message, version)
@@ -201,7 +184,7 @@ def test_a_batch_with_other_content_counts_as_lost() -> None:
         batches[-1] = (header, bytes(other))
         return answer
 
-    async def body(cluster: FakeCluster) -> None:
+    async with FakeCluster() as cluster:
         cluster.script(ApiKey.PRODUCE, honest, swap)  # a slow machine sends only these
         process = await bench(
             "latency",
@@ -222,12 +205,10 @@ def test_a_batch_with_other_content_counts_as_lost() -> None:
         assert code == 1
         assert "1 acknowledged records lost" in out
 
-    with_brokers(body)
-
 
 @pytest.mark.process
-def test_without_a_command_the_ack_modes_are_compared() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_without_a_command_the_ack_modes_are_compared() -> None:
+    async with FakeCluster() as cluster:
         short = "--seconds", "0.2", "--warm-up", "0"
         code, out, err = await finished(await bench("-b", cluster.bootstrap, *short))
         assert code == 0, err
@@ -236,12 +217,10 @@ def test_without_a_command_the_ack_modes_are_compared() -> None:
         assert "What each mode risks" in out
         assert "Every acknowledged record was found in the log." in out
 
-    with_brokers(body)
-
 
 @pytest.mark.process
-def test_an_unreachable_bootstrap_address() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_an_unreachable_bootstrap_address() -> None:
+    async with FakeCluster() as cluster:
         (broker,) = cluster.brokers.values()
         broker.stop()
         code, out, err = await finished(await bench("throughput", "-b", cluster.bootstrap))
@@ -249,8 +228,6 @@ def test_an_unreachable_bootstrap_address() -> None:
         assert err.startswith("pegel: no broker answers at 127.0.0.1:")
         assert err.count("\n") == 1
         assert "Traceback" not in out + err
-
-    with_brokers(body)
 
 
 @pytest.mark.parametrize(
@@ -288,19 +265,17 @@ def test_usage_errors_are_reported_before_anything_starts(
 
 
 @pytest.mark.process
-def test_failover_rejects_a_cluster_that_it_cannot_kill() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_failover_rejects_a_cluster_that_it_cannot_kill() -> None:
+    async with FakeCluster() as cluster:
         code, _, err = await finished(await bench("failover", "-b", cluster.bootstrap))
         assert code == 1
         assert "only takes clusters that it starts" in err
         assert not cluster.topics
 
-    with_brokers(body)
-
 
 @pytest.mark.process
-def test_a_metrics_port_in_use_is_reported_in_one_line() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_metrics_port_in_use_is_reported_in_one_line() -> None:
+    async with FakeCluster() as cluster:
         (broker,) = cluster.brokers.values()
         code, out, err = await finished(
             await bench("latency", "-b", cluster.bootstrap, "--prometheus", str(broker.port))
@@ -311,12 +286,10 @@ def test_a_metrics_port_in_use_is_reported_in_one_line() -> None:
         assert str(broker.port) in err
         assert err.count("\n") == 1
 
-    with_brokers(body)
-
 
 @pytest.mark.process
-def test_one_request_at_a_time_whatever_the_number_of_connections() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_one_request_at_a_time_whatever_the_number_of_connections() -> None:
+    async with FakeCluster() as cluster:
         unanswered = most = 0
 
         def later(broker: FakeBroker, message: Message, version: int) -> Any:
@@ -354,12 +327,10 @@ def test_one_request_at_a_time_whatever_the_number_of_connections() -> None:
         assert code == 0, err
         assert most == 1
 
-    with_brokers(body)
-
 
 @pytest.mark.long
-def test_an_unreachable_rate_is_reported() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_an_unreachable_rate_is_reported() -> None:
+    async with FakeCluster() as cluster:
         process = await bench(
             "latency",
             "-b",
@@ -382,13 +353,11 @@ def test_an_unreachable_rate_is_reported() -> None:
         assert "of 400,000 requests a second" in out
         assert "latencies include the wait for the load generator itself" in out
 
-    with_brokers(body)
-
 
 @pytest.mark.long
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
-def test_ctrl_c_prints_partial_results_and_deletes_the_topic(number: signal.Signals) -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_ctrl_c_prints_partial_results_and_deletes_the_topic(number: signal.Signals) -> None:
+    async with FakeCluster() as cluster:
         process = await bench(
             "throughput",
             "-b",
@@ -412,87 +381,82 @@ def test_ctrl_c_prints_partial_results_and_deletes_the_topic(number: signal.Sign
         assert err == "pegel: interrupted: the results above are partial\n"
         assert not cluster.topics
 
-    with_brokers(body)
+
+@pytest.mark.long
+async def test_two_targets_alternate_and_the_files_contain_every_round(tmp_path: Path) -> None:
+    async with FakeCluster() as one, FakeCluster() as other:
+        process = await bench(
+            "throughput",
+            "-b",
+            one.bootstrap,
+            "--compare",
+            f"other={other.bootstrap}",
+            "--rounds",
+            "2",
+            "--acks",
+            "0,1",
+            "--partitions",
+            "1",
+            "--seconds",
+            "0.2",
+            "--warm-up",
+            "0",
+            "--first-warm-up",
+            "0",
+            "--batch-bytes",
+            "5000",
+            "--processes",
+            "1",
+            "--json",
+            "--seed",
+            "7",
+            "--csv",
+            str(tmp_path / "a.csv"),
+            "--html",
+            str(tmp_path / "a.html"),
+        )
+        code, out, err = await finished(process)
+    assert code == 0, err
+    document = json.loads(out)
+    order = [(r["target"], r["case"]["acks"], r["round"]) for r in document["rows"]]
+    assert order == [
+        ("target", "0", 1),
+        ("other", "0", 1),
+        ("other", "0", 2),
+        ("target", "0", 2),
+        ("target", "1", 1),
+        ("other", "1", 1),
+        ("other", "1", 2),
+        ("target", "1", 2),
+    ]
+    assert all(row["verified"] and row["ok"] for row in document["rows"])
+    assert all(row["figures"]["mb_per_s"] > 0 for row in document["rows"])
+    assert document["setup"]["seed"] == 7
+    assert document["setup"]["first_warm_up"] == 0.0
+    assert document["environment"]["cores"] >= 1
+    assert {r["case"] for r in document["ratios"]} == {
+        "acks 0, partitions 1",
+        "acks 1, partitions 1",
+    }
+    with (tmp_path / "a.csv").open() as file:
+        lines = list(csv.DictReader(file))
+    assert [line["round"] for line in lines] == ["1", "1", "2", "2"] * 2
+    told = [(x["made_by"], x["replication"], x["min_insync_replicas"]) for x in lines]
+    assert set(told) == {("raw", "1", "1")}
+    assert all("no sync" in line["durability"] for line in lines)
+    assert all(line["version"].startswith("Kafka protocol, ") for line in lines)
+    assert {(x["system"], x["python"]) for x in lines} == {
+        (document["environment"]["system"], platform.python_version())
+    }
+    page = (tmp_path / "a.html").read_text()
+    assert "<svg" in page
+    assert "http" not in page.replace("http://www.w3.org", "")
+    assert "<script" not in page
 
 
 @pytest.mark.long
-def test_two_targets_alternate_and_the_files_contain_every_round(tmp_path: Path) -> None:
-    async def main() -> None:
-        async with FakeCluster() as one, FakeCluster() as other:
-            process = await bench(
-                "throughput",
-                "-b",
-                one.bootstrap,
-                "--compare",
-                f"other={other.bootstrap}",
-                "--rounds",
-                "2",
-                "--acks",
-                "0,1",
-                "--partitions",
-                "1",
-                "--seconds",
-                "0.2",
-                "--warm-up",
-                "0",
-                "--first-warm-up",
-                "0",
-                "--batch-bytes",
-                "5000",
-                "--processes",
-                "1",
-                "--json",
-                "--seed",
-                "7",
-                "--csv",
-                str(tmp_path / "a.csv"),
-                "--html",
-                str(tmp_path / "a.html"),
-            )
-            code, out, err = await finished(process)
-        assert code == 0, err
-        document = json.loads(out)
-        order = [(r["target"], r["case"]["acks"], r["round"]) for r in document["rows"]]
-        assert order == [
-            ("target", "0", 1),
-            ("other", "0", 1),
-            ("other", "0", 2),
-            ("target", "0", 2),
-            ("target", "1", 1),
-            ("other", "1", 1),
-            ("other", "1", 2),
-            ("target", "1", 2),
-        ]
-        assert all(row["verified"] and row["ok"] for row in document["rows"])
-        assert all(row["figures"]["mb_per_s"] > 0 for row in document["rows"])
-        assert document["setup"]["seed"] == 7
-        assert document["setup"]["first_warm_up"] == 0.0
-        assert document["environment"]["cores"] >= 1
-        assert {r["case"] for r in document["ratios"]} == {
-            "acks 0, partitions 1",
-            "acks 1, partitions 1",
-        }
-        with (tmp_path / "a.csv").open() as file:
-            lines = list(csv.DictReader(file))
-        assert [line["round"] for line in lines] == ["1", "1", "2", "2"] * 2
-        told = [(x["made_by"], x["replication"], x["min_insync_replicas"]) for x in lines]
-        assert set(told) == {("raw", "1", "1")}
-        assert all("no sync" in line["durability"] for line in lines)
-        assert all(line["version"].startswith("Kafka protocol, ") for line in lines)
-        assert {(x["system"], x["python"]) for x in lines} == {
-            (document["environment"]["system"], platform.python_version())
-        }
-        page = (tmp_path / "a.html").read_text()
-        assert "<svg" in page
-        assert "http" not in page.replace("http://www.w3.org", "")
-        assert "<script" not in page
-
-    asyncio.run(main())
-
-
-@pytest.mark.long
-def test_several_load_generators_divide_the_partitions() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_several_load_generators_divide_the_partitions() -> None:
+    async with FakeCluster() as cluster:
         process = await bench(
             "latency",
             "-b",
@@ -526,5 +490,3 @@ def test_several_load_generators_divide_the_partitions() -> None:
             for partition in topic.partition_data
         }
         assert used == {0, 1, 2}
-
-    with_brokers(body)

@@ -168,7 +168,7 @@ def test_the_summary_does_not_contradict_the_violations() -> None:
     assert "in order" not in report.summary(outcome)
 
 
-def test_a_topic_that_exists_after_a_lost_response_is_no_error(
+async def test_a_topic_that_exists_after_a_lost_response_is_no_error(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """A restart loses the response, and the client asks another broker."""
@@ -192,7 +192,7 @@ def test_a_topic_that_exists_after_a_lost_response_is_no_error(
 
     monkeypatch.setattr(pegel, "AsyncClient", Client)
     load = Load("", replication=3, rate=1000, log_mib=8)
-    asyncio.run(load._judged(load._pass_by()))
+    await load._judged(load._pass_by())
     assert (load.counts.passed, load.counts.findings.lines) == (1, [])
 
 

@@ -46,38 +46,34 @@ async def watch(bootstrap: str, leaders: dict[str, list[int]]) -> None:
         ("connections", {1}, 1),
     ],
 )
-def test_the_requested_dimension_grows(
+async def test_the_requested_dimension_grows(
     cluster: LocalCluster, over: str, partitions: set[int], leaders_of_most: int
 ) -> None:
     topics: dict[str, list[int]] = {}
-
-    async def main() -> tuple[int, str, str]:
-        watching = asyncio.ensure_future(watch(cluster.bootstrap, topics))
-        process = await bench(
-            "sweep",
-            "--bootstrap",
-            cluster.bootstrap,
-            "--over",
-            over,
-            "--rounds",
-            "1",
-            "--values",
-            ",".join(map(str, VALUES)),
-            "--rate",
-            "200",
-            "--seconds",
-            "0.5",
-            "--warm-up",
-            "0",
-            "--json",
-        )
-        done = await finished(process)
-        watching.cancel()
-        with contextlib.suppress(asyncio.CancelledError):
-            await watching
-        return done
-
-    code, out, err = asyncio.run(main())
+    watching = asyncio.ensure_future(watch(cluster.bootstrap, topics))
+    process = await bench(
+        "sweep",
+        "--bootstrap",
+        cluster.bootstrap,
+        "--over",
+        over,
+        "--rounds",
+        "1",
+        "--values",
+        ",".join(map(str, VALUES)),
+        "--rate",
+        "200",
+        "--seconds",
+        "0.5",
+        "--warm-up",
+        "0",
+        "--json",
+    )
+    done = await finished(process)
+    watching.cancel()
+    with contextlib.suppress(asyncio.CancelledError):
+        await watching
+    code, out, err = done
     assert code == 0, err
     document = json.loads(out)
     assert document["targets"]["target"]["version"] == f"Pegel at {cluster.bootstrap}"

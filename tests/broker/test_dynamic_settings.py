@@ -192,80 +192,66 @@ async def _alter(client: RawClient, name: str, operation: int, value: str | None
     assert response.responses[0].error_code == 0, response.responses[0].error_message
 
 
-def test_a_running_node_applies_each_dynamic_setting() -> None:
+async def test_a_running_node_applies_each_dynamic_setting() -> None:
     dynamic = {n for n, key in BROKER_CONFIGS.items() if key.dynamic and key.effect is Effect.WORKS}
     assert SETTINGS.keys() == dynamic
 
-    async def main() -> None:
-        async with running_node(certificate=NODE, only_tls=False, pages=False) as node:
-            await node.create("t")
-            client = await node.connect()
-            for name, (value, observe) in SETTINGS.items():
-                before = observe(node)
-                await _alter(client, name, SET, value)
-                await node.node.context.tls.at("").refresh()  # it checks every few seconds itself
-                assert observe(node) != before, name
-                if name == "min.insync.replicas":  # Kafka's rule: the cluster must keep a value
-                    await _alter(client, name, SET, "1")
-                else:
-                    await _alter(client, name, DELETE, None)
-                await node.node.context.tls.at("").refresh()
-                assert observe(node) == before, name
-
-    asyncio.run(main())
+    async with running_node(certificate=NODE, only_tls=False, pages=False) as node:
+        await node.create("t")
+        client = await node.connect()
+        for name, (value, observe) in SETTINGS.items():
+            before = observe(node)
+            await _alter(client, name, SET, value)
+            await node.node.context.tls.at("").refresh()  # it checks every few seconds itself
+            assert observe(node) != before, name
+            if name == "min.insync.replicas":  # Kafka's rule: the cluster must keep a value
+                await _alter(client, name, SET, "1")
+            else:
+                await _alter(client, name, DELETE, None)
+            await node.node.context.tls.at("").refresh()
+            assert observe(node) == before, name
 
 
-def test_a_shorter_compaction_interval_applies_at_once() -> None:
-    async def main() -> None:
-        async with running_node(log_cleaner_backoff_ms=3_600_000) as node:
-            client = await node.connect()
-            checked = asyncio.Event()
-            node.node.part(BrokerPart).maintenance.cleaner.roll_overdue = checked.set  # type: ignore[method-assign]
-            await _alter(client, "log.cleaner.backoff.ms", SET, "1")
-            async with asyncio.timeout(60):
-                await checked.wait()
-
-    asyncio.run(main())
+async def test_a_shorter_compaction_interval_applies_at_once() -> None:
+    async with running_node(log_cleaner_backoff_ms=3_600_000) as node:
+        client = await node.connect()
+        checked = asyncio.Event()
+        node.node.part(BrokerPart).maintenance.cleaner.roll_overdue = checked.set  # type: ignore[method-assign]
+        await _alter(client, "log.cleaner.backoff.ms", SET, "1")
+        async with asyncio.timeout(60):
+            await checked.wait()
 
 
-def test_a_shorter_idle_time_applies_to_open_connections(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_shorter_idle_time_applies_to_open_connections(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(listener_module, "SWEEP_INTERVAL", 0.01)
-
-    async def main() -> None:
-        async with running_node() as node:
-            idle, client = await node.connect(), await node.connect()
-            await _alter(client, "connections.max.idle.ms", SET, "1")
-            assert await idle.is_closed()
-
-    asyncio.run(main())
+    async with running_node() as node:
+        idle, client = await node.connect(), await node.connect()
+        await _alter(client, "connections.max.idle.ms", SET, "1")
+        assert await idle.is_closed()
 
 
-def test_the_limit_of_texts_with_offsets_applies_to_the_next_commit() -> None:
-    async def main() -> None:
-        async with running_node() as node:
-            await node.create("t")
-            client = await node.connect()
-            await find(client, "g")
-            text = "x" * 5_000
-            assert await commit(client, 1, metadata=text) == ErrorCode.OFFSET_METADATA_TOO_LARGE
-            await _alter(client, "offset.metadata.max.bytes", SET, "5000")
-            assert await commit(client, 1, metadata=text) == ErrorCode.NONE
-            await _alter(client, "offset.metadata.max.bytes", SET, "4999")
-            assert await commit(client, 1, metadata=text) == ErrorCode.OFFSET_METADATA_TOO_LARGE
-
-    asyncio.run(main())
+async def test_the_limit_of_texts_with_offsets_applies_to_the_next_commit() -> None:
+    async with running_node() as node:
+        await node.create("t")
+        client = await node.connect()
+        await find(client, "g")
+        text = "x" * 5_000
+        assert await commit(client, 1, metadata=text) == ErrorCode.OFFSET_METADATA_TOO_LARGE
+        await _alter(client, "offset.metadata.max.bytes", SET, "5000")
+        assert await commit(client, 1, metadata=text) == ErrorCode.NONE
+        await _alter(client, "offset.metadata.max.bytes", SET, "4999")
+        assert await commit(client, 1, metadata=text) == ErrorCode.OFFSET_METADATA_TOO_LARGE
 
 
-def test_a_shorter_initial_rebalance_delay_applies_to_the_next_group() -> None:
-    async def main() -> None:
-        async with running_node(group_initial_rebalance_delay_ms=3_600_000) as node:
-            client = await node.connect()
-            await find(client, "g")
-            await _alter(client, "group.initial.rebalance.delay.ms", SET, "0")
-            async with asyncio.timeout(60):
-                assert (await join(client)).error_code == ErrorCode.NONE
-
-    asyncio.run(main())
+async def test_a_shorter_initial_rebalance_delay_applies_to_the_next_group() -> None:
+    async with running_node(group_initial_rebalance_delay_ms=3_600_000) as node:
+        client = await node.connect()
+        await find(client, "g")
+        await _alter(client, "group.initial.rebalance.delay.ms", SET, "0")
+        async with asyncio.timeout(60):
+            assert (await join(client)).error_code == ErrorCode.NONE
 
 
 @pytest.mark.parametrize("name", sorted(SETTINGS))

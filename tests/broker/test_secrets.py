@@ -15,7 +15,7 @@ import pytest
 
 import pegel
 from dev.support.certificates import AUTHORITY, NODE
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import NodeUnderTest, running_node
 from pegel.admin.types import ConfigResourceType
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.sasl_authenticate import SaslAuthenticateRequest
@@ -72,7 +72,7 @@ def _kept(node: NodeUnderTest) -> set[str]:
     return forms | {image.inter_broker_secret.hex()}
 
 
-def test_no_secret_is_revealed(
+async def test_no_secret_is_revealed(
     caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     told: list[str] = []
@@ -80,7 +80,8 @@ def test_no_secret_is_revealed(
     def fail(_: object) -> None:
         raise RuntimeError("a handler that is broken")
 
-    async def main(node: NodeUnderTest) -> None:
+    caplog.set_level(logging.DEBUG)
+    async with running_node(**SETTINGS) as node:
         broker, controller = node.node.broker, node.node.controller
         assert broker is not None
         assert controller is not None
@@ -126,9 +127,6 @@ def test_no_secret_is_revealed(
         assert "a handler that is broken" in text
         assert "authentication_failed" in text
         assert {secret for secret in secrets if secret in text} == set()
-
-    caplog.set_level(logging.DEBUG)
-    run(main, **SETTINGS)
 
 
 def _pages(node: NodeUnderTest) -> list[str]:

@@ -56,69 +56,61 @@ class OneEntryAtATime:
         raise AssertionError("this controller is fine")
 
 
-def test_existing_metadata_is_applied_at_once() -> None:
+async def test_existing_metadata_is_applied_at_once() -> None:
     """In between, a topic on disk does not exist yet; its logs must not count as strays."""
-
-    async def main() -> None:
-        topic_id = UUID(int=1)
-        controller = OneEntryAtATime(
-            [
-                [r.ClusterIdRecord("cluster")],
-                [r.TopicRecord("t", topic_id)],
-                [r.PartitionRecord(topic_id, 0, (1,), (1,), 1)],
-                [r.BrokerRegisteredRecord(1, 7, INCARNATION, "h", 1, None, "")],
-            ]
-        )
-        seen: list[MetadataImage] = []
-        session = BrokerSession(
-            World(LoopClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), Random(1)),
-            controller,  # type: ignore[arg-type]
-            registration=lambda: m.RegisterBrokerRequest(1, INCARNATION, "h", 1),
-            listener=SessionListener(on_metadata=lambda _delta, image: seen.append(image)),
-            status=BrokerStatus(),
-            interval=0.01,
-        )
-        session.start()
-        async with asyncio.timeout(120):
-            await session.caught_up.wait()
-        assert [image.index for image in seen] == [4], "nothing before all of it"
-        assert seen[0].partition("t", 0) is not None
-        assert set(controller.applied) <= {0, 4}, "what was not handed on is not applied"
-        await session.close()
-
-    asyncio.run(main())
+    topic_id = UUID(int=1)
+    controller = OneEntryAtATime(
+        [
+            [r.ClusterIdRecord("cluster")],
+            [r.TopicRecord("t", topic_id)],
+            [r.PartitionRecord(topic_id, 0, (1,), (1,), 1)],
+            [r.BrokerRegisteredRecord(1, 7, INCARNATION, "h", 1, None, "")],
+        ]
+    )
+    seen: list[MetadataImage] = []
+    session = BrokerSession(
+        World(LoopClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), Random(1)),
+        controller,  # type: ignore[arg-type]
+        registration=lambda: m.RegisterBrokerRequest(1, INCARNATION, "h", 1),
+        listener=SessionListener(on_metadata=lambda _delta, image: seen.append(image)),
+        status=BrokerStatus(),
+        interval=0.01,
+    )
+    session.start()
+    async with asyncio.timeout(120):
+        await session.caught_up.wait()
+    assert [image.index for image in seen] == [4], "nothing before all of it"
+    assert seen[0].partition("t", 0) is not None
+    assert set(controller.applied) <= {0, 4}, "what was not handed on is not applied"
+    await session.close()
 
 
-def test_metadata_counts_as_applied_once_its_replicas_exist() -> None:
+async def test_metadata_counts_as_applied_once_its_replicas_exist() -> None:
     """Many new replicas are created in slices: CreateTopics is answered after the last."""
-
-    async def main() -> None:
-        controller = OneEntryAtATime(
-            [
-                [r.ClusterIdRecord("cluster")],
-                [r.BrokerRegisteredRecord(1, 7, INCARNATION, "h", 1, None, "")],
-                [r.TopicRecord("t", UUID(int=1))],
-            ]
-        )
-        arriving = True
-        session = BrokerSession(
-            World(LoopClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), Random(1)),
-            controller,  # type: ignore[arg-type]
-            registration=lambda: m.RegisterBrokerRequest(1, INCARNATION, "h", 1),
-            listener=SessionListener(on_metadata=lambda _delta, _image: None),
-            status=BrokerStatus(has_pending_replicas=lambda: arriving),
-            interval=60.0,
-        )
-        session.start()
-        async with asyncio.timeout(120):
-            while session.image.index < 3 or not controller.fetched or controller.fetched[-1] < 3:
-                await asyncio.sleep(0)
-            assert set(controller.applied) == {0}
-            assert set(controller.fetched_applied) == {0}
-            arriving = False
-            session.wake()
-            await session.caught_up.wait()
-        assert controller.applied[-1] == 3
-        await session.close()
-
-    asyncio.run(main())
+    controller = OneEntryAtATime(
+        [
+            [r.ClusterIdRecord("cluster")],
+            [r.BrokerRegisteredRecord(1, 7, INCARNATION, "h", 1, None, "")],
+            [r.TopicRecord("t", UUID(int=1))],
+        ]
+    )
+    arriving = True
+    session = BrokerSession(
+        World(LoopClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), Random(1)),
+        controller,  # type: ignore[arg-type]
+        registration=lambda: m.RegisterBrokerRequest(1, INCARNATION, "h", 1),
+        listener=SessionListener(on_metadata=lambda _delta, _image: None),
+        status=BrokerStatus(has_pending_replicas=lambda: arriving),
+        interval=60.0,
+    )
+    session.start()
+    async with asyncio.timeout(120):
+        while session.image.index < 3 or not controller.fetched or controller.fetched[-1] < 3:
+            await asyncio.sleep(0)
+        assert set(controller.applied) == {0}
+        assert set(controller.fetched_applied) == {0}
+        arriving = False
+        session.wake()
+        await session.caught_up.wait()
+    assert controller.applied[-1] == 3
+    await session.close()

@@ -8,8 +8,7 @@ import struct
 import pytest
 
 from dev.support.logs import NOW, TOPIC_ID, Harness, batch, config, drain, settle
-from dev.support.logs import run as run_log
-from dev.support.node import NodeUnderTest, fetch_request, run, running_node
+from dev.support.node import fetch_request, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_topics import (
     CreatableTopic,
@@ -124,57 +123,48 @@ def test_values_stored_by_an_older_release_keep_their_meaning() -> None:
         ({}, [0]),
     ],
 )
-def test_segments_are_rolled_by_age_and_index_size(
+async def test_segments_are_rolled_by_age_and_index_size(
     settings: dict[str, int], segments: list[int]
 ) -> None:
-    async def main() -> None:
-        manager = await Harness().manager(config(**settings))
-        log = manager.create("t", 0, TOPIC_ID)
-        for age in (0, 1_000, 1_001):
-            log.append_as_leader(batch(timestamp=NOW + age), 0, NOW + age)
-        assert [segment.base_offset for segment in log.segments] == segments
-        await manager.close()
-
-    run_log(main)
+    manager = await Harness().manager(config(**settings))
+    log = manager.create("t", 0, TOPIC_ID)
+    for age in (0, 1_000, 1_001):
+        log.append_as_leader(batch(timestamp=NOW + age), 0, NOW + age)
+    assert [segment.base_offset for segment in log.segments] == segments
+    await manager.close()
 
 
-def test_timestamps_beyond_the_configured_difference_are_rejected() -> None:
-    async def main() -> None:
-        manager = await Harness().manager(config(message_timestamp_before_max_ms=1_000))
-        log = manager.create("t", 0, TOPIC_ID)
-        log.append_as_leader(batch(timestamp=NOW - 1_000), 0, NOW)
-        with pytest.raises(LogError) as refused:
-            log.append_as_leader(batch(timestamp=NOW - 1_001), 0, NOW)
-        assert refused.value.code == ErrorCode.INVALID_TIMESTAMP
-        await manager.close()
-
-    run_log(main)
+async def test_timestamps_beyond_the_configured_difference_are_rejected() -> None:
+    manager = await Harness().manager(config(message_timestamp_before_max_ms=1_000))
+    log = manager.create("t", 0, TOPIC_ID)
+    log.append_as_leader(batch(timestamp=NOW - 1_000), 0, NOW)
+    with pytest.raises(LogError) as refused:
+        log.append_as_leader(batch(timestamp=NOW - 1_001), 0, NOW)
+    assert refused.value.code == ErrorCode.INVALID_TIMESTAMP
+    await manager.close()
 
 
-def test_max_compaction_lag_applies_however_clean_the_log_is() -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await h.manager(
-            config(
-                cleanup_policy="compact",
-                segment_bytes=150,
-                min_cleanable_dirty_ratio=1,
-                max_compaction_lag_ms=1_000,
-            )
+async def test_max_compaction_lag_applies_however_clean_the_log_is() -> None:
+    h = Harness()
+    manager = await h.manager(
+        config(
+            cleanup_policy="compact",
+            segment_bytes=150,
+            min_cleanable_dirty_ratio=1,
+            max_compaction_lag_ms=1_000,
         )
-        log = manager.create("t", 0, TOPIC_ID)
-        for _ in range(3):
-            log.append_as_leader(encode_batch([b"x" * 50], keys=[b"k"], timestamps=NOW), 0, NOW)
-        log.high_watermark = log.log_end_offset
-        await settle(log)
-        await drain()
-        cleaner = Cleaner(h.world, manager)
-        assert not await cleaner.clean_dirtiest()
-        h.clock.now_ms = NOW + 1_001
-        assert await cleaner.clean_dirtiest()
-        await manager.close()
-
-    run_log(main)
+    )
+    log = manager.create("t", 0, TOPIC_ID)
+    for _ in range(3):
+        log.append_as_leader(encode_batch([b"x" * 50], keys=[b"k"], timestamps=NOW), 0, NOW)
+    log.high_watermark = log.log_end_offset
+    await settle(log)
+    await drain()
+    cleaner = Cleaner(h.world, manager)
+    assert not await cleaner.clean_dirtiest()
+    h.clock.now_ms = NOW + 1_001
+    assert await cleaner.clean_dirtiest()
+    await manager.close()
 
 
 def test_consumer_offsets_is_created_with_its_settings() -> None:
@@ -233,8 +223,19 @@ def test_group_settings_are_applied() -> None:
     )
 
 
-def test_a_node_passes_on_its_settings() -> None:
-    async def main(under_test: NodeUnderTest) -> None:
+async def test_a_node_passes_on_its_settings() -> None:
+    async with running_node(
+        replica_fetch_wait_max_ms=300,
+        replica_fetch_max_bytes=5_000,
+        replica_fetch_response_max_bytes=6_000,
+        leader_imbalance_check_interval_seconds=7,
+        unclean_recovery_timeout_ms=8_000,
+        log_cleaner_enable=False,
+        log_dir_reserved_bytes=4_000,
+        offsets_commit_timeout_ms=9_000,
+        broker_heartbeat_interval_ms=100,
+        broker_disk_timeout_ms=3_000,
+    ) as under_test:
         node = under_test.node
         assert node.replicas is not None
         options = node.replicas.options
@@ -249,26 +250,12 @@ def test_a_node_passes_on_its_settings() -> None:
         assert node.session is not None
         assert node.session.disk_timeout == 3.0
 
-    run(
-        main,
-        replica_fetch_wait_max_ms=300,
-        replica_fetch_max_bytes=5_000,
-        replica_fetch_response_max_bytes=6_000,
-        leader_imbalance_check_interval_seconds=7,
-        unclean_recovery_timeout_ms=8_000,
-        log_cleaner_enable=False,
-        log_dir_reserved_bytes=4_000,
-        offsets_commit_timeout_ms=9_000,
-        broker_heartbeat_interval_ms=100,
-        broker_disk_timeout_ms=3_000,
-    )
-
 
 # -- what clients see
 
 
-def test_default_replication_factor() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_default_replication_factor() -> None:
+    async with running_node(default_replication_factor=2) as node:
         client = await node.connect()
         request = CreateTopicsRequest(
             topics=[CreatableTopic(name="t", num_partitions=1, replication_factor=-1)],
@@ -278,11 +265,9 @@ def test_default_replication_factor() -> None:
         assert response.topics[0].error_code == ErrorCode.INVALID_REPLICATION_FACTOR
         assert "factor of 2" in (response.topics[0].error_message or "")
 
-    run(main, default_replication_factor=2)
 
-
-def test_requests_before_authentication_have_a_limit() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_requests_before_authentication_have_a_limit() -> None:
+    async with running_node(users="alice:secret", sasl_server_max_receive_size=1_000) as node:
         small, large = await node.connect(), await node.connect()
         await small.write(struct.pack(">i", 1_000))
         await large.write(struct.pack(">i", 1_001))
@@ -290,12 +275,10 @@ def test_requests_before_authentication_have_a_limit() -> None:
         assert node.node.listener is not None
         assert node.node.listener.connections == 1
 
-    run(main, users="alice:secret", sasl_server_max_receive_size=1_000)
-
 
 @pytest.mark.parametrize(("version", "error"), [(6, 73), (3, 73), (2, 42)])
-def test_topic_deletion_can_be_disabled(version: int, error: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_topic_deletion_can_be_disabled(version: int, error: int) -> None:
+    async with running_node(delete_topic_enable=False) as node:
         await node.create("t")
         client = await node.connect()
         request = DeleteTopicsRequest(
@@ -305,11 +288,9 @@ def test_topic_deletion_can_be_disabled(version: int, error: int) -> None:
         assert [r.error_code for r in response.responses] == [error]
         assert node.topic_id("t")
 
-    run(main, delete_topic_enable=False)
 
-
-def test_the_partitions_in_a_response_are_limited() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_partitions_in_a_response_are_limited() -> None:
+    async with running_node(max_request_partition_size_limit=2) as node:
         await node.create("t", 5)
         client = await node.connect()
         request = DescribeTopicPartitionsRequest(topics=[TopicRequest(name="t")])
@@ -317,17 +298,13 @@ def test_the_partitions_in_a_response_are_limited() -> None:
         assert [p.partition_index for p in response.topics[0].partitions] == [0, 1]
         assert response.next_cursor is not None
 
-    run(main, max_request_partition_size_limit=2)
 
-
-def test_fetch_sessions_can_be_disabled() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_fetch_sessions_can_be_disabled() -> None:
+    async with running_node(max_incremental_fetch_session_cache_slots=0) as node:
         await node.create("t")
         client = await node.connect()
         request = fetch_request("t", 0, session=(0, 0))
         assert (await client.ask(request, 12, FetchResponse)).session_id == 0
-
-    run(main, max_incremental_fetch_session_cache_slots=0)
 
 
 @pytest.mark.parametrize(
@@ -338,19 +315,16 @@ def test_fetch_sessions_can_be_disabled() -> None:
         {"max_connections_per_ip": 1, "max_connections_per_ip_overrides": "::ffff:127.0.0.1:2"},
     ],
 )
-def test_connections_per_address_are_limited(settings: dict[str, object]) -> None:
-    async def body() -> None:
-        async with running_node(**settings) as node:
-            assert node.node.listener is not None
-            first, _ = await node.connect(), await node.connect()
-            assert await (await node.connect()).is_closed()
-            first.close()
-            async with asyncio.timeout(120):
-                while node.node.listener.connections > 1:
-                    await asyncio.sleep(0.001)
-            await node.create("t")  # by a connection of its own
-
-    asyncio.run(body())
+async def test_connections_per_address_are_limited(settings: dict[str, object]) -> None:
+    async with running_node(**settings) as node:
+        assert node.node.listener is not None
+        first, _ = await node.connect(), await node.connect()
+        assert await (await node.connect()).is_closed()
+        first.close()
+        async with asyncio.timeout(120):
+            while node.node.listener.connections > 1:
+                await asyncio.sleep(0.001)
+        await node.create("t")  # by a connection of its own
 
 
 def test_all_settings_that_limit_addresses_are_validated() -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import random
 
 import pytest
@@ -16,7 +15,7 @@ from pegel.protocol.schema import Message
 
 
 @pytest.mark.parametrize("seed", range(4))  # the broker it asks first
-def test_a_producer_finds_the_new_leader(monkeypatch: pytest.MonkeyPatch, seed: int) -> None:
+async def test_a_producer_finds_the_new_leader(monkeypatch: pytest.MonkeyPatch, seed: int) -> None:
     monkeypatch.setattr(metadata, "_DOUBT", 0.05)
 
     def answer(broker: FakeBroker, request: Message, version: int) -> Message:
@@ -27,14 +26,11 @@ def test_a_producer_finds_the_new_leader(monkeypatch: pytest.MonkeyPatch, seed: 
                 partition.leader_id, partition.leader_epoch = 1, 0
         return found
 
-    async def main() -> None:
-        async with FakeCluster(2) as cluster:
-            cluster.add_topic("orders")
-            cluster.versions[ApiKey.PRODUCE] = 9  # errors do not name the leader
-            async with AsyncClient(cluster.bootstrap, rng=random.Random(seed)) as client:
-                await client.send("orders", b"1")
-                cluster.script(ApiKey.METADATA, *[answer] * 10_000)
-                cluster.move("orders", 0, leader=2)
-                assert (await client.send("orders", b"2", timeout=60)).offset == 1
-
-    asyncio.run(main())
+    async with FakeCluster(2) as cluster:
+        cluster.add_topic("orders")
+        cluster.versions[ApiKey.PRODUCE] = 9  # errors do not name the leader
+        async with AsyncClient(cluster.bootstrap, rng=random.Random(seed)) as client:
+            await client.send("orders", b"1")
+            cluster.script(ApiKey.METADATA, *[answer] * 10_000)
+            cluster.move("orders", 0, leader=2)
+            assert (await client.send("orders", b"2", timeout=60)).offset == 1

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Awaitable, Callable
 
 import pytest
@@ -68,7 +67,7 @@ def test_neither_knows() -> None:
     assert str(error) == "it: Topic authorization failed (TOPIC_AUTHORIZATION_FAILED)"
 
 
-def test_errors_name_the_user_of_the_client_that_was_used() -> None:
+async def test_errors_name_the_user_of_the_client_that_was_used() -> None:
     async def denied(call: Awaitable[object], command: str) -> None:
         with pytest.raises(AuthorizationError) as error:
             await call
@@ -82,40 +81,37 @@ def test_errors_name_the_user_of_the_client_that_was_used() -> None:
         async with client.queue("jobs", group="g") as queue:
             await anext(queue)
 
-    async def main() -> None:
-        async with running_node(
-            users="admin:a\nalice:a\nbob:b",
-            authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            super_users="User:admin",
-        ) as node:
-            assert node.node.addresses.client is not None
-            bootstrap = "{}:{}".format(*node.node.addresses.client)
-            async with (
-                AsyncClient(bootstrap, credentials=Plain("admin", "a")) as admin,
-                AsyncClient(bootstrap, credentials=Plain("alice", "a")) as alice,
-                AsyncClient(bootstrap, credentials=Plain("bob", "b")) as bob,
-            ):
-                await admin.create_topic("jobs")
+    async with running_node(
+        users="admin:a\nalice:a\nbob:b",
+        authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        super_users="User:admin",
+    ) as node:
+        assert node.node.addresses.client is not None
+        bootstrap = "{}:{}".format(*node.node.addresses.client)
+        async with (
+            AsyncClient(bootstrap, credentials=Plain("admin", "a")) as admin,
+            AsyncClient(bootstrap, credentials=Plain("alice", "a")) as alice,
+            AsyncClient(bootstrap, credentials=Plain("bob", "b")) as bob,
+        ):
+            await admin.create_topic("jobs")
+            for name, client in (("alice", alice), ("bob", bob), ("alice", alice)):
+                await denied(client.send("jobs", b""), f"{name} write jobs")
+                await denied(read(client), f"{name} read jobs")
+                await denied(work(client), f"{name} read jobs")
+            for name in ("alice", "bob"):
+                await admin.admin.allow(name, "write", topic="another")
+                await admin.admin.allow(name, "describe", topic="jobs")
+                await admin.admin.allow(name, "describe", group="g")
+            start = {TopicPartition("jobs", 0): 0}
+            calls: list[tuple[str, Callable[[AsyncClient], Awaitable[object]]]] = [
+                ("write jobs", lambda client: client.send("jobs", b"")),
+                ("read --group g", read),
+                ("read --group g", work),
+                ("read --group g", lambda client: client.admin.alter_group_offsets("g", start)),
+                ("delete --group g", lambda client: client.admin.delete_group("g")),
+                ("delete jobs", lambda client: client.admin.delete_records(start)),
+                ("delete jobs", lambda client: client.delete_topic("jobs")),
+            ]
+            for right, call in calls:
                 for name, client in (("alice", alice), ("bob", bob), ("alice", alice)):
-                    await denied(client.send("jobs", b""), f"{name} write jobs")
-                    await denied(read(client), f"{name} read jobs")
-                    await denied(work(client), f"{name} read jobs")
-                for name in ("alice", "bob"):
-                    await admin.admin.allow(name, "write", topic="another")
-                    await admin.admin.allow(name, "describe", topic="jobs")
-                    await admin.admin.allow(name, "describe", group="g")
-                start = {TopicPartition("jobs", 0): 0}
-                calls: list[tuple[str, Callable[[AsyncClient], Awaitable[object]]]] = [
-                    ("write jobs", lambda client: client.send("jobs", b"")),
-                    ("read --group g", read),
-                    ("read --group g", work),
-                    ("read --group g", lambda client: client.admin.alter_group_offsets("g", start)),
-                    ("delete --group g", lambda client: client.admin.delete_group("g")),
-                    ("delete jobs", lambda client: client.admin.delete_records(start)),
-                    ("delete jobs", lambda client: client.delete_topic("jobs")),
-                ]
-                for right, call in calls:
-                    for name, client in (("alice", alice), ("bob", bob), ("alice", alice)):
-                        await denied(call(client), f"{name} {right}")
-
-    asyncio.run(main())
+                    await denied(call(client), f"{name} {right}")

@@ -84,34 +84,30 @@ def test_all_ways_to_produce() -> None:
         assert witness.clients == [("pegel", None)]
 
 
-def test_all_ways_to_produce_with_asyncio() -> None:
+async def test_all_ways_to_produce_with_asyncio() -> None:
     witness = Witness()
-
-    async def main() -> None:
-        async with (
-            FakeCluster() as cluster,
-            pegel.AsyncClient(cluster.bootstrap) as client,
-        ):
-            await client.create_topic("t", partitions=3)
-            async with client.producer(
-                interceptors=[witness], value_serializer=pegel.to_json
-            ) as producer:
-                await producer.send("t", 0)
-                for i in range(1, 9):
-                    await producer.send_soon("t", i)
-                result = await producer.send_many(
-                    "t", range(9, 99), keys=[b"%d" % i for i in range(90)]
-                )
-                assert result.count == 90
-                assert len(result.ranges) == 3  # like without interceptors
-                assert (await producer.send_many("t", [])).count == 0
-            async with client.consumer(
-                "t", offset_reset="earliest", value_deserializer=pegel.from_json
-            ) as consumer:
-                values = [(await anext(consumer)).value for _ in range(99)]
-                assert sorted(values) == list(range(99))
-
-    asyncio.run(main())
+    async with (
+        FakeCluster() as cluster,
+        pegel.AsyncClient(cluster.bootstrap) as client,
+    ):
+        await client.create_topic("t", partitions=3)
+        async with client.producer(
+            interceptors=[witness], value_serializer=pegel.to_json
+        ) as producer:
+            await producer.send("t", 0)
+            for i in range(1, 9):
+                await producer.send_soon("t", i)
+            result = await producer.send_many(
+                "t", range(9, 99), keys=[b"%d" % i for i in range(90)]
+            )
+            assert result.count == 90
+            assert len(result.ranges) == 3  # like without interceptors
+            assert (await producer.send_many("t", [])).count == 0
+        async with client.consumer(
+            "t", offset_reset="earliest", value_deserializer=pegel.from_json
+        ) as consumer:
+            values = [(await anext(consumer)).value for _ in range(99)]
+            assert sorted(values) == list(range(99))
     assert witness.sent == list(range(99))
     assert sorted(value for value, _ in witness.outcomes) == list(range(99))
     assert all(isinstance(outcome, int) for _, outcome in witness.outcomes)
@@ -246,42 +242,34 @@ def test_on_send_runs_in_the_thread_that_calls_send_soon() -> None:
     assert threads == {threading.current_thread()}
 
 
-def test_a_cancelled_send_is_reported() -> None:
+async def test_a_cancelled_send_is_reported() -> None:
     witness = Witness()
-
-    async def main() -> None:
-        async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap) as client:
-            await client.create_topic("t")
-            async with client.producer(interceptors=[witness], linger_ms=1000) as producer:
-                task = asyncio.create_task(producer.send("no-such-topic", b"0"))
-                await asyncio.sleep(0)
-                task.cancel()
-                with pytest.raises(asyncio.CancelledError):
-                    await task
-
-    asyncio.run(main())
+    async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap) as client:
+        await client.create_topic("t")
+        async with client.producer(interceptors=[witness], linger_ms=1000) as producer:
+            task = asyncio.create_task(producer.send("no-such-topic", b"0"))
+            await asyncio.sleep(0)
+            task.cancel()
+            with pytest.raises(asyncio.CancelledError):
+                await task
     assert witness.outcomes == [(b"0", "PegelError")]
 
 
-def test_a_cancelled_call_has_one_outcome_even_if_its_record_is_written() -> None:
+async def test_a_cancelled_call_has_one_outcome_even_if_its_record_is_written() -> None:
     witness = Witness()
-
-    async def main() -> None:
-        async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap) as client:
-            await client.create_topic("t")
-            async with client.producer(
-                interceptors=iter([witness]), batch_bytes=50, linger_ms=1000
-            ) as producer:
-                await client.send("t", b"0")
-                await producer.send_soon("t", bytes(40))
-                task = asyncio.create_task(producer.send_soon("t", b"2"))
-                await asyncio.sleep(0)  # now it lets the previous batch be sent
-                task.cancel()
-                with pytest.raises(asyncio.CancelledError):
-                    await task
-            assert len(cluster.topics["t"].partitions[0].values()) == 3
-
-    asyncio.run(main())
+    async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap) as client:
+        await client.create_topic("t")
+        async with client.producer(
+            interceptors=iter([witness]), batch_bytes=50, linger_ms=1000
+        ) as producer:
+            await client.send("t", b"0")
+            await producer.send_soon("t", bytes(40))
+            task = asyncio.create_task(producer.send_soon("t", b"2"))
+            await asyncio.sleep(0)  # now it lets the previous batch be sent
+            task.cancel()
+            with pytest.raises(asyncio.CancelledError):
+                await task
+        assert len(cluster.topics["t"].partitions[0].values()) == 3
     assert sorted(witness.outcomes) == [(bytes(40), 1), (b"2", "PegelError")]
 
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 import random
 import uuid
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from dataclasses import replace
 from typing import Any
 
@@ -42,34 +43,28 @@ from pegel.protocol.schema import NULL_UUID, Message
 from pegel.types import TopicPartition
 from pegel_tools.addons.locks.waiting import lock_queues
 
-Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 OPTIONS = ClientOptions(request_timeout=2.0, connect_timeout=2.0, topic_grace=0.05, stall=0.05)
 
 
-def _run(body: Body, brokers: int = 1, **versions: int) -> None:
+@asynccontextmanager
+async def connected(
+    brokers: int = 1, **versions: int
+) -> AsyncIterator[tuple[FakeCluster, AsyncClient]]:
     """``versions``: the highest versions of some APIs that the brokers support."""
-
-    async def main() -> None:
-        async with FakeCluster(brokers) as cluster:
-            cluster.versions = {ApiKey[name]: highest for name, highest in versions.items()}
-            cluster.add_topic("t", partitions=brokers)
-            async with AsyncClient(
-                cluster.bootstrap, options=OPTIONS, rng=random.Random(3)
-            ) as client:
-                async with asyncio.timeout(120):
-                    await body(cluster, client)
-
-    asyncio.run(main())
+    async with FakeCluster(brokers) as cluster:
+        cluster.versions = {ApiKey[name]: highest for name, highest in versions.items()}
+        cluster.add_topic("t", partitions=brokers)
+        async with AsyncClient(cluster.bootstrap, options=OPTIONS, rng=random.Random(3)) as client:
+            async with asyncio.timeout(120):
+                yield cluster, client
 
 
-def test_locks_need_brokers_that_know_them() -> None:
-    async def body(_cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_locks_need_brokers_that_know_them() -> None:
+    async with connected() as (_, client):
         with pytest.raises(UnsupportedFeatureError, match="has no locks"):
             await client.lock("a").acquire()
         with pytest.raises(UnsupportedFeatureError, match="has no locks"):
             await lock_queues(client, 2)
-
-    _run(body)
 
 
 A, B = uuid.UUID(int=1), uuid.UUID(int=2)
@@ -85,10 +80,10 @@ A, B = uuid.UUID(int=1), uuid.UUID(int=2)
         ([A, NULL_UUID, B], True),
     ],
 )
-def test_only_a_recreated_topic_is_read_from_its_beginning(
+async def test_only_a_recreated_topic_is_read_from_its_beginning(
     ids: list[uuid.UUID], again: bool
 ) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         topic = cluster.topics["t"]
         topic.topic_id = ids[0]
         topic.partitions[0].append(encode_batch([b"a", b"b"], timestamps=1))
@@ -104,14 +99,11 @@ def test_only_a_recreated_topic_is_read_from_its_beginning(
                     read += batch.offsets
         assert (read != sorted(set(read))) == again
 
-    _run(body)
 
-
-def test_leaders_are_followed_whatever_epoch_old_metadata_contains() -> None:
+async def test_leaders_are_followed_whatever_epoch_old_metadata_contains() -> None:
     """Before Kafka 2.4 epochs can be stale during reassignments, and Redpanda has no newer
     version."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(brokers=2, METADATA=8, PRODUCE=9, FETCH=11) as (cluster, client):
         partition = cluster.topics["t"].partitions[0]
         partition.leader_epoch = 5
         await client.send("t", b"1", partition=0)
@@ -123,11 +115,9 @@ def test_leaders_are_followed_whatever_epoch_old_metadata_contains() -> None:
             assert (await anext(records)).value == b"2"
         assert not cluster.requests(OffsetForLeaderEpochRequest)
 
-    _run(body, brokers=2, METADATA=8, PRODUCE=9, FETCH=11)
 
-
-def test_positions_are_not_validated_if_only_brokers_may_request_it() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_positions_are_not_validated_if_only_brokers_may_request_it() -> None:
+    async with connected(brokers=2, OFFSET_FOR_LEADER_EPOCH=2) as (cluster, client):
         await client.send("t", b"1", partition=0)
         async with client.consumer(partitions=[("t", 0)], offset_reset="earliest") as consumer:
             records = aiter(consumer)
@@ -137,11 +127,9 @@ def test_positions_are_not_validated_if_only_brokers_may_request_it() -> None:
             assert (await anext(records)).value == b"2"
         assert not cluster.requests(OffsetForLeaderEpochRequest)
 
-    _run(body, brokers=2, OFFSET_FOR_LEADER_EPOCH=2)
 
-
-def test_requests_for_the_controller_are_sent_to_it_wherever_it_is() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_requests_for_the_controller_are_sent_to_it_wherever_it_is() -> None:
+    async with connected(brokers=3) as (cluster, client):
         cluster.forwards = False
         admin = client.admin
         for controller in (3, 1, 2):
@@ -158,11 +146,9 @@ def test_requests_for_the_controller_are_sent_to_it_wherever_it_is() -> None:
         with pytest.raises(BrokerError, match="controller"):
             await client.create_topic("nobody", timeout=0.2)
 
-    _run(body, brokers=3)
 
-
-def test_a_partly_changed_user_is_reported() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_partly_changed_user_is_reported() -> None:
+    async with connected() as (cluster, client):
         with pytest.raises(ValueError, match="SCRAM-MD5"):
             await client.admin.set_user(
                 "alice", "secret", mechanisms=["SCRAM-SHA-256", "SCRAM-MD5"]
@@ -175,11 +161,11 @@ def test_a_partly_changed_user_is_reported() -> None:
             await client.admin.set_user("alice", "secret")
         assert "only applies to SCRAM-SHA-256" in caught.value.__notes__[0]
 
-    _run(body)
 
-
-def test_options_that_an_old_broker_does_not_support_are_rejected_and_not_omitted() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_options_that_an_old_broker_does_not_support_are_rejected_and_not_omitted() -> None:
+    async with connected(
+        ELECT_LEADERS=0, LIST_GROUPS=3, CREATE_TOPICS=3, LIST_OFFSETS=6, JOIN_GROUP=4
+    ) as (cluster, client):
         before = len(cluster.log)
         with pytest.raises(UnsupportedVersionError, match="ElectLeaders version 0 cannot say"):
             await client.admin.elect_leaders([TopicPartition("t", 0)], unclean=True)
@@ -198,22 +184,18 @@ def test_options_that_an_old_broker_does_not_support_are_rejected_and_not_omitte
         await client.admin.list_groups()
         await client.create_topic("other", partitions=3, replication=1)
 
-    _run(body, ELECT_LEADERS=0, LIST_GROUPS=3, CREATE_TOPICS=3, LIST_OFFSETS=6, JOIN_GROUP=4)
-
 
 @pytest.mark.parametrize("highest", [-1, 0, 1, 2])
-def test_every_cluster_can_be_described(highest: int) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_every_cluster_can_be_described(highest: int) -> None:
+    async with connected(brokers=2, DESCRIBE_CLUSTER=highest) as (_, client):
         found = await client.admin.describe_cluster()
         assert found.cluster_id == "fake"
         assert found.controller_id == 1
         assert [broker.node_id for broker in found.brokers] == [1, 2]
 
-    _run(body, brokers=2, DESCRIBE_CLUSTER=highest)
-
 
 @pytest.mark.parametrize("version", [5, 6])
-def test_the_client_waits_for_a_quota_only_if_the_broker_has_not(version: int) -> None:
+async def test_the_client_waits_for_a_quota_only_if_the_broker_has_not(version: int) -> None:
     """Before KIP-219, brokers delayed responses of clients over their quota, and reported the
     delay."""
 
@@ -222,24 +204,22 @@ def test_the_client_waits_for_a_quota_only_if_the_broker_has_not(version: int) -
         response.throttle_time_ms = 600_000
         return response  # type: ignore[no-any-return]
 
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(PRODUCE=version) as (cluster, client):
         cluster.script(ApiKey.PRODUCE, throttled)
         async with client.producer() as producer:
             await producer.send("t", b"1")
             (broker,) = producer._sender._brokers.values()
             assert (broker.not_before > 0) == (version == 6)
 
-    _run(body, PRODUCE=version)
-
 
 @pytest.mark.parametrize("version", [7, 8])
-def test_a_consumer_waits_for_a_quota_only_if_the_broker_has_not(version: int) -> None:
+async def test_a_consumer_waits_for_a_quota_only_if_the_broker_has_not(version: int) -> None:
     def throttled(broker: FakeBroker, message: Message, _: int) -> Message | None:
         response = broker.answer(message, version)
         response.throttle_time_ms = 600_000
         return response  # type: ignore[no-any-return]
 
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(FETCH=version) as (cluster, client):
         await client.send("t", b"1")
         cluster.script(ApiKey.FETCH, throttled)
         async with client.consumer("t", offset_reset="earliest") as consumer:
@@ -247,10 +227,8 @@ def test_a_consumer_waits_for_a_quota_only_if_the_broker_has_not(version: int) -
             (node,) = consumer._fetcher._nodes.values()
             assert (node.not_before > 0) == (version == 8)
 
-    _run(body, FETCH=version)
 
-
-def test_a_truncated_batch_is_fetched_again_with_a_higher_limit() -> None:
+async def test_a_truncated_batch_is_fetched_again_with_a_higher_limit() -> None:
     """Before version 3, Fetch responses are truncated at the limit; some other systems still do
     it."""
 
@@ -261,7 +239,7 @@ def test_a_truncated_batch_is_fetched_again_with_a_higher_limit() -> None:
         data.records = bytes(data.records)[:100]
         return response
 
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         await client.send("t", b"x" * 1000)
         cluster.script(ApiKey.FETCH, piece, piece)
         async with client.consumer("t", offset_reset="earliest") as consumer:
@@ -269,15 +247,13 @@ def test_a_truncated_batch_is_fetched_again_with_a_higher_limit() -> None:
         asked = [r.topics[0].partitions[0].partition_max_bytes for r in _fetches(cluster)[:3]]
         assert asked == [asked[0], 2 * asked[0], 4 * asked[0]]
 
-    _run(body)
-
 
 def _fetches(cluster: FakeCluster) -> list[FetchRequest]:
     return [r for r in cluster.requests(FetchRequest) if isinstance(r, FetchRequest) and r.topics]
 
 
-def test_an_unsupported_api_gets_a_readable_error() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_an_unsupported_api_gets_a_readable_error() -> None:
+    async with connected(DELETE_GROUPS=-1, DESCRIBE_CONFIGS=0, INIT_PRODUCER_ID=-1) as (_, client):
         admin = client.admin
         with pytest.raises(
             UnsupportedVersionError, match=r"does not know DeleteGroups, .* too old"
@@ -292,25 +268,20 @@ def test_an_unsupported_api_gets_a_readable_error() -> None:
         async with client.producer(idempotent=False) as producer:
             await producer.send("t", b"1")
 
-    _run(body, DELETE_GROUPS=-1, DESCRIBE_CONFIGS=0, INIT_PRODUCER_ID=-1)
+
+async def test_a_cluster_too_old_for_authentication_is_not_asked_again() -> None:
+    async with FakeCluster() as cluster:
+        cluster.add_topic("t")
+        login = pegel.Scram512("alice", "secret")
+        options = replace(OPTIONS, request_timeout=1000.0, credentials=login)
+        async with AsyncClient(cluster.bootstrap, options=options) as client:
+            async with asyncio.timeout(120):
+                for call in (client.send("t", b"1"), client.admin.list_topics()):
+                    with pytest.raises(UnsupportedVersionError, match="SaslAuthenticate"):
+                        await call
 
 
-def test_a_cluster_too_old_for_authentication_is_not_asked_again() -> None:
-    async def main() -> None:
-        async with FakeCluster() as cluster:
-            cluster.add_topic("t")
-            login = pegel.Scram512("alice", "secret")
-            options = replace(OPTIONS, request_timeout=1000.0, credentials=login)
-            async with AsyncClient(cluster.bootstrap, options=options) as client:
-                async with asyncio.timeout(120):
-                    for call in (client.send("t", b"1"), client.admin.list_topics()):
-                        with pytest.raises(UnsupportedVersionError, match="SaslAuthenticate"):
-                            await call
-
-    asyncio.run(main())
-
-
-def test_simultaneous_requests_are_all_answered() -> None:
+async def test_simultaneous_requests_are_all_answered() -> None:
     """The first response contains the brokers' addresses; the others arrive on the previous
     connection."""
 
@@ -321,26 +292,22 @@ def test_simultaneous_requests_are_all_answered() -> None:
         )
         return answer
 
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         cluster.script(ApiKey.METADATA, lambda b, m, v: b.answer(m, v), late, late)
         found = await asyncio.gather(*(client.admin.list_topics() for _ in range(3)))
         assert [[t.name for t in topics] for topics in found] == [["t"]] * 3
 
-    _run(body)
 
-
-def test_zstd_is_not_sent_to_brokers_that_do_not_support_it() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_zstd_is_not_sent_to_brokers_that_do_not_support_it() -> None:
+    async with connected(PRODUCE=6) as (cluster, client):
         async with client.producer(compression="zstd") as producer:
             with pytest.raises(UnsupportedVersionError, match="use lz4"):
                 await producer.send("t", b"1")
         assert not cluster.requests(ProduceRequest)
 
-    _run(body, PRODUCE=6)
 
-
-def test_empty_responses_do_not_count_as_success() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_empty_responses_do_not_count_as_success() -> None:
+    async with connected() as (cluster, client):
         admin, topic = client.admin, ConfigResourceType.TOPIC
         for api, empty, call in (
             (ApiKey.CREATE_TOPICS, CreateTopicsResponse(), admin.create_topic("x")),
@@ -357,8 +324,6 @@ def test_empty_responses_do_not_count_as_success() -> None:
             cluster.script(api, empty)
             with pytest.raises(BrokerError, match="left it out of its answer"):
                 await call
-
-    _run(body)
 
 
 def test_the_code_of_an_unknown_error_is_shown() -> None:

@@ -106,22 +106,19 @@ def test_a_loop_continues_after_a_record_that_cannot_be_deserialized() -> None:
         assert client.admin.group_offsets("g")[pegel.TopicPartition("t", 0)].offset == 3
 
 
-def test_columns_of_batches_are_deserialized_too() -> None:
-    async def body() -> None:
-        async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap) as client:
-            cluster.add_topic("t")
-            await client.send_many("t", WRITTEN, keys=[b"1", None, b"3"], partition=0)
-            async with client.consumer(
-                "t", offset_reset="earliest", key_deserializer=_to_int, value_deserializer=from_json
-            ) as consumer:
-                batch = await consumer.next_batch()
-                assert batch is not None
-                assert batch.keys == [1, None, 3]
-                with pytest.raises(pegel.DeserializationError, match="t-0, offset 1: the value"):
-                    _ = batch.values
-                assert [record.key for record in batch] == [1, None, 3]
-
-    asyncio.run(body())
+async def test_columns_of_batches_are_deserialized_too() -> None:
+    async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap) as client:
+        cluster.add_topic("t")
+        await client.send_many("t", WRITTEN, keys=[b"1", None, b"3"], partition=0)
+        async with client.consumer(
+            "t", offset_reset="earliest", key_deserializer=_to_int, value_deserializer=from_json
+        ) as consumer:
+            batch = await consumer.next_batch()
+            assert batch is not None
+            assert batch.keys == [1, None, 3]
+            with pytest.raises(pegel.DeserializationError, match="t-0, offset 1: the value"):
+                _ = batch.values
+            assert [record.key for record in batch] == [1, None, 3]
 
 
 def test_an_error_in_a_serializer_is_raised_by_the_call() -> None:

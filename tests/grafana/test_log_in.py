@@ -14,7 +14,7 @@ import pytest
 
 from dev.support.certificates import ALICE, AUTHORITY, NODE
 from dev.support.identity import AUDIENCE, identity_server, key_set
-from dev.support.node import NodeUnderTest, free_port, run
+from dev.support.node import free_port, running_node
 from tests.grafana.tools import tool
 
 
@@ -31,56 +31,8 @@ def _targets(port: int) -> dict[str, str]:
 def test_prometheus_authenticates_with_a_password_a_token_and_a_certificate(tmp_path: Path) -> None:
     program = tool("prometheus")
 
-    async def main(node: NodeUnderTest) -> None:
-        host, pages = node.node.addresses.http or ("", 0)
-        trusted = {"ca_file": AUTHORITY}
-        grant = {"client_id": "billing", "client_secret": "s3cret", "token_url": identity.token_url}
-        ways: dict[str, dict[str, Any]] = {
-            "nobody": {},
-            "wrong": {"basic_auth": {"username": "alice", "password": "wrong"}},
-            "password": {"basic_auth": {"username": "alice", "password": "secret"}},
-            "token": {"authorization": {"credentials": "t0ken"}},
-            "identity": {"oauth2": grant},
-            "certificate": {"tls_config": {**trusted, "cert_file": ALICE, "key_file": ALICE}},
-        }
-        jobs = [
-            {
-                "job_name": name,
-                "scheme": "https",
-                "tls_config": trusted,
-                "static_configs": [{"targets": [f"{host}:{pages}"]}],
-                **way,
-            }
-            for name, way in ways.items()
-        ]
-        file, port = tmp_path / "prometheus.yml", free_port()
-        file.write_text(json.dumps({"global": {"scrape_interval": "1s"}, "scrape_configs": jobs}))
-        with (tmp_path / "log").open("wb") as log:
-            process = subprocess.Popen(
-                [
-                    program,
-                    f"--config.file={file}",
-                    f"--web.listen-address=127.0.0.1:{port}",
-                    f"--storage.tsdb.path={tmp_path / 'data'}",
-                ],
-                stdout=log,
-                stderr=log,
-            )
-        try:
-            async with asyncio.timeout(120):
-                while "unknown" in (found := await asyncio.to_thread(_targets, port)).values() or (
-                    len(found) < len(ways)
-                ):
-                    await asyncio.sleep(0.1)
-        finally:
-            process.terminate()
-            await asyncio.to_thread(process.wait)
-        good = {name for name, health in found.items() if health == "up"}
-        assert good == set(ways) - {"nobody", "wrong"}, found
-
-    with identity_server() as identity:
-        run(
-            main,
+    async def main() -> None:
+        async with running_node(
             certificate=NODE,
             users="alice:secret",
             http_tokens_file="/tokens",
@@ -88,4 +40,58 @@ def test_prometheus_authenticates_with_a_password_a_token_and_a_certificate(tmp_
             http_authentication="basic,bearer,certificate",
             sasl_oauthbearer_expected_audience=AUDIENCE,
             sasl_oauthbearer_jwks_endpoint_url="file:///keys",
-        )
+        ) as node:
+            host, pages = node.node.addresses.http or ("", 0)
+            trusted = {"ca_file": AUTHORITY}
+            grant = {
+                "client_id": "billing",
+                "client_secret": "s3cret",
+                "token_url": identity.token_url,
+            }
+            ways: dict[str, dict[str, Any]] = {
+                "nobody": {},
+                "wrong": {"basic_auth": {"username": "alice", "password": "wrong"}},
+                "password": {"basic_auth": {"username": "alice", "password": "secret"}},
+                "token": {"authorization": {"credentials": "t0ken"}},
+                "identity": {"oauth2": grant},
+                "certificate": {"tls_config": {**trusted, "cert_file": ALICE, "key_file": ALICE}},
+            }
+            jobs = [
+                {
+                    "job_name": name,
+                    "scheme": "https",
+                    "tls_config": trusted,
+                    "static_configs": [{"targets": [f"{host}:{pages}"]}],
+                    **way,
+                }
+                for name, way in ways.items()
+            ]
+            file, port = tmp_path / "prometheus.yml", free_port()
+            file.write_text(
+                json.dumps({"global": {"scrape_interval": "1s"}, "scrape_configs": jobs})
+            )
+            with (tmp_path / "log").open("wb") as log:
+                process = subprocess.Popen(
+                    [
+                        program,
+                        f"--config.file={file}",
+                        f"--web.listen-address=127.0.0.1:{port}",
+                        f"--storage.tsdb.path={tmp_path / 'data'}",
+                    ],
+                    stdout=log,
+                    stderr=log,
+                )
+            try:
+                async with asyncio.timeout(120):
+                    while "unknown" in (
+                        found := await asyncio.to_thread(_targets, port)
+                    ).values() or (len(found) < len(ways)):
+                        await asyncio.sleep(0.1)
+            finally:
+                process.terminate()
+                await asyncio.to_thread(process.wait)
+            good = {name for name, health in found.items() if health == "up"}
+            assert good == set(ways) - {"nobody", "wrong"}, found
+
+    with identity_server() as identity:
+        asyncio.run(main())

@@ -155,13 +155,10 @@ def test_metrics_of_the_client_library_are_documented(cluster: LocalCluster) -> 
     assert added == set(re.findall(r"^\| `((?:process|python)_\w+)`", document(), re.MULTILINE))
 
 
-def test_errors_are_counted_by_name(cluster: LocalCluster) -> None:
-    async def again() -> None:
-        async with pegel.AsyncClient(cluster.bootstrap) as client:
-            with pytest.raises(pegel.PegelError):
-                await client.create_topic("orders", partitions=1, replication=1)
-
-    asyncio.run(again())
+async def test_errors_are_counted_by_name(cluster: LocalCluster) -> None:
+    async with pegel.AsyncClient(cluster.bootstrap) as client:
+        with pytest.raises(pegel.PegelError):
+            await client.create_topic("orders", partitions=1, replication=1)
     found = values(cluster, "pegel_request_errors_total")
     assert found["CreateTopics,TOPIC_ALREADY_EXISTS"] == 1
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import re
 from fnmatch import fnmatchcase
 from typing import Any
@@ -119,14 +118,11 @@ def test_type_checkers_see_the_same_exports() -> None:
     assert formatted(exports(), EXPORTS) == EXPORTS.read_text(), "run `make facade`"
 
 
-def test_plumbing_stays_callable_with_a_warning() -> None:
-    async def program() -> None:
-        async with pegel.AsyncClient() as client:
-            producer = client.producer()
-            with pytest.warns(DeprecationWarning, match="Producer.partitions_now is deprecated"):
-                assert producer.partitions_now("orders") is None
-
-    asyncio.run(program())
+async def test_plumbing_stays_callable_with_a_warning() -> None:
+    async with pegel.AsyncClient() as client:
+        producer = client.producer()
+        with pytest.warns(DeprecationWarning, match="Producer.partitions_now is deprecated"):
+            assert producer.partitions_now("orders") is None
 
 
 def test_the_manual_names_nothing_deprecated() -> None:

@@ -137,17 +137,13 @@ def test_a_stalled_consumer_is_reported(monkeypatch: pytest.MonkeyPatch) -> None
     assert "is stuck at offset -1" in asyncio.run(main(*[Fault.SILENCE] * 1000))
 
 
-def test_an_empty_topic_is_read_to_its_end(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_empty_topic_is_read_to_its_end(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(load_module, "READ_WAIT", 0.2)
-
-    async def main() -> None:
-        async with FakeCluster() as fake:
-            fake.add_topic("t", 2)
-            load = Load(fake.bootstrap, "t", 2, "0")
-            await load._read_everything()
-            assert load.history.final == {("t", 0): [], ("t", 1): []}
-
-    asyncio.run(main())
+    async with FakeCluster() as fake:
+        fake.add_topic("t", 2)
+        load = Load(fake.bootstrap, "t", 2, "0")
+        await load._read_everything()
+        assert load.history.final == {("t", 0): [], ("t", 1): []}
 
 
 def test_a_partition_without_acknowledgements_is_one_gap() -> None:

@@ -19,40 +19,34 @@ def test_each_producer_has_its_own_transactional_id() -> None:
     assert transactional_id("t") != transactional_id("t", 1)
 
 
-def test_lost_committed_records_are_detected() -> None:
-    async def main() -> tuple[list[str], list[str]]:
-        async with FakeCluster() as fake:
-            copying = TransactionalCopy(fake.bootstrap, "t", 1, "0")
-            fake.add_topic(copying.target)
-            one = copying.ledger.begin("0/1/1")
-            one.written, one.outcome = {b"x": (copying.target, 0)}, TransactionOutcome.COMMITTED
-            return tuple(  # type: ignore[return-value]
-                await asyncio.gather(
-                    *(
-                        asyncio.to_thread(copying.findings, deletes_old=deletes_old)
-                        for deletes_old in (False, True)
-                    )
+async def test_lost_committed_records_are_detected() -> None:
+    async with FakeCluster() as fake:
+        copying = TransactionalCopy(fake.bootstrap, "t", 1, "0")
+        fake.add_topic(copying.target)
+        one = copying.ledger.begin("0/1/1")
+        one.written, one.outcome = {b"x": (copying.target, 0)}, TransactionOutcome.COMMITTED
+        kept, deleted = tuple(  # type: ignore[return-value]
+            await asyncio.gather(
+                *(
+                    asyncio.to_thread(copying.findings, deletes_old=deletes_old)
+                    for deletes_old in (False, True)
                 )
             )
-
-    kept, deleted = asyncio.run(main())
+        )
     assert kept == ["transactions: lost: b'x' of 0/1/1, which was committed"]
     assert deleted == []
 
 
-def test_a_stalled_consumer_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_stalled_consumer_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "COPIED_WITHIN", 0.0)
-
-    async def main() -> str:
-        async with FakeCluster() as fake:
-            copying = TransactionalCopy(fake.bootstrap, "t", 1, "0")
-            async with module.pegel.AsyncClient(fake.bootstrap) as client:
-                fake.add_topic("t")
-                await client.send("t", b"never copied")
-                await copying._until_copied(client)
-            return copying.failed
-
-    assert "t-0 is copied to 0 of 1" in asyncio.run(main())
+    async with FakeCluster() as fake:
+        copying = TransactionalCopy(fake.bootstrap, "t", 1, "0")
+        async with module.pegel.AsyncClient(fake.bootstrap) as client:
+            fake.add_topic("t")
+            await client.send("t", b"never copied")
+            await copying._until_copied(client)
+        found = copying.failed
+    assert "t-0 is copied to 0 of 1" in found
 
 
 def test_abandoned_transactions_end() -> None:

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel.cluster.network.connection import Connection
 from pegel.errors import ConnectionFailedError, RequestTimeoutError, UnsupportedVersionError
 from pegel.protocol.messages.find_coordinator import (
@@ -21,8 +21,8 @@ QUESTION = FindCoordinatorRequest(key_type=0, coordinator_keys=["g"])
 
 
 @pytest.mark.parametrize("asks", [1, 2])
-def test_the_newest_common_version_is_used_with_and_without_a_socket(asks: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_newest_common_version_is_used_with_and_without_a_socket(asks: int) -> None:
+    async with running_node() as node:
         broker = node.node.broker
         assert broker is not None
         peers = broker.peers
@@ -33,11 +33,9 @@ def test_the_newest_common_version_is_used_with_and_without_a_socket(asks: int) 
         assert [one.key for one in answer.coordinators] == ["g"]
         await peers.close()
 
-    run(main)
 
-
-def test_an_unreachable_or_outdated_broker_is_an_error() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_an_unreachable_or_outdated_broker_is_an_error() -> None:
+    async with running_node() as node:
         broker = node.node.broker
         assert broker is not None
         peers = InterBrokerClient(broker.world, 2, lambda: broker.image, broker.peers._here)
@@ -47,13 +45,10 @@ def test_an_unreachable_or_outdated_broker_is_an_error() -> None:
             await peers.ask(broker.node_id, QUESTION, 10.0, min_version=7)
         await peers.close()
 
-    run(main)
 
-
-def test_a_marker_that_timed_out_does_not_arrive_later() -> None:
+async def test_a_marker_that_timed_out_does_not_arrive_later() -> None:
     """By then its transaction may be over, and the producer's next one may have begun."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         broker = node.node.broker
         assert broker is not None
         peers = InterBrokerClient(broker.world, 2, lambda: broker.image, broker.peers._here)
@@ -67,14 +62,11 @@ def test_a_marker_that_timed_out_does_not_arrive_later() -> None:
                 assert len(withdrawn) == isinstance(question, WriteTxnMarkersRequest)
         await peers.close()
 
-    run(main)
-
 
 @pytest.mark.parametrize("returns", [1, 2, 3])
-def test_connections_to_a_broker_that_was_away_are_replaced(returns: int) -> None:
+async def test_connections_to_a_broker_that_was_away_are_replaced(returns: int) -> None:
     """Its host may have another address now, and nobody answers at the old one."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         broker = node.node.broker
         assert broker is not None
         image, one = broker.image, broker.image.brokers[broker.node_id]
@@ -96,5 +88,3 @@ def test_connections_to_a_broker_that_was_away_are_replaced(returns: int) -> Non
             assert len(closed) == (returns in {1, 2}), "also if this broker itself was away"
         await peers.ask(1, QUESTION, 10.0)
         await peers.close()
-
-    run(main)

@@ -125,131 +125,107 @@ async def leading() -> AsyncIterator[tuple[Broker, Replicas]]:
         await broker.verification.close()
 
 
-def test_one_verification_serves_all_waiting_batches() -> None:
-    async def main() -> None:
-        async with leading() as (broker, replicas):
-            asked = [broker.produce(n) for n in range(3)]
-            there = broker.produce(0, partition=1)
-            other = broker.produce(0, producer=TransactionalProducer("u", 8, 0, joins=False))
-            plain = await replicas.produce(1, b"plain")
-            assert plain.base_offset == 0, "nobody else waits"
-            await turns()
-            ((message, answer),) = broker.coordinator.asked
-            told = [(t.transactional_id, t.verify_only) for t in message.transactions]
-            assert told == [("t", False), ("u", True)]
-            (topic,) = message.transactions[0].topics
-            assert (topic.name, topic.partitions) == (TOPIC, [0, 1])
-            asked.append(broker.produce(3))
-            answer.set_result(ErrorCode.NONE)
-            assert [(await a).base_offset for a in asked] == [1, 2, 3, 4]
-            assert ((await there).base_offset, (await other).base_offset) == (0, 5)
-            assert (await broker.produce(4)).base_offset == 6, "it is open: nobody is asked"
-            assert len(broker.coordinator.asked) == 1
-
-    asyncio.run(main())
+async def test_one_verification_serves_all_waiting_batches() -> None:
+    async with leading() as (broker, replicas):
+        asked = [broker.produce(n) for n in range(3)]
+        there = broker.produce(0, partition=1)
+        other = broker.produce(0, producer=TransactionalProducer("u", 8, 0, joins=False))
+        plain = await replicas.produce(1, b"plain")
+        assert plain.base_offset == 0, "nobody else waits"
+        await turns()
+        ((message, answer),) = broker.coordinator.asked
+        told = [(t.transactional_id, t.verify_only) for t in message.transactions]
+        assert told == [("t", False), ("u", True)]
+        (topic,) = message.transactions[0].topics
+        assert (topic.name, topic.partitions) == (TOPIC, [0, 1])
+        asked.append(broker.produce(3))
+        answer.set_result(ErrorCode.NONE)
+        assert [(await a).base_offset for a in asked] == [1, 2, 3, 4]
+        assert ((await there).base_offset, (await other).base_offset) == (0, 5)
+        assert (await broker.produce(4)).base_offset == 6, "it is open: nobody is asked"
+        assert len(broker.coordinator.asked) == 1
 
 
-def test_a_verification_overtaken_by_a_marker_admits_no_batch() -> None:
-    async def main() -> None:
-        async with leading() as (broker, replicas):
-            late = broker.produce(0)
-            await turns()
-            broker.manager.end_transaction(
-                TOPIC, 0, EndMarker(7, 4, False, 0), transaction_version=2, timeout_ms=TIMEOUT_MS
-            )
-            broker.coordinator.asked[0][1].set_result(ErrorCode.NONE)
-            assert (await late).error is ErrorCode.INVALID_PRODUCER_EPOCH
-            assert replicas.members[1].log.log_end_offset == 1
-
-    asyncio.run(main())
+async def test_a_verification_overtaken_by_a_marker_admits_no_batch() -> None:
+    async with leading() as (broker, replicas):
+        late = broker.produce(0)
+        await turns()
+        broker.manager.end_transaction(
+            TOPIC, 0, EndMarker(7, 4, False, 0), transaction_version=2, timeout_ms=TIMEOUT_MS
+        )
+        broker.coordinator.asked[0][1].set_result(ErrorCode.NONE)
+        assert (await late).error is ErrorCode.INVALID_PRODUCER_EPOCH
+        assert replicas.members[1].log.log_end_offset == 1
 
 
-def test_batches_rejected_for_now_are_retried_in_order() -> None:
-    async def main() -> None:
-        async with leading() as (broker, _):
-            assert (
-                await broker.produce(0, producer=CLAIM._replace(transactional_id="nowhere"))
-            ).error
-            first, second = broker.produce(0), broker.produce(1)
-            await turns()
-            broker.coordinator.asked[0][1].set_exception(ConnectionFailedError("gone"))
-            errors = {(await first).error, (await second).error}
-            assert errors == {ErrorCode.NOT_ENOUGH_REPLICAS}
-            second = broker.produce(1)  # it is quicker than the one before it
-            await turns()
-            broker.coordinator.asked[1][1].set_result(ErrorCode.NONE)
-            assert (await second).error is ErrorCode.NOT_ENOUGH_REPLICAS
-            in_order = [broker.produce(n) for n in (0, 1)]
-            await turns()
-            broker.coordinator.asked[2][1].set_result(ErrorCode.NONE)
-            assert [(await each).base_offset for each in in_order] == [0, 1]
-
-    asyncio.run(main())
+async def test_batches_rejected_for_now_are_retried_in_order() -> None:
+    async with leading() as (broker, _):
+        assert (await broker.produce(0, producer=CLAIM._replace(transactional_id="nowhere"))).error
+        first, second = broker.produce(0), broker.produce(1)
+        await turns()
+        broker.coordinator.asked[0][1].set_exception(ConnectionFailedError("gone"))
+        errors = {(await first).error, (await second).error}
+        assert errors == {ErrorCode.NOT_ENOUGH_REPLICAS}
+        second = broker.produce(1)  # it is quicker than the one before it
+        await turns()
+        broker.coordinator.asked[1][1].set_result(ErrorCode.NONE)
+        assert (await second).error is ErrorCode.NOT_ENOUGH_REPLICAS
+        in_order = [broker.produce(n) for n in (0, 1)]
+        await turns()
+        broker.coordinator.asked[2][1].set_result(ErrorCode.NONE)
+        assert [(await each).base_offset for each in in_order] == [0, 1]
 
 
-def test_a_verification_ends_with_the_refusal_of_its_batch() -> None:
+async def test_a_verification_ends_with_the_refusal_of_its_batch() -> None:
     """The transaction may be ending by the time of the next one: only the coordinator knows."""
-
-    async def main() -> None:
-        async with leading() as (broker, _):
-            producer = CLAIM._replace(joins=False)
-            broker.manager.end_transaction(
-                TOPIC, 0, EndMarker(7, 3, False, 0), transaction_version=0, timeout_ms=TIMEOUT_MS
-            )
-            gap = broker.produce(3, producer=producer)
-            await turns()
-            broker.coordinator.asked[0][1].set_result(ErrorCode.NONE)
-            assert (await gap).error is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
-            after = broker.produce(4, producer=producer)
-            await turns()
-            broker.coordinator.asked[1][1].set_result(ErrorCode.CONCURRENT_TRANSACTIONS)
-            assert (await after).error is ErrorCode.NOT_ENOUGH_REPLICAS
-
-    asyncio.run(main())
+    async with leading() as (broker, _):
+        producer = CLAIM._replace(joins=False)
+        broker.manager.end_transaction(
+            TOPIC, 0, EndMarker(7, 3, False, 0), transaction_version=0, timeout_ms=TIMEOUT_MS
+        )
+        gap = broker.produce(3, producer=producer)
+        await turns()
+        broker.coordinator.asked[0][1].set_result(ErrorCode.NONE)
+        assert (await gap).error is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+        after = broker.produce(4, producer=producer)
+        await turns()
+        broker.coordinator.asked[1][1].set_result(ErrorCode.CONCURRENT_TRANSACTIONS)
+        assert (await after).error is ErrorCode.NOT_ENOUGH_REPLICAS
 
 
-def test_a_verification_lasts_until_large_batches_are_checked() -> None:
-    async def main() -> None:
-        async with leading() as (broker, replicas):
-            replicas.configure(compression_type="gzip")
-            replicas.tell()
-            asked = [broker.produce(n, size=SMALL_BYTES) for n in range(2)]
-            await turns()
-            broker.coordinator.asked[0][1].set_result(ErrorCode.NONE)
-            assert [(await each).error for each in asked] == [ErrorCode.NONE] * 2
-
-    asyncio.run(main())
+async def test_a_verification_lasts_until_large_batches_are_checked() -> None:
+    async with leading() as (broker, replicas):
+        replicas.configure(compression_type="gzip")
+        replicas.tell()
+        asked = [broker.produce(n, size=SMALL_BYTES) for n in range(2)]
+        await turns()
+        broker.coordinator.asked[0][1].set_result(ErrorCode.NONE)
+        assert [(await each).error for each in asked] == [ErrorCode.NONE] * 2
 
 
-def test_a_verification_that_times_out_is_still_used_for_the_retry() -> None:
-    async def main() -> None:
-        async with leading() as (broker, _):
-            assert (await broker.produce(0, timeout_ms=1)).error is ErrorCode.REQUEST_TIMED_OUT
-            broker.coordinator.asked[0][1].set_result(ErrorCode.NONE)
-            await turns()
-            again = await broker.produce(0)
-            assert (again.error, again.base_offset) == (ErrorCode.NONE, 0)
-
-    asyncio.run(main())
+async def test_a_verification_that_times_out_is_still_used_for_the_retry() -> None:
+    async with leading() as (broker, _):
+        assert (await broker.produce(0, timeout_ms=1)).error is ErrorCode.REQUEST_TIMED_OUT
+        broker.coordinator.asked[0][1].set_result(ErrorCode.NONE)
+        await turns()
+        again = await broker.produce(0)
+        assert (again.error, again.base_offset) == (ErrorCode.NONE, 0)
 
 
-def test_a_coordinator_verifies_before_it_writes_for_a_producer() -> None:
-    async def main() -> None:
-        async with leading() as (broker, replicas):
-            commit = encode_batch(
-                [b"x"], timestamps=WALL_MS, producer_id=7, producer_epoch=3, transactional=True
-            )
-            replica = replicas.members[1].replica()
-            write = broker.manager.append_for_all
-            assert write(replica, memoryview(commit))[0] is ErrorCode.INVALID_TXN_STATE
-            entered = asyncio.ensure_future(broker.verification.enter(replica, CLAIM, WALL_MS))
-            await turns()
-            broker.coordinator.asked[0][1].set_result(ErrorCode.NONE)
-            assert await entered is ErrorCode.NONE
-            assert write(replica, memoryview(commit)) == (ErrorCode.NONE, 1)
-            assert await broker.verification.enter(replica, CLAIM, WALL_MS) is ErrorCode.NONE
-
-    asyncio.run(main())
+async def test_a_coordinator_verifies_before_it_writes_for_a_producer() -> None:
+    async with leading() as (broker, replicas):
+        commit = encode_batch(
+            [b"x"], timestamps=WALL_MS, producer_id=7, producer_epoch=3, transactional=True
+        )
+        replica = replicas.members[1].replica()
+        write = broker.manager.append_for_all
+        assert write(replica, memoryview(commit))[0] is ErrorCode.INVALID_TXN_STATE
+        entered = asyncio.ensure_future(broker.verification.enter(replica, CLAIM, WALL_MS))
+        await turns()
+        broker.coordinator.asked[0][1].set_result(ErrorCode.NONE)
+        assert await entered is ErrorCode.NONE
+        assert write(replica, memoryview(commit)) == (ErrorCode.NONE, 1)
+        assert await broker.verification.enter(replica, CLAIM, WALL_MS) is ErrorCode.NONE
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from kafka.protocol.broker_version_data import infer_broker_version_from_api_versions
 
-from dev.support.node import NodeUnderTest, produce, records, run
+from dev.support.node import produce, records, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel.protocol.messages.create_acls import (
@@ -62,8 +62,8 @@ def test_clients_infer_a_release_whose_apis_we_have() -> None:
 
 
 @pytest.mark.parametrize("version", [0, 2, 3, 4])
-def test_feature_levels_are_reported_if_the_client_can_read_them(version: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_feature_levels_are_reported_if_the_client_can_read_them(version: int) -> None:
+    async with running_node() as node:
         client = await node.connect()
         asked = ApiVersionsRequest(client_software_name="a", client_software_version="1")
         answer = await client.ask(asked, version, ApiVersionsResponse)
@@ -87,11 +87,9 @@ def test_feature_levels_are_reported_if_the_client_can_read_them(version: int) -
         assert finalized == offered
         assert answer.finalized_features_epoch >= 0
 
-    run(main)
 
-
-def test_the_feature_level_is_that_of_the_release() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_feature_level_is_that_of_the_release() -> None:
+    async with running_node() as node:
         client = await node.connect()
 
         async def update(version: int, **levels: int) -> UpdateFeaturesResponse:
@@ -113,11 +111,9 @@ def test_the_feature_level_is_that_of_the_release() -> None:
             assert refused.error_code == ErrorCode.INVALID_UPDATE_VERSION
             assert why in (refused.error_message or "")
 
-    run(main)
 
-
-def test_acl_requests_without_an_authorizer_are_rejected() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_acl_requests_without_an_authorizer_are_rejected() -> None:
+    async with running_node() as node:
         client = await node.connect()
         described = await client.ask(DescribeAclsRequest(), 3, DescribeAclsResponse)
         assert described.error_code == ErrorCode.SECURITY_DISABLED
@@ -126,12 +122,10 @@ def test_acl_requests_without_an_authorizer_are_rejected() -> None:
         created = await client.ask(asked, 3, CreateAclsResponse)
         assert [r.error_code for r in created.results] == [ErrorCode.SECURITY_DISABLED] * 2
 
-    run(main)
-
 
 @pytest.mark.parametrize("users", [None, "alice:secret"])
-def test_delegation_tokens_are_not_supported(users: str | None) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_delegation_tokens_are_not_supported(users: str | None) -> None:
+    async with running_node(**({} if users is None else {"users": users})) as node:
         client = await node.connect()
         if users is not None:
             await log_in(client, "PLAIN", "alice", "secret")
@@ -143,11 +137,9 @@ def test_delegation_tokens_are_not_supported(users: str | None) -> None:
             else (ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED, "alice")
         )
 
-    run(main, **({} if users is None else {"users": users}))
 
-
-def test_listing_transactions_before_there_is_a_coordinator() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_listing_transactions_before_there_is_a_coordinator() -> None:
+    async with running_node() as node:
         client = await node.connect()
         asked = ListTransactionsRequest(state_filters=["Ongoing", "Huh"])
         listed = await client.ask(asked, 2, ListTransactionsResponse)
@@ -161,13 +153,10 @@ def test_listing_transactions_before_there_is_a_coordinator() -> None:
             ("a", ErrorCode.NOT_COORDINATOR),
         ]
 
-    run(main)
 
-
-def test_idempotent_producers_are_described(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_idempotent_producers_are_described(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(transactions, "TOLD_PER_TURN", 1)
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         for producer in ((7, 0, 0), (7, 0, 2), (5, 3, 0)):
@@ -186,11 +175,9 @@ def test_idempotent_producers_are_described(monkeypatch: pytest.MonkeyPatch) -> 
         unknown = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         assert (second.error_code, nowhere.partitions[0].error_code) == (unknown, unknown)
 
-    run(main)
 
-
-def test_resources_with_settings_are_listed() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_resources_with_settings_are_listed() -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
 
@@ -207,15 +194,11 @@ def test_resources_with_settings_are_listed() -> None:
         answer = await client.ask(unknown, 1, ListConfigResourcesResponse)
         assert answer.error_code == ErrorCode.UNSUPPORTED_VERSION
 
-    run(main)
 
-
-def test_unsupported_group_types_are_rejected_and_not_ignored() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_unsupported_group_types_are_rejected_and_not_ignored() -> None:
+    async with running_node() as node:
         client = await node.connect()
         beat = StreamsGroupHeartbeatRequest(group_id="g", member_id="m")
         answer = await client.ask(beat, 0, StreamsGroupHeartbeatResponse)
         assert answer.error_code == ErrorCode.INVALID_REQUEST
         assert "group.protocol=classic" in (answer.error_message or "")
-
-    run(main)

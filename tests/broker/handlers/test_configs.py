@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, produce, records, run
+from dev.support.node import RawClient, produce, records, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import alter_configs as full
 from pegel.protocol.messages import incremental_alter_configs as incremental
@@ -78,8 +78,8 @@ async def _until(client: RawClient, topic: str, key: str, value: str) -> None:
 
 
 @pytest.mark.parametrize("version", range(1, 5))
-def test_every_key_of_a_topic_is_described_with_its_source(version: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_every_key_of_a_topic_is_described_with_its_source(version: int) -> None:
+    async with running_node() as node:
         await node.create("t", retention_ms=1_000)
         client = await node.connect()
         (result,) = await _describe(client, (TOPIC, "t"), version=version)
@@ -96,11 +96,9 @@ def test_every_key_of_a_topic_is_described_with_its_source(version: int) -> None
             assert all(c.documentation for c in result.configs)
         assert not any(c.read_only or c.is_sensitive for c in result.configs)
 
-    run(main)
 
-
-def test_chosen_keys_and_missing_resources() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_chosen_keys_and_missing_resources() -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         good, missing, stranger, kind = await _describe(
@@ -118,11 +116,9 @@ def test_chosen_keys_and_missing_resources() -> None:
         assert missing.error_message
         assert stranger.error_message
 
-    run(main)
 
-
-def test_settings_from_the_start_of_a_broker_are_static_and_read_only() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_settings_from_the_start_of_a_broker_are_static_and_read_only() -> None:
+    async with running_node(num_partitions=3) as node:
         client = await node.connect()
         assert node.node.addresses.client is not None
         entry = await _one(client, BROKER, "1", "advertised.listeners")
@@ -135,11 +131,9 @@ def test_settings_from_the_start_of_a_broker_are_static_and_read_only() -> None:
         entry = await _one(client, BROKER, "1", "num.partitions")
         assert (entry.value, entry.config_source) == ("3", STATIC_CONFIG)
 
-    run(main, num_partitions=3)
 
-
-def test_a_cluster_wide_default_applies_to_topics() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_cluster_wide_default_applies_to_topics() -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         assert await _alter(client, (BROKER, "", [("message.max.bytes", SET, "5000")])) == [
@@ -161,11 +155,9 @@ def test_a_cluster_wide_default_applies_to_topics() -> None:
         answer = await produce(client, "t", records(b"x" * 6_000))
         assert answer.error_code == ErrorCode.MESSAGE_TOO_LARGE
 
-    run(main)
 
-
-def test_incremental_operations() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_incremental_operations() -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         for operation, value, expected in (
@@ -182,11 +174,9 @@ def test_incremental_operations() -> None:
         entry = await _one(client, TOPIC, "t", "cleanup.policy")
         assert entry.config_source == DEFAULT_CONFIG
 
-    run(main)
 
-
-def test_an_invalid_resource_does_not_affect_the_others() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_an_invalid_resource_does_not_affect_the_others() -> None:
+    async with running_node() as node:
         for name in ("a", "b", "c", "d", "e"):
             await node.create(name)
         client = await node.connect()
@@ -211,13 +201,10 @@ def test_an_invalid_resource_does_not_affect_the_others() -> None:
         ]
         await _until(client, "b", "retention.ms", "1234")
 
-    run(main)
 
-
-def test_kafkas_broker_settings_without_a_meaning_here_are_accepted() -> None:
+async def test_kafkas_broker_settings_without_a_meaning_here_are_accepted() -> None:
     """Tests and tools written for Kafka set keys that have no meaning here."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await node.connect()
         told = await _alter(client, (BROKER, "1", [("log.cleaner.threads", SET, "2")]))
         assert told == [(0, None)]
@@ -226,11 +213,9 @@ def test_kafkas_broker_settings_without_a_meaning_here_are_accepted() -> None:
         told = await _alter(client, (BROKER, "7", [("log.cleaner.threads", SET, "2")]))
         assert told[0][0] != 0
 
-    run(main)
 
-
-def test_validate_only_changes_nothing() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_validate_only_changes_nothing() -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         good: tuple[int, str, list[tuple[str, int, str | None]]]
@@ -243,12 +228,10 @@ def test_validate_only_changes_nothing() -> None:
         assert "retention.ms" in (message or "")
         assert (await _one(client, TOPIC, "t", "retention.ms")).config_source == DEFAULT_CONFIG
 
-    run(main)
-
 
 @pytest.mark.parametrize("version", range(3))
-def test_alter_configs_replaces_all_settings(version: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_alter_configs_replaces_all_settings(version: int) -> None:
+    async with running_node() as node:
         await node.create("t", retention_ms=5, segment_bytes=1_000_000)
         client = await node.connect()
         request = full.AlterConfigsRequest(
@@ -264,5 +247,3 @@ def test_alter_configs_replaces_all_settings(version: int) -> None:
         assert response.responses[0].error_code == 0
         await _until(client, "t", "retention.ms", "6")
         assert (await _one(client, TOPIC, "t", "segment.bytes")).config_source == DEFAULT_CONFIG
-
-    run(main)

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from dev.support.node import NodeUnderTest, produce, records, run
+from dev.support.node import produce, records, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.messages.api_versions import ApiVersionsRequest
@@ -137,10 +137,9 @@ def errors_in(value: Struct) -> Iterator[ErrorCode]:
 
 
 @pytest.mark.parametrize("page", PAGES)
-def test_every_request_of_a_page_is_answered(page: str) -> None:
+async def test_every_request_of_a_page_is_answered(page: str) -> None:
     asked, expected = PAGES[page]
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**{"offsets.topic.num.partitions": 1}) as node:
         await node.create("t")
         client = await node.connect()
         assert (await produce(client, "t", records(b"v"))).error_code == 0
@@ -149,5 +148,3 @@ def test_every_request_of_a_page_is_answered(page: str) -> None:
             version = advertised()[request.api_key].client_version
             answer = await client.ask(request, version, RESPONSES[request.api_key])
             assert set(errors_in(answer)) <= expected, answer
-
-    run(main, **{"offsets.topic.num.partitions": 1})

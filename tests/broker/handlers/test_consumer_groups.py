@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from dev.support.node import NodeUnderTest, RawClient, run
+from dev.support.node import RawClient, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.consumer_group_describe import (
     ConsumerGroupDescribeRequest,
@@ -57,8 +57,8 @@ async def describe(client: RawClient, group_id: str = "g") -> DescribedGroup:
     return (await client.ask(request, 1, ConsumerGroupDescribeResponse)).groups[0]
 
 
-def test_the_life_of_a_group() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_life_of_a_group() -> None:
+    async with running_node() as node:
         client = await node.connect()
         await node.create("t", 3)
         await find(client)
@@ -105,11 +105,9 @@ def test_the_life_of_a_group() -> None:
             "Group g not found.",
         )
 
-    run(main)
 
-
-def test_the_protocol_can_be_disabled_by_feature_level() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_protocol_can_be_disabled_by_feature_level() -> None:
+    async with running_node() as node:
         client = await node.connect()
         off = FeatureUpdateKey(feature="group.version", max_version_level=0, upgrade_type=2)
         request = UpdateFeaturesRequest(timeout_ms=10_000, feature_updates=[off])
@@ -118,5 +116,3 @@ def test_the_protocol_can_be_disabled_by_feature_level() -> None:
         assert refused.error_code == ErrorCode.UNSUPPORTED_VERSION
         assert "group.protocol=classic" in (refused.error_message or "")
         assert (await describe(client)).error_code == ErrorCode.UNSUPPORTED_VERSION
-
-    run(main)

@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 
-from dev.support.node import NodeUnderTest, produce, run
+from dev.support.node import NodeUnderTest, produce, running_node
 from pegel.protocol import dead_letters as names
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import delete_records as dr
@@ -109,8 +109,8 @@ async def problem(node: NodeUnderTest, words: str) -> None:
     await until(lambda: any(words in each.archiver.problem for each in shares(node).leaders()))
 
 
-def test_jobs_that_are_rejected_or_fail_too_often_get_a_letter() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_jobs_that_are_rejected_or_fail_too_often_get_a_letter() -> None:
+    async with running_node() as node:
         worker = await worker_of(node)
         await create_letters(node)
         batch = encode_batch(
@@ -143,11 +143,9 @@ def test_jobs_that_are_rejected_or_fail_too_often_get_a_letter() -> None:
         )
         assert shares(node).counters.dead_letters == 3
 
-    run(main)
 
-
-def test_by_default_a_letter_only_says_where_the_job_is() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_by_default_a_letter_only_says_where_the_job_is() -> None:
+    async with running_node() as node:
         worker = await worker_of(node, {COPY: "false"})
         await create_letters(node)
         await jobs(node, b"a")
@@ -155,15 +153,13 @@ def test_by_default_a_letter_only_says_where_the_job_is() -> None:
         await worker.say(0, 0, REJECT)
         assert [(letter.value, told(letter)[0]) for letter in await letters(node)] == [(None, 0)]
 
-    run(main)
-
 
 @pytest.mark.parametrize("limit", [{"max_message_bytes": 1_000}, {"segment_bytes": 1_000}])
-def test_a_job_that_is_too_large_gets_a_letter_without_a_copy(limit: dict[str, int]) -> None:
+async def test_a_job_that_is_too_large_gets_a_letter_without_a_copy(limit: dict[str, int]) -> None:
     """The second job would fit without the headers of its letter."""
     values = [Random(0).randbytes(size) for size in (300, 900, 300, 5_000, 300, 300)]
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         worker = await worker_of(node)
         await create_letters(node, **limit)
         await jobs(node, *values)
@@ -173,11 +169,9 @@ def test_a_job_that_is_too_large_gets_a_letter_without_a_copy(limit: dict[str, i
             (offset, value if len(value) == 300 else None) for offset, value in enumerate(values)
         ]
 
-    run(main)
 
-
-def test_a_job_waits_for_its_letter_and_holds_up_no_other() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_job_waits_for_its_letter_and_holds_up_no_other() -> None:
+    async with running_node() as node:
         worker = await worker_of(node)
         await jobs(node, b"a", b"b")
         await worker.take(most=1)
@@ -192,11 +186,9 @@ def test_a_job_waits_for_its_letter_and_holds_up_no_other() -> None:
         )
         assert [letter.value for letter in await letters(node)] == [b"a"]
 
-    run(main)
 
-
-def test_the_next_leader_writes_the_letters_that_are_due() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_next_leader_writes_the_letters_that_are_due() -> None:
+    async with running_node() as node:
         worker = await worker_of(node)
         await jobs(node, b"rejected", b"fails")
         await worker.take()
@@ -211,11 +203,9 @@ def test_the_next_leader_writes_the_letters_that_are_due() -> None:
             (1, 2, names.EXHAUSTED),
         ]
 
-    run(main)
 
-
-def test_no_letter_is_written_before_the_persister_knows_of_it() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_no_letter_is_written_before_the_persister_knows_of_it() -> None:
+    async with running_node() as node:
         worker = await worker_of(node)
         await create_letters(node)
         await jobs(node, b"a")
@@ -232,11 +222,9 @@ def test_no_letter_is_written_before_the_persister_knows_of_it() -> None:
             assert await saying == ErrorCode.NOT_LEADER_OR_FOLLOWER
         assert await letters(node) == []
 
-    run(main)
 
-
-def test_a_job_that_was_deleted_meanwhile_still_gets_its_letter() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_job_that_was_deleted_meanwhile_still_gets_its_letter() -> None:
+    async with running_node() as node:
         worker = await worker_of(node)
         await jobs(node, b"a", b"b", b"c")
         await worker.take()
@@ -251,11 +239,9 @@ def test_a_job_that_was_deleted_meanwhile_still_gets_its_letter() -> None:
         found = await letters(node)
         assert [(told(letter)[0], letter.value) for letter in found] == [(0, None), (2, b"c")]
 
-    run(main)
 
-
-def test_jobs_stop_waiting_if_the_group_wants_no_more_letters() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_jobs_stop_waiting_if_the_group_wants_no_more_letters() -> None:
+    async with running_node() as node:
         worker = await worker_of(node, {names.TOPIC_SETTING: "jobs"})
         await jobs(node, b"a")
         await worker.take()
@@ -265,26 +251,21 @@ def test_jobs_stop_waiting_if_the_group_wants_no_more_letters() -> None:
         await until(lambda: not shares(node).archiving())
         assert shares(node).counters.dead_letters == 0
 
-    run(main)
 
-
-def test_brokers_can_create_the_topic_and_demand_another_prefix() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_brokers_can_create_the_topic_and_demand_another_prefix() -> None:
+    async with running_node(
+        errors_deadletterqueue_auto_create_topics_enable="true",
+        errors_deadletterqueue_topic_name_prefix="",
+    ) as node:
         worker = await worker_of(node)
         await jobs(node, b"a")
         await worker.take()
         await worker.say(0, 0, REJECT)
         assert [letter.value for letter in await letters(node)] == [b"a"]
 
-    run(
-        main,
-        errors_deadletterqueue_auto_create_topics_enable="true",
-        errors_deadletterqueue_topic_name_prefix="",
-    )
 
-
-def test_a_topic_is_refused_if_it_would_never_get_letters() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_topic_is_refused_if_it_would_never_get_letters() -> None:
+    async with running_node() as node:
         internal = {names.TOPIC_SETTING: "__consumer_offsets"}
         assert "must not start with '__'" in await configure(node, RESOURCE_GROUP, "g", internal)
         update = uf.FeatureUpdateKey(feature="share.version", max_version_level=1, upgrade_type=2)
@@ -293,11 +274,9 @@ def test_a_topic_is_refused_if_it_would_never_get_letters() -> None:
         why = await configure(node, RESOURCE_GROUP, "g", {names.TOPIC_SETTING: LETTERS})
         assert "`pegel cluster features upgrade share.version`" in why
 
-    run(main)
 
-
-def test_a_group_can_forbid_renewals_and_takes_all_settings_of_kafka() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_group_can_forbid_renewals_and_takes_all_settings_of_kafka() -> None:
+    async with running_node() as node:
         settings = {
             "share.renew.acknowledge.enable": "false",
             "share.assignment.interval.ms": "1000",
@@ -308,5 +287,3 @@ def test_a_group_can_forbid_renewals_and_takes_all_settings_of_kafka() -> None:
         await worker.take()
         assert await worker.say(0, 0, RENEW) == ErrorCode.INVALID_RECORD_STATE
         assert await worker.say(0, 0, ACCEPT) == 0
-
-    run(main)

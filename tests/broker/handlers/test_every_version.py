@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import pegel_broker.node.installed  # noqa: F401 (registers all handlers)
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.codec import decode_response
 from pegel.protocol.messages import REQUESTS, RESPONSES
@@ -14,8 +14,8 @@ from pegel_broker.handlers.registry import advertised
 
 
 @pytest.mark.parametrize("api_key", sorted(advertised()), ids=lambda k: ApiKey(k).name)
-def test_each_version_is_answered(api_key: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_each_version_is_answered(api_key: int) -> None:
+    async with running_node() as node:
         info = advertised()[api_key]
         for version in range(info.min_version, info.max_version + 1):
             client = await node.connect()
@@ -29,5 +29,3 @@ def test_each_version_is_answered(api_key: int) -> None:
             answer = await client.ask(ApiVersionsRequest(), 0, ApiVersionsResponse)
             assert answer.error_code == 0
             client.close()
-
-    run(main)

@@ -7,7 +7,7 @@ from uuid import UUID
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, run
+from dev.support.node import RawClient, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel.protocol.messages.update_features import (
@@ -49,17 +49,15 @@ async def update(
     return await client.ask(request, version, UpdateFeaturesResponse)
 
 
-def test_a_new_cluster_uses_the_newest_transaction_version() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_new_cluster_uses_the_newest_transaction_version() -> None:
+    async with running_node() as node:
         client = await node.connect()
         assert await told(client) == ((0, 2), 2)
         assert await told(client, 3) == (None, 2)  # it could not read a range from 0 on
 
-    run(main)
 
-
-def test_the_version_can_be_changed_within_its_range() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_version_can_be_changed_within_its_range() -> None:
+    async with running_node() as node:
         client = await node.connect()
         refused = await update(client, 1)
         assert refused.error_code == ErrorCode.INVALID_UPDATE_VERSION
@@ -75,11 +73,9 @@ def test_the_version_can_be_changed_within_its_range() -> None:
         assert await told(client) == ((0, 2), 2)
         assert "versions 0-2" in ((await update(client, 3)).error_message or "")
 
-    run(main)
 
-
-def test_transactions_are_unavailable_until_all_brokers_support_them() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_transactions_are_unavailable_until_all_brokers_support_them() -> None:
+    async with running_node() as node:
         client = await node.connect()
         broker = node.node.broker
         assert broker is not None
@@ -112,5 +108,3 @@ def test_transactions_are_unavailable_until_all_brokers_support_them() -> None:
             broker.changed.clear()
             await broker.changed.wait()
         assert await told(client) == ((0, 2), 2)
-
-    run(main)

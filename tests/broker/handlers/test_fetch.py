@@ -15,7 +15,7 @@ from dev.support.node import (
     fetch_request,
     produce,
     records,
-    run,
+    running_node,
     size_of,
 )
 from pegel.protocol.errors import ErrorCode
@@ -54,8 +54,8 @@ def _offsets(data: PartitionData) -> list[int]:
 
 
 @pytest.mark.parametrize("version", range(4, 18))
-def test_every_version_reads_committed_records(version: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_every_version_reads_committed_records(version: int) -> None:
+    async with running_node() as node:
         client = await _filled(node)
         by_id = version >= 13
         request = fetch_request(
@@ -71,32 +71,26 @@ def test_every_version_reads_committed_records(version: int) -> None:
         assert (data.error_code, data.high_watermark, data.last_stable_offset) == (0, 5, 5)
         assert _offsets(data) == [1, 2, 3, 4]
 
-    run(main)
 
-
-def test_the_first_batch_is_complete_even_beyond_the_size_limits() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_first_batch_is_complete_even_beyond_the_size_limits() -> None:
+    async with running_node() as node:
         client = await _filled(node, 3)
         request = fetch_request("t", 0, 0, 0, max_bytes=1, partition_max_bytes=1)
         found = await fetch(client, request)
         assert [_offsets(p) for p in found] == [[0], [], []]
         assert [size_of(p) for p in found] == [BATCH, 0, 0]
 
-    run(main)
 
-
-def test_only_the_first_partition_with_data_may_exceed_the_limit() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_only_the_first_partition_with_data_may_exceed_the_limit() -> None:
+    async with running_node() as node:
         client = await _filled(node, 3)
         request = fetch_request("t", 5, 2, 2, max_bytes=1, partition_max_bytes=1)
         found = await fetch(client, request)
         assert [_offsets(p) for p in found] == [[], [2], []]
 
-    run(main)
 
-
-def test_limits_per_partition_and_per_response() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_limits_per_partition_and_per_response() -> None:
+    async with running_node() as node:
         client = await _filled(node, 3)
         by_partition = fetch_request("t", 0, 0, 0, partition_max_bytes=2 * BATCH)
         assert [_offsets(p) for p in await fetch(client, by_partition)] == [[0, 1]] * 3
@@ -111,22 +105,18 @@ def test_limits_per_partition_and_per_response() -> None:
         assert [p.partition_index for p in found] == [2, 1, 0]
         assert size_of(found[0]) == 5 * BATCH
 
-    run(main)
 
-
-def test_an_offset_within_a_batch_returns_the_whole_batch() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_an_offset_within_a_batch_returns_the_whole_batch() -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         await produce(client, "t", records(*[b"x"] * 10))
         found = await fetch(client, fetch_request("t", 7, partition_max_bytes=1))
         assert _offsets(found[0]) == [0]
 
-    run(main)
 
-
-def test_offsets_out_of_range_and_the_end() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_offsets_out_of_range_and_the_end() -> None:
+    async with running_node() as node:
         client = await _filled(node)
         for offset, error in (
             (-1, ErrorCode.OFFSET_OUT_OF_RANGE),
@@ -138,11 +128,9 @@ def test_offsets_out_of_range_and_the_end() -> None:
             assert found[0].error_code == error
             assert size_of(found[0]) == 0
 
-    run(main)
 
-
-def test_records_above_the_high_watermark_are_not_returned() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_records_above_the_high_watermark_are_not_returned() -> None:
+    async with running_node() as node:
         client = await _filled(node)
         assert node.node.replicas is not None
         replica = node.node.replicas.replica("t", 0)
@@ -153,11 +141,9 @@ def test_records_above_the_high_watermark_are_not_returned() -> None:
             assert (found[0].error_code, found[0].high_watermark) == (0, 3)
             assert _offsets(found[0]) == batches
 
-    run(main)
 
-
-def test_unknown_topics_partitions_and_ids() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_unknown_topics_partitions_and_ids() -> None:
+    async with running_node() as node:
         client = await _filled(node)
         found = await fetch(client, fetch_request("nope", 0))
         assert found[0].error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -166,22 +152,18 @@ def test_unknown_topics_partitions_and_ids() -> None:
         found = await fetch(client, fetch_request("", 0, topic_id=UUID(int=9)), 13)
         assert found[0].error_code == ErrorCode.UNKNOWN_TOPIC_ID
 
-    run(main)
-
 
 @pytest.mark.parametrize("version", [9, 12])
-def test_epochs(version: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_epochs(version: int) -> None:
+    async with running_node() as node:
         client = await _filled(node)
         for epoch, error in ((0, 0), (-1, 0), (1, ErrorCode.UNKNOWN_LEADER_EPOCH)):
             found = await fetch(client, fetch_request("t", 0, current_leader_epoch=epoch), version)
             assert found[0].error_code == error
 
-    run(main)
 
-
-def test_a_long_poll_ends_with_data_an_error_or_a_timeout() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_long_poll_ends_with_data_an_error_or_a_timeout() -> None:
+    async with running_node() as node:
         client = await _filled(node)
         other = await node.connect()
         await client.send(fetch_request("t", 5, max_wait_ms=60_000), 12)
@@ -208,13 +190,10 @@ def test_a_long_poll_ends_with_data_an_error_or_a_timeout() -> None:
             ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         )
 
-    run(main)
 
-
-def test_existing_records_count_towards_min_bytes() -> None:
+async def test_existing_records_count_towards_min_bytes() -> None:
     """One partition has some data already, another receives the rest: together they are enough."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await _filled(node, 2)
         other = await node.connect()
         await client.send(fetch_request("t", 4, 5, max_wait_ms=60_000, min_bytes=2 * BATCH), 12)
@@ -222,8 +201,6 @@ def test_existing_records_count_towards_min_bytes() -> None:
         await produce(other, "t", records(b"x" * 1_000), partition=1)
         _, response = await client.receive(FetchResponse, 12)
         assert [_offsets(p) for p in response.responses[0].partitions] == [[4], [5]]
-
-    run(main)
 
 
 # -- sessions (KIP-227)
@@ -241,8 +218,8 @@ async def _session(
 
 
 @pytest.mark.parametrize("version", [7, 12, 13, 17])
-def test_an_incremental_fetch_returns_only_changes(version: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_an_incremental_fetch_returns_only_changes(version: int) -> None:
+    async with running_node() as node:
         client = await _filled(node, 3)
         by_id = version >= 13
         name = "" if by_id else "t"
@@ -266,13 +243,10 @@ def test_an_incremental_fetch_returns_only_changes(version: int) -> None:
         _, told = await _session(client, fetch_request(name, session=(session, 4)), version)
         assert list(told) == [2]
 
-    run(main)
 
-
-def test_a_client_with_a_replica_id_is_not_treated_as_a_follower() -> None:
+async def test_a_client_with_a_replica_id_is_not_treated_as_a_follower() -> None:
     """Only brokers are: a client may send any id, and another one in each session."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await _filled(node)
         for replica_id in (7, 8, 2**31 - 1):
             full = fetch_request("t", 5, session=(0, 0))
@@ -290,11 +264,9 @@ def test_a_client_with_a_replica_id_is_not_treated_as_a_follower() -> None:
         assert node.node.replicas is not None
         assert not node.node.replicas.follower_fetches._by_follower
 
-    run(main)
 
-
-def test_session_errors() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_session_errors() -> None:
+    async with running_node() as node:
         client = await _filled(node)
         session, _ = await _session(client, fetch_request("t", 5, session=(0, 0)))
         for asked, error in (
@@ -310,8 +282,6 @@ def test_session_errors() -> None:
         response = await client.ask(fetch_request("t", session=(session, 2)), 12, FetchResponse)
         assert response.error_code == ErrorCode.FETCH_SESSION_ID_NOT_FOUND
 
-    run(main)
-
 
 async def _again(node: NodeUnderTest) -> None:
     """Deletes topic t and creates it again."""
@@ -323,8 +293,8 @@ async def _again(node: NodeUnderTest) -> None:
     await node.create("t")
 
 
-def test_a_session_by_id_never_reads_a_recreated_topic() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_session_by_id_never_reads_a_recreated_topic() -> None:
+    async with running_node() as node:
         client = await _filled(node)
         old_id = node.topic_id("t")
         session, _ = await _session(
@@ -341,13 +311,10 @@ def test_a_session_by_id_never_reads_a_recreated_topic() -> None:
         _, told = await _session(client, forget, 13)
         assert [_offsets(p) for p in told.values()] == [[0, 1, 2]]
 
-    run(main)
 
-
-def test_a_topic_id_that_is_unknown_at_first_is_served_later() -> None:
+async def test_a_topic_id_that_is_unknown_at_first_is_served_later() -> None:
     """A follower may know a topic before its leader does."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await _filled(node)
         replicas = node.node.replicas
         assert replicas is not None
@@ -366,11 +333,9 @@ def test_a_topic_id_that_is_unknown_at_first_is_served_later() -> None:
         _, told = await _session(client, forget, 13)
         assert told == {}
 
-    run(main)
 
-
-def test_a_session_by_name_continues_with_a_recreated_topic() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_session_by_name_continues_with_a_recreated_topic() -> None:
+    async with running_node() as node:
         client = await _filled(node)
         session, _ = await _session(client, fetch_request("t", 0, session=(0, 0)))
         await _again(node)
@@ -383,13 +348,10 @@ def test_a_session_by_name_continues_with_a_recreated_topic() -> None:
         _, told = await _session(client, forget)
         assert told == {}
 
-    run(main)
 
-
-def test_a_session_uses_either_names_or_ids() -> None:
+async def test_a_session_uses_either_names_or_ids() -> None:
     """KIP-516: a request of the other kind gets FETCH_SESSION_TOPIC_ID_ERROR."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await _filled(node)
         session, _ = await _session(client, fetch_request("t", 5, session=(0, 0)))
         mixed = FetchRequest(
@@ -403,13 +365,10 @@ def test_a_session_uses_either_names_or_ids() -> None:
         response = await client.ask(mixed, 13, FetchResponse)
         assert response.error_code == ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR
 
-    run(main)
 
-
-def test_read_committed_consumers_get_the_list_of_aborted_transactions() -> None:
+async def test_read_committed_consumers_get_the_list_of_aborted_transactions() -> None:
     """Only a directory of Apache Kafka has such records."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await _filled(node)
         (log,) = [log for log in node.node.logs.logs() if log.topic == "t"]
         log.state.aborted = struct.pack(">hqqqq", 0, 7, 1, 3, 4)
@@ -419,5 +378,3 @@ def test_read_committed_consumers_get_the_list_of_aborted_transactions() -> None
             (data,) = await fetch(client, request)
             found = data.aborted_transactions
             assert expected == (found and [(a.producer_id, a.first_offset) for a in found])
-
-    run(main)

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, run
+from dev.support.node import RawClient, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_group_activity import (
     DescribeGroupActivityRequest,
@@ -39,8 +39,10 @@ async def member_of(kind: str, client: RawClient) -> tuple[str, str, int, int]:
 
 
 @pytest.mark.parametrize("kind", ["classic", "consumer", "share"])
-def test_a_member_whose_process_was_killed(kind: str) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_member_whose_process_was_killed(kind: str) -> None:
+    async with running_node(
+        group_initial_rebalance_delay_ms=0, offsets_topic_num_partitions=1
+    ) as node:
         await node.create("t")
         tool, client = await node.connect(), await node.connect()
         await classic.find(tool, "g", "workers")
@@ -60,11 +62,9 @@ def test_a_member_whose_process_was_killed(kind: str) -> None:
         assert isinstance(found, MemberActivity)
         assert found.member_id == member_id
 
-    run(main, group_initial_rebalance_delay_ms=0, offsets_topic_num_partitions=1)
 
-
-def test_a_rebalance_waits_for_members_that_do_not_wait() -> None:
-    async def main(node: NodeUnderTest, client: RawClient) -> None:
+async def test_a_rebalance_waits_for_members_that_do_not_wait() -> None:
+    async with classic.node_with_coordinator() as (node, client):
         joined = await classic.join(client)
         await classic.sync(client, joined)
         joining = asyncio.create_task(classic.join(await node.connect()))
@@ -75,11 +75,9 @@ def test_a_rebalance_waits_for_members_that_do_not_wait() -> None:
         assert list(rest.values()) == [-1]
         joining.cancel()
 
-    classic.run(main)
 
-
-def test_offsets_are_told_for_the_topics_that_matter() -> None:
-    async def main(node: NodeUnderTest, client: RawClient) -> None:
+async def test_offsets_are_told_for_the_topics_that_matter() -> None:
+    async with classic.node_with_coordinator() as (node, client):
         await node.create("other")
         while await classic.commit(client, 5, partition=1):
             pass
@@ -90,10 +88,10 @@ def test_offsets_are_told_for_the_topics_that_matter() -> None:
         while partition.unchanged_ms == 0:
             (partition,) = (await ask(client, "g", "t")).topics[0].partitions
 
-    classic.run(main)
 
-
-def test_offsets_are_gone_through_once_for_all_topics(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_offsets_are_gone_through_once_for_all_topics(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     passes = 0
     ordinary = OffsetTable.__iter__
 
@@ -102,7 +100,7 @@ def test_offsets_are_gone_through_once_for_all_topics(monkeypatch: pytest.Monkey
         passes += 1
         return ordinary(table)
 
-    async def main(node: NodeUnderTest, client: RawClient) -> None:
+    async with classic.node_with_coordinator() as (node, client):
         await node.create("other")
         for topic in ("t", "other"):
             while await classic.commit(client, 5, topic=topic):
@@ -114,6 +112,4 @@ def test_offsets_are_gone_through_once_for_all_topics(monkeypatch: pytest.Monkey
             ("other", 1),
             ("none", 0),
         ]
-
-    classic.run(main)
     assert passes == 1

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from unittest.mock import patch
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, produce, records
-from dev.support.node import run as run_node
+from dev.support.node import NodeUnderTest, RawClient, produce, records, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_topics import (
     CreatableTopic,
@@ -80,17 +81,17 @@ from tests.broker.coordinator.group.harness import subscription
 SETTINGS = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 3}
 
 
-def run(main, **settings: object) -> None:  # type: ignore[no-untyped-def]
-    """Runs it with a topic ``t`` of two partitions and a coordinator."""
-
-    async def body(node: NodeUnderTest) -> None:
+@asynccontextmanager
+async def node_with_coordinator(
+    **settings: object,
+) -> AsyncIterator[tuple[NodeUnderTest, RawClient]]:
+    """A node with a group coordinator and a topic ``t`` of two partitions, and a connection."""
+    merged = {**SETTINGS, **{k.replace("_", "."): v for k, v in settings.items()}}
+    async with running_node(**merged) as node:
         await node.create("t", partitions=2)
         client = await node.connect()
         await find(client, "g")
-        await main(node, client)
-
-    merged = {**SETTINGS, **{k.replace("_", "."): v for k, v in settings.items()}}
-    run_node(body, **merged)
+        yield node, client
 
 
 async def find(client: RawClient, *groups: str) -> FindCoordinatorResponse:
@@ -188,8 +189,8 @@ async def describe(client: RawClient, group: str = "g") -> DescribedGroup:
 
 
 @pytest.mark.parametrize("version", range(6))
-def test_finding_a_coordinator_creates_its_topic(version: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_finding_a_coordinator_creates_its_topic(version: int) -> None:
+    async with running_node(**SETTINGS) as node:
         client = await node.connect()
         request = FindCoordinatorRequest(key="g", coordinator_keys=["g", "h"])
         response = await client.ask(request, version, FindCoordinatorResponse)
@@ -203,11 +204,9 @@ def test_finding_a_coordinator_creates_its_topic(version: int) -> None:
         assert len(topic.partitions) == 3
         assert len(topic.partitions[0].replica_nodes) == 1  # of the three requested
 
-    run_node(main, **SETTINGS)
 
-
-def test_unsupported_coordinator_types_are_rejected() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_unsupported_coordinator_types_are_rejected() -> None:
+    async with running_node() as node:
         client = await node.connect()
         request = FindCoordinatorRequest(key_type=7, key="g", coordinator_keys=["g"])
         for version in (3, 4):
@@ -216,39 +215,31 @@ def test_unsupported_coordinator_types_are_rejected() -> None:
             assert (found.error_code, found.node_id) == (ErrorCode.INVALID_REQUEST, -1)
             assert "groups (key type 0)" in (found.error_message or "")
 
-    run_node(main)
 
-
-def test_many_simultaneous_clients_create_the_topic_once() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_many_simultaneous_clients_create_the_topic_once() -> None:
+    async with running_node(**SETTINGS) as node:
         clients = [await node.connect() for _ in range(20)]
         answers = await asyncio.gather(*(find(c, "g") for c in clients))
         assert {a.coordinators[0].error_code for a in answers} == {0}
 
-    run_node(main, **SETTINGS)
 
-
-def test_a_metadata_request_creates_the_internal_topic_with_its_settings() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_metadata_request_creates_the_internal_topic_with_its_settings() -> None:
+    async with running_node(**SETTINGS) as node:
         client = await node.connect()
         asked = MetadataRequest(topics=[MetadataRequestTopic(name="__consumer_offsets")])
         (topic,) = (await client.ask(asked, 12, MetadataResponse)).topics
         assert len(topic.partitions) == 3
 
-    run_node(main, **SETTINGS)
 
-
-def test_clients_cannot_write_to_the_internal_topic() -> None:
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+async def test_clients_cannot_write_to_the_internal_topic() -> None:
+    async with node_with_coordinator() as (_, client):
         answer = await produce(client, "__consumer_offsets", records(b"v", keys=[b"k"]))
         assert answer.error_code == ErrorCode.INVALID_TOPIC_EXCEPTION
         assert answer.error_message == "Cannot append to internal topic __consumer_offsets"
 
-    run(main)
 
-
-def test_there_is_no_coordinator_until_a_client_looks_for_one() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_there_is_no_coordinator_until_a_client_looks_for_one() -> None:
+    async with running_node() as node:
         client = await node.connect()
         assert (await join(client)).error_code == ErrorCode.NOT_COORDINATOR
         beat = await client.ask(HeartbeatRequest(group_id="g"), 4, HeartbeatResponse)
@@ -256,15 +247,13 @@ def test_there_is_no_coordinator_until_a_client_looks_for_one() -> None:
         listed = await client.ask(ListGroupsRequest(), 5, ListGroupsResponse)
         assert (listed.error_code, listed.groups) == (0, [])
 
-    run_node(main)
-
 
 # -- members
 
 
 @pytest.mark.parametrize("version", range(10))
-def test_a_member_joins_in_each_version(version: int) -> None:
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+async def test_a_member_joins_in_each_version(version: int) -> None:
+    async with node_with_coordinator() as (_, client):
         joined = await join(client, version=version)
         assert (joined.error_code, joined.generation_id) == (0, 1)
         assert joined.leader == joined.member_id
@@ -285,11 +274,9 @@ def test_a_member_joins_in_each_version(version: int) -> None:
             assert [m.error_code for m in left.members] == [0, ErrorCode.UNKNOWN_MEMBER_ID]
         assert (await describe(client)).group_state == "Empty"
 
-    run(main)
 
-
-def test_a_client_may_disconnect_while_it_joins() -> None:
-    async def main(node: NodeUnderTest, client: RawClient) -> None:
+async def test_a_client_may_disconnect_while_it_joins() -> None:
+    async with node_with_coordinator() as (node, client):
         joined = await join(client)
         await sync(client, joined)
         other = await node.connect()
@@ -304,13 +291,10 @@ def test_a_client_may_disconnect_while_it_joins() -> None:
         assert len(again.members) == 2  # its session timeout will remove it
         assert (await sync(client, again)).error_code == 0
 
-    run(main)
 
-
-def test_heartbeats_wait_while_the_coordinator_loads() -> None:
+async def test_heartbeats_wait_while_the_coordinator_loads() -> None:
     """aiokafka and others stop for good when a heartbeat returns an error that they do not know."""
-
-    async def main(node: NodeUnderTest, client: RawClient) -> None:
+    async with node_with_coordinator() as (node, client):
         joined = await join(client)
         await sync(client, joined)
         coordinators = node.node.broker.coordinators  # type: ignore[union-attr]
@@ -327,11 +311,9 @@ def test_heartbeats_wait_while_the_coordinator_loads() -> None:
         replica.ready = True
         assert (await client.ask(beat, 4, HeartbeatResponse)).error_code == 0
 
-    run(main)
 
-
-def test_a_group_with_an_empty_name_cannot_have_members() -> None:
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+async def test_a_group_with_an_empty_name_cannot_have_members() -> None:
+    async with node_with_coordinator() as (_, client):
         nameless = ErrorCode.INVALID_GROUP_ID
         joined = await join(client, "")
         assert joined.error_code == nameless
@@ -343,15 +325,13 @@ def test_a_group_with_an_empty_name_cannot_have_members() -> None:
         assert await commit(client, 42, group="") == 0
         assert (await fetch(client, ""))[1] == 42
 
-    run(main)
-
 
 # -- offsets
 
 
 @pytest.mark.parametrize("version", [7, 9])
-def test_a_fetch_of_stable_offsets_waits_for_pending_commits(version: int) -> None:
-    async def main(node: NodeUnderTest, client: RawClient) -> None:
+async def test_a_fetch_of_stable_offsets_waits_for_pending_commits(version: int) -> None:
+    async with node_with_coordinator() as (node, client):
         coordinators = node.node.broker.coordinators  # type: ignore[union-attr]
         groups = coordinators.groups
         partition = coordinators.group_partition("g")
@@ -383,12 +363,10 @@ def test_a_fetch_of_stable_offsets_waits_for_pending_commits(version: int) -> No
         found = answer.groups[0].topics if version >= 8 else answer.topics
         assert found[0].partitions[0].committed_offset == 2
 
-    run(main)
-
 
 @pytest.mark.parametrize("version", range(2, 10))
-def test_offsets_are_committed_and_fetched_in_each_version(version: int) -> None:
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+async def test_offsets_are_committed_and_fetched_in_each_version(version: int) -> None:
+    async with node_with_coordinator() as (_, client):
         assert await fetch(client, version=version) == (0, -1, -1, "")
         assert await commit(client, 42, version=version, metadata="mine") == 0
         epoch = 5 if version >= 6 else -1
@@ -396,11 +374,9 @@ def test_offsets_are_committed_and_fetched_in_each_version(version: int) -> None
             expected = epoch if fetch_version >= 5 else -1
             assert await fetch(client, version=fetch_version) == (0, 42, expected, "mine")
 
-    run(main)
 
-
-def test_null_topics_fetch_all_offsets_of_a_group() -> None:
-    async def main(node: NodeUnderTest, client: RawClient) -> None:
+async def test_null_topics_fetch_all_offsets_of_a_group() -> None:
+    async with node_with_coordinator() as (node, client):
         await node.create("u")
         for topic, partition in (("t", 1), ("u", 0), ("t", 0)):
             assert await commit(client, 7, topic=topic, partition=partition) == 0
@@ -416,11 +392,9 @@ def test_null_topics_fetch_all_offsets_of_a_group() -> None:
             found = [(t.name, [p.partition_index for p in t.partitions]) for t in topics]
             assert found == [("t", [0, 1]), ("u", [0])]
 
-    run(main)
 
-
-def test_offsets_too_large_for_a_batch_are_compressed() -> None:
-    async def main(node: NodeUnderTest, client: RawClient) -> None:
+async def test_offsets_too_large_for_a_batch_are_compressed() -> None:
+    async with node_with_coordinator() as (node, client):
         await node.create("many", partitions=300)
         partitions = [
             OffsetCommitRequestPartition(
@@ -433,11 +407,9 @@ def test_offsets_too_large_for_a_batch_are_compressed() -> None:
         response = await client.ask(request, 9, OffsetCommitResponse)
         assert {p.error_code for p in response.topics[0].partitions} == {0}
 
-    run(main)
 
-
-def test_an_offset_can_be_kept_for_the_longest_time_that_a_request_can_name() -> None:
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+async def test_an_offset_can_be_kept_for_the_longest_time_that_a_request_can_name() -> None:
+    async with node_with_coordinator() as (_, client):
         part = OffsetCommitRequestPartition(partition_index=0, committed_offset=9)
         request = OffsetCommitRequest(
             group_id="g",
@@ -448,11 +420,9 @@ def test_an_offset_can_be_kept_for_the_longest_time_that_a_request_can_name() ->
         assert response.topics[0].partitions[0].error_code == 0
         assert (await fetch(client))[1] == 9
 
-    run(main)
 
-
-def test_an_invalid_partition_does_not_affect_the_others() -> None:
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+async def test_an_invalid_partition_does_not_affect_the_others() -> None:
+    async with node_with_coordinator() as (_, client):
         unknown = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         assert await commit(client, 1, topic="nowhere") == unknown
         assert await commit(client, 1, partition=2) == unknown
@@ -468,11 +438,9 @@ def test_an_invalid_partition_does_not_affect_the_others() -> None:
         errors = [p.error_code for p in response.topics[0].partitions]
         assert errors == [0, unknown, 0]
 
-    run(main)
 
-
-def test_deleting_a_topic_deletes_its_offsets() -> None:
-    async def main(node: NodeUnderTest, client: RawClient) -> None:
+async def test_deleting_a_topic_deletes_its_offsets() -> None:
+    async with node_with_coordinator() as (_, client):
         assert await commit(client, 42) == 0
         gone = DeleteTopicsRequest(topics=[DeleteTopicState(name="t")], timeout_ms=10_000)
         await client.ask(gone, 6, DeleteTopicsResponse)
@@ -484,11 +452,9 @@ def test_deleting_a_topic_deletes_its_offsets() -> None:
         while (await fetch(client))[1] != -1:
             await asyncio.sleep(0)
 
-    run(main)
 
-
-def test_a_coordinator_without_a_lease_does_not_miss_the_deletion_of_a_topic() -> None:
-    async def main(node: NodeUnderTest, client: RawClient) -> None:
+async def test_a_coordinator_without_a_lease_does_not_miss_the_deletion_of_a_topic() -> None:
+    async with node_with_coordinator() as (node, client):
         assert await commit(client, 42) == 0
         with patch.object(ReplicaLog, "may_serve", False):
             gone = DeleteTopicsRequest(topics=[DeleteTopicState(name="t")], timeout_ms=10_000)
@@ -496,11 +462,9 @@ def test_a_coordinator_without_a_lease_does_not_miss_the_deletion_of_a_topic() -
             await node.create("t")
         assert (await fetch(client))[:2] == (0, -1)
 
-    run(main)
 
-
-def test_offsets_of_single_partitions_can_be_deleted() -> None:
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+async def test_offsets_of_single_partitions_can_be_deleted() -> None:
+    async with node_with_coordinator() as (_, client):
         assert await commit(client, 42) == 0
         wanted = OffsetDeleteRequest(
             group_id="g",
@@ -519,14 +483,12 @@ def test_offsets_of_single_partitions_can_be_deleted() -> None:
         response = await client.ask(wanted, 0, OffsetDeleteResponse)
         assert response.error_code == ErrorCode.GROUP_ID_NOT_FOUND
 
-    run(main)
-
 
 # -- tools
 
 
-def test_a_group_is_described_in_each_state() -> None:
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+async def test_a_group_is_described_in_each_state() -> None:
+    async with node_with_coordinator() as (_, client):
         assert (await describe(client, "nobody")).group_state == "Dead"
         missing = DescribeGroupsRequest(groups=["nobody"])
         (found,) = (await client.ask(missing, 6, DescribeGroupsResponse)).groups
@@ -544,11 +506,9 @@ def test_a_group_is_described_in_each_state() -> None:
         assert (member.client_id, member.client_host) == ("raw", "/127.0.0.1")
         assert (member.member_assignment, member.member_metadata) == (b"all", subscription("t"))
 
-    run(main)
 
-
-def test_groups_are_listed_by_state_and_type() -> None:
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+async def test_groups_are_listed_by_state_and_type() -> None:
+    async with node_with_coordinator() as (_, client):
         await commit(client, 1, group="idle")
         await sync(client, await join(client))
 
@@ -569,11 +529,9 @@ def test_groups_are_listed_by_state_and_type() -> None:
         (idle,) = (await client.ask(request, 5, ListGroupsResponse)).groups
         assert (idle.protocol_type, idle.group_type) == ("", "classic")
 
-    run(main)
 
-
-def test_groups_are_deleted_independently() -> None:
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+async def test_groups_are_deleted_independently() -> None:
+    async with node_with_coordinator() as (_, client):
         await commit(client, 1, group="idle")
         await sync(client, await join(client))
         request = DeleteGroupsRequest(groups_names=["g", "idle", "nobody"])
@@ -585,10 +543,8 @@ def test_groups_are_deleted_independently() -> None:
         ]
         assert await fetch(client, "idle") == (0, -1, -1, "")
 
-    run(main)
 
-
-def test_many_groups_are_deleted_a_few_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_many_groups_are_deleted_a_few_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(group_admin, "DELETED_AT_ONCE", 4)
     names = [f"group-{number}" for number in range(20)]
     delete, turn, deleted_in = GroupShard.delete_group, 0, Counter[int]()
@@ -597,8 +553,8 @@ def test_many_groups_are_deleted_a_few_at_a_time(monkeypatch: pytest.MonkeyPatch
         deleted_in[turn] += 1
         return delete(shard, group_id, handle)
 
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
-        nonlocal turn
+    monkeypatch.setattr(GroupShard, "delete_group", counted)
+    async with node_with_coordinator() as (_, client):
         for name in names:
             await commit(client, 1, group=name)
         request = DeleteGroupsRequest(groups_names=names)
@@ -607,21 +563,15 @@ def test_many_groups_are_deleted_a_few_at_a_time(monkeypatch: pytest.MonkeyPatch
             turn += 1
             await asyncio.sleep(0)
         assert [result.error_code for result in asked.result().results] == [0] * len(names)
-
-    monkeypatch.setattr(GroupShard, "delete_group", counted)
-    run(main)
     assert max(deleted_in.values()) == 2
 
 
-def test_a_thousand_groups_can_be_listed_and_described() -> None:
+async def test_a_thousand_groups_can_be_listed_and_described() -> None:
     names = [f"group-{n:04}" for n in range(1_000)]
-
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+    async with node_with_coordinator() as (_, client):
         for name in names:
             assert await commit(client, 1, group=name) == 0
         listed = await client.ask(ListGroupsRequest(), 5, ListGroupsResponse)
         assert [g.group_id for g in listed.groups] == names
         described = await client.ask(DescribeGroupsRequest(groups=names), 5, DescribeGroupsResponse)
         assert [g.group_state for g in described.groups] == ["Empty"] * 1_000
-
-    run(main)

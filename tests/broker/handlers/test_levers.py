@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_topics import (
     CreatableTopic,
@@ -47,11 +47,10 @@ from pegel_controller.metadata.rights import key_of, record_of
 from pegel_controller.rpc import messages as m
 
 
-def test_a_topic_requested_repeatedly_is_described_once() -> None:
+async def test_a_topic_requested_repeatedly_is_described_once() -> None:
     """Describing a topic with many partitions 10,000 times blocks the event loop for half a
     minute."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("t", 3)
         client = await node.connect()
         for asked in (
@@ -62,13 +61,12 @@ def test_a_topic_requested_repeatedly_is_described_once() -> None:
             (topic,) = (await client.ask(request, 12, MetadataResponse)).topics
             assert len(topic.partitions) == 3
 
-    run(main)
 
-
-def test_the_topics_created_by_one_request_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_the_topics_created_by_one_request_are_limited(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(metadata, "AUTO_CREATED_TOPICS_MAX", 2)
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await node.connect()
         names = [MetadataRequestTopic(name=f"new-{n}") for n in (0, 0, 1, 2, 3)]
         request = MetadataRequest(topics=names, allow_auto_topic_creation=True)
@@ -78,11 +76,9 @@ def test_the_topics_created_by_one_request_are_limited(monkeypatch: pytest.Monke
             errors = [t.error_code for t in answer.topics]
             assert errors == [0] * known + [missing] * (4 - known)
 
-    run(main)
 
-
-def test_a_group_requested_repeatedly_is_described_once() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_group_requested_repeatedly_is_described_once() -> None:
+    async with running_node() as node:
         client = await node.connect()
         wanted = DescribeGroupsRequest(groups=["g", "h", "g"])
         described = await client.ask(wanted, 5, DescribeGroupsResponse)
@@ -91,10 +87,8 @@ def test_a_group_requested_repeatedly_is_described_once() -> None:
         fetched = await client.ask(OffsetFetchRequest(groups=groups), 9, OffsetFetchResponse)
         assert [g.group_id for g in fetched.groups] == ["g", "h"]
 
-    run(main)
 
-
-def test_describing_many_resources_does_not_block_the_event_loop(
+async def test_describing_many_resources_does_not_block_the_event_loop(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     count = 3 * RESOURCES_PER_TURN
@@ -110,7 +104,7 @@ def test_describing_many_resources_does_not_block_the_event_loop(
 
     monkeypatch.setattr(configs, "_describe", describe)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await node.connect()
         names = [f"t{n}" for n in range(count)] * 2
         resources = [
@@ -121,12 +115,10 @@ def test_describing_many_resources_does_not_block_the_event_loop(
             DescribeConfigsRequest(resources=resources), 4, DescribeConfigsResponse
         )
         assert [r.resource_name for r in answer.results] == described == names[:count]
-
-    run(main)
     assert turns == [RESOURCES_PER_TURN * n for n in (1, 2, 3)]
 
 
-def test_reporting_many_new_topics_does_not_block_the_event_loop(
+async def test_reporting_many_new_topics_does_not_block_the_event_loop(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Each result contains thirty settings."""
@@ -143,18 +135,18 @@ def test_reporting_many_new_topics_does_not_block_the_event_loop(
 
     monkeypatch.setattr(topics, "_configs", configs_of)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await node.connect()
         names = [f"t{n}" for n in range(count)]
         wanted = [CreatableTopic(name=n, num_partitions=1, replication_factor=1) for n in names]
         answer = await client.ask(CreateTopicsRequest(topics=wanted), 7, CreateTopicsResponse)
         assert [t.name for t in answer.topics] == told == names
-
-    run(main)
     assert max(b - a for a, b in itertools.pairwise([0, *turns])) <= CREATED_PER_TURN
 
 
-def test_listing_many_acls_does_not_block_the_event_loop(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_listing_many_acls_does_not_block_the_event_loop(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """Writing the longest list takes longer than a broker may go without a heartbeat."""
     monkeypatch.setattr(acls, "RULES_PER_TURN", 2)
     rules = [Rule(2, 3, f"t{n // 2}", "User:a", f"10.0.0.{n}", 3, 3) for n in range(9)]
@@ -170,20 +162,17 @@ def test_listing_many_acls_does_not_block_the_event_loop(monkeypatch: pytest.Mon
         host_filter=None,
     )
 
-    async def main() -> None:
-        listing = acls.describe_acls(Request(broker, asked, 3, None, "?"))  # type: ignore[arg-type]
-        turns = 0
-        while True:
-            try:
-                listing.send(None)
-            except StopIteration as end:
-                told = [(r.resource_name, a.host) for r in end.value.resources for a in r.acls]
-                break
-            turns += 1
-        assert told == [(rule.name, rule.host) for rule in rules]
-        assert turns == 8
-
-    asyncio.run(main())
+    listing = acls.describe_acls(Request(broker, asked, 3, None, "?"))  # type: ignore[arg-type]
+    turns = 0
+    while True:
+        try:
+            listing.send(None)
+        except StopIteration as end:
+            told = [(r.resource_name, a.host) for r in end.value.resources for a in r.acls]
+            break
+        turns += 1
+    assert told == [(rule.name, rule.host) for rule in rules]
+    assert turns == 8
 
 
 class _Counted(str):

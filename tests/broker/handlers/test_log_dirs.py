@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dev.support.node import NodeUnderTest, produce, records, run
+from dev.support.node import produce, records, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_replica_log_dirs import (
     AlterReplicaLogDir,
@@ -17,8 +17,8 @@ from pegel.protocol.messages.describe_log_dirs import (
 )
 
 
-def test_log_directories() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_log_directories() -> None:
+    async with running_node() as node:
         await node.create("t", 2)
         client = await node.connect()
         data = records(b"x" * 500)
@@ -38,11 +38,9 @@ def test_log_directories() -> None:
         found = [p.partition_index for t in response.results[0].topics for p in t.partitions]
         assert found == [1]
 
-    run(main)
 
-
-def test_replicas_do_not_move_between_log_directories() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_replicas_do_not_move_between_log_directories() -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         assert node.node.broker is not None
@@ -57,5 +55,3 @@ def test_replicas_do_not_move_between_log_directories() -> None:
         assert await move(directory.path) == 0
         assert await move("/nowhere") == ErrorCode.LOG_DIR_NOT_FOUND
         assert await move(directory.path, "nobody") == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-
-    run(main)

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from tests.broker.handlers.test_configs import _alter, _describe
 
 LOGGER, METRICS, BROKER = 8, 16, 4
@@ -23,8 +23,8 @@ def _levels_are_left_as_they_were() -> Iterator[None]:
         logging.getLogger(name).setLevel(level)
 
 
-def test_a_level_can_be_set_described_and_reset() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_level_can_be_set_described_and_reset() -> None:
+    async with running_node() as node:
         client = await node.connect()
         assert await _alter(client, (LOGGER, "1", [(NAME, SET, "DEBUG")])) == [(0, None)]
         assert logging.getLogger(NAME).isEnabledFor(logging.DEBUG)
@@ -34,8 +34,6 @@ def test_a_level_can_be_set_described_and_reset() -> None:
         assert told == [(0, None)]
         assert await _alter(client, (LOGGER, "1", [(NAME, DELETE, None)])) == [(0, None)]
         assert logging.getLogger(NAME).level == logging.NOTSET
-
-    run(main)
 
 
 @pytest.mark.parametrize(
@@ -49,31 +47,27 @@ def test_a_level_can_be_set_described_and_reset() -> None:
         ("2", ("root", SET, "INFO"), 42),
     ],
 )
-def test_an_invalid_level_changes_nothing(
+async def test_an_invalid_level_changes_nothing(
     broker: str, operation: tuple[str, int, str | None], error: int
 ) -> None:
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await node.connect()
         good = (BROKER, "1", [("log.retention.ms", SET, "5000")])
         told = await _alter(client, (LOGGER, broker, [(NAME, SET, "DEBUG"), operation]), good)
         assert [code for code, _ in told] == [error, 0]
         assert logging.getLogger(NAME).level == logging.NOTSET
 
-    run(main)
 
-
-def test_resources_without_settings() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_resources_without_settings() -> None:
+    async with running_node() as node:
         client = await node.connect()
         found, unnamed = await _describe(client, (METRICS, "x"), (METRICS, ""))
         assert (found.error_code, found.configs) == (0, [])
         assert unnamed.error_code == 42
 
-    run(main)
 
-
-def test_secret_and_unknown_settings_are_not_shown() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_secret_and_unknown_settings_are_not_shown() -> None:
+    async with running_node() as node:
         client = await node.connect()
         change = [("a.plug-ins.password", SET, "secret"), ("num.io.threads", SET, "9")]
         assert await _alter(client, (BROKER, "1", change), (BROKER, "", change)) == [(0, None)] * 2
@@ -83,5 +77,3 @@ def test_secret_and_unknown_settings_are_not_shown() -> None:
             assert (hidden.value, hidden.is_sensitive) == (None, True)
             assert all(s.value is None for s in hidden.synonyms)
             assert (shown.value, shown.is_sensitive) == ("9", False)
-
-    run(main)

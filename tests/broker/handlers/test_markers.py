@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dev.support.logs import NOW, admit
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.write_txn_markers import (
     WritableTxnMarker,
@@ -47,8 +47,8 @@ def _begin(log: PartitionLog, epoch: int) -> None:
 
 
 @pytest.mark.parametrize("version", [1, 2])
-def test_each_partition_gets_its_marker_and_its_own_result(version: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_each_partition_gets_its_marker_and_its_own_result(version: int) -> None:
+    async with running_node() as node:
         await node.create("t", 2)
         first, second = sorted(
             (log for log in node.node.logs.logs() if log.topic == "t"), key=lambda x: x.partition
@@ -80,5 +80,3 @@ def test_each_partition_gets_its_marker_and_its_own_result(version: int) -> None
         again = ErrorCode.INVALID_PRODUCER_EPOCH if version == 2 else ErrorCode.NONE
         assert await ask(_mark(4)) == [[again, 0, *nowhere]]
         assert await ask() == []
-
-    run(main)

@@ -6,7 +6,7 @@ from uuid import UUID
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, produce, records, run
+from dev.support.node import RawClient, produce, records, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicsResponse
 from pegel.protocol.messages.describe_cluster import (
@@ -42,8 +42,8 @@ async def _ask(client: RawClient, request: MetadataRequest, version: int = 12) -
     return await client.ask(request, version, MetadataResponse)
 
 
-def test_null_requests_all_topics_and_an_empty_list_none() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_null_requests_all_topics_and_an_empty_list_none() -> None:
+    async with running_node() as node:
         for name in ("b", "a"):
             await node.create(name, 2)
         client = await node.connect()
@@ -54,11 +54,9 @@ def test_null_requests_all_topics_and_an_empty_list_none() -> None:
             if version:
                 assert (await _ask(client, empty, version)).topics == []
 
-    run(main)
 
-
-def test_brokers_and_partitions_are_described() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_brokers_and_partitions_are_described() -> None:
+    async with running_node() as node:
         await node.create("t", 2)
         client = await node.connect()
         response = await _ask(client, _asking("t"))
@@ -83,11 +81,9 @@ def test_brokers_and_partitions_are_described() -> None:
             for p in topic.partitions
         ] == [(0, n, 1, 0, [1], [1], []) for n in (0, 1)]
 
-    run(main)
 
-
-def test_authorized_operations_are_included_on_request() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_authorized_operations_are_included_on_request() -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         silent = await _ask(client, _asking("t"), 8)
@@ -102,15 +98,13 @@ def test_authorized_operations_are_included_on_request() -> None:
         assert told.cluster_authorized_operations > 0
         assert told.topics[0].topic_authorized_operations > 0
 
-    run(main)
-
 
 @pytest.mark.parametrize("enabled", [True, False])
 @pytest.mark.parametrize("allowed", [True, False])
-def test_topics_are_auto_created_if_broker_and_client_allow_it(
+async def test_topics_are_auto_created_if_broker_and_client_allow_it(
     enabled: bool, allowed: bool
 ) -> None:
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(auto_create_topics_enable=enabled) as node:
         client = await node.connect()
         response = await _ask(client, _asking("new", create=allowed))
         topic = response.topics[0]
@@ -123,22 +117,18 @@ def test_topics_are_auto_created_if_broker_and_client_allow_it(
             assert (topic.name, topic.partitions) == ("new", [])
             assert (await _ask(client, MetadataRequest(topics=None))).topics == []
 
-    run(main, auto_create_topics_enable=enabled)
-
 
 @pytest.mark.parametrize("name", ["", ".", "..", "a b", "a/b", "ü", "x" * 250])
-def test_an_invalid_topic_name_is_reported_and_not_created(name: str) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_an_invalid_topic_name_is_reported_and_not_created(name: str) -> None:
+    async with running_node() as node:
         client = await node.connect()
         response = await _ask(client, _asking(name, create=True), 9)
         assert response.topics[0].error_code == ErrorCode.INVALID_TOPIC_EXCEPTION
         assert (await _ask(client, MetadataRequest(topics=None))).topics == []
 
-    run(main)
 
-
-def test_topics_by_id_and_recreated_topics() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_topics_by_id_and_recreated_topics() -> None:
+    async with running_node() as node:
         await node.create("t")
         first = node.topic_id("t")
         client = await node.connect()
@@ -160,11 +150,9 @@ def test_topics_by_id_and_recreated_topics() -> None:
         assert response.topics[0].topic_id == first
         assert (await produce(client, "t", records(b"a"))).base_offset == 0
 
-    run(main)
 
-
-def test_the_cluster_is_described() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_cluster_is_described() -> None:
+    async with running_node() as node:
         client = await node.connect()
         for version in (0, 1, 2):
             response = await client.ask(
@@ -180,11 +168,9 @@ def test_the_cluster_is_described() -> None:
         )
         assert wrong.error_code == ErrorCode.MISMATCHED_ENDPOINT_TYPE
 
-    run(main)
 
-
-def test_partitions_are_described_page_by_page() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_partitions_are_described_page_by_page() -> None:
+    async with running_node() as node:
         for name in ("a", "b", "c"):
             await node.create(name, 3)
         client = await node.connect()
@@ -208,13 +194,10 @@ def test_partitions_are_described_page_by_page() -> None:
         response = await client.ask(unknown, 0, DescribeTopicPartitionsResponse)
         assert response.topics[0].error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
-    run(main)
 
-
-def test_a_dead_broker_is_listed_until_clients_know_the_new_leaders() -> None:
+async def test_a_dead_broker_is_listed_until_clients_know_the_new_leaders() -> None:
     """librdkafka needs another second if one response changes a leader and omits the old one."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         broker = node.node.broker
         assert broker is not None
         other = r.BrokerRegisteredRecord(7, 5, UUID(int=7), "elsewhere", 9, None, "boot")
@@ -233,10 +216,8 @@ def test_a_dead_broker_is_listed_until_clients_know_the_new_leaders() -> None:
         broker.fenced_at[7] -= LISTED_AFTER_FENCED
         assert await named() == [1]
 
-    run(main)
 
-
-def test_metadata_is_encoded_once_for_many_clients(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_metadata_is_encoded_once_for_many_clients(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a failure every client requests metadata: encoding it for each would keep a broker
     busy."""
     made: list[int] = []
@@ -250,7 +231,7 @@ def test_metadata_is_encoded_once_for_many_clients(monkeypatch: pytest.MonkeyPat
     describe = topic_descriptions.describe
     monkeypatch.setattr(topic_descriptions, "describe", counting)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("t", 7)
         clients = [await node.connect() for _ in range(5)]
         answers = [(await _ask(client, _asking("t"))).topics for client in clients]
@@ -263,5 +244,3 @@ def test_metadata_is_encoded_once_for_many_clients(monkeypatch: pytest.MonkeyPat
             "other",
         ]
         assert sum(made) <= 2 * (7 + 1)
-
-    run(main)

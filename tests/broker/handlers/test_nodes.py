@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import pegel
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel.admin.types import NodeDescription
 from pegel.runtime.version import current_version
 from pegel_tools.health.diagnosis import examine
 
 
-def test_a_single_node_has_no_problems_and_no_redundancy() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_single_node_has_no_problems_and_no_redundancy() -> None:
+    async with running_node() as node:
         await node.create("orders", 1)
         assert node.node.addresses.client is not None
         host, port = node.node.addresses.client
@@ -25,11 +25,9 @@ def test_a_single_node_has_no_problems_and_no_redundancy() -> None:
             assert found.losses[0].quorum_by_design
             assert found.losses[0].by_design == ["orders"]
 
-    run(main)
 
-
-def test_one_setting_of_many_topics_omits_deleted_ones() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_one_setting_of_many_topics_omits_deleted_ones() -> None:
+    async with running_node() as node:
         await node.create("a", 1)
         await node.create("b", 1)
         assert node.node.addresses.client is not None
@@ -38,5 +36,3 @@ def test_one_setting_of_many_topics_omits_deleted_ones() -> None:
             found = await client.admin.topic_settings("min.insync.replicas", ["a", "gone", "b"])
             assert found == {"a": "1", "b": "1"}
             assert await client.admin.topic_settings("min.insync.replicas", []) == {}
-
-    run(main)

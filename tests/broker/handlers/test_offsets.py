@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, produce, run
+from dev.support.node import NodeUnderTest, RawClient, produce, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.list_offsets import (
     ListOffsetsPartition,
@@ -62,8 +62,8 @@ async def _filled(node: NodeUnderTest) -> RawClient:
 
 
 @pytest.mark.parametrize("version", range(1, 11))
-def test_latest_and_timestamp_lookups(version: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_latest_and_timestamp_lookups(version: int) -> None:
+    async with running_node() as node:
         client = await _filled(node)
         for timestamp, offset, found_at in (
             (LATEST, 6, -1),
@@ -80,19 +80,15 @@ def test_latest_and_timestamp_lookups(version: int) -> None:
         if version >= 7:
             assert await _list(client, MAX_TIMESTAMP, version=version) == (0, 4, 400)
 
-    run(main)
 
-
-def test_read_committed_stops_at_the_last_stable_offset() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_read_committed_stops_at_the_last_stable_offset() -> None:
+    async with running_node() as node:
         client = await _filled(node)
         assert await _list(client, LATEST, isolation_level=1) == (0, 6, -1)
 
-    run(main)
 
-
-def test_unknown_partitions_and_epochs() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_unknown_partitions_and_epochs() -> None:
+    async with running_node() as node:
         client = await _filled(node)
         unknown = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         assert (await _list(client, LATEST, topic="nope"))[0] == unknown
@@ -101,23 +97,19 @@ def test_unknown_partitions_and_epochs() -> None:
         assert (await _list(client, LATEST, epoch=3))[0] == ErrorCode.UNKNOWN_LEADER_EPOCH
         assert (await _list(client, -99))[0] == ErrorCode.UNSUPPORTED_VERSION
 
-    run(main)
 
-
-def test_an_empty_partition_has_no_offset_for_any_timestamp() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_an_empty_partition_has_no_offset_for_any_timestamp() -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         assert await _list(client, 0) == (0, -1, -1)
         assert await _list(client, MAX_TIMESTAMP) == (0, -1, -1)
         assert await _list(client, LATEST) == (0, 0, -1)
 
-    run(main)
-
 
 @pytest.mark.parametrize("version", range(2, 5))
-def test_ends_of_epochs(version: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_ends_of_epochs(version: int) -> None:
+    async with running_node() as node:
         client = await _filled(node)
 
         async def end(epoch: int, *, current: int = -1, partition: int = 0) -> tuple[int, int, int]:
@@ -145,5 +137,3 @@ def test_ends_of_epochs(version: int) -> None:
         assert await end(0, current=0) == (0, 0, 6)
         assert (await end(0, current=1))[0] == ErrorCode.UNKNOWN_LEADER_EPOCH
         assert (await end(0, partition=3))[0] == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-
-    run(main)

@@ -9,14 +9,13 @@ from uuid import UUID
 import pytest
 
 from dev.support.node import (
-    NodeUnderTest,
     RawClient,
     fetch,
     fetch_request,
     produce,
     produce_request,
     records,
-    run,
+    running_node,
     size_of,
 )
 from pegel.protocol.errors import ErrorCode
@@ -35,8 +34,8 @@ async def _end_offset(client: RawClient, topic: str) -> int:
 
 
 @pytest.mark.parametrize("acks", [1, -1])
-def test_every_version_returns_the_base_offset(acks: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_every_version_returns_the_base_offset(acks: int) -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         for number, version in enumerate(VERSIONS):
@@ -54,11 +53,9 @@ def test_every_version_returns_the_base_offset(acks: int) -> None:
             if version >= 5:
                 assert answer.log_start_offset == 0
 
-    run(main)
 
-
-def test_partitions_have_their_own_results_in_request_order() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_partitions_have_their_own_results_in_request_order() -> None:
+    async with running_node() as node:
         await node.create("t", 3)
         client = await node.connect()
         parts = [(2, records(b"a")), (9, records(b"b")), (0, records(b"c")[:-1]), (1, None)]
@@ -79,11 +76,9 @@ def test_partitions_have_their_own_results_in_request_order() -> None:
         ]
         assert all(a.base_offset == -1 for a in answers if a.error_code)
 
-    run(main)
 
-
-def test_unknown_topics_by_name_and_by_id() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_unknown_topics_by_name_and_by_id() -> None:
+    async with running_node(auto_create_topics_enable=False) as node:
         client = await node.connect()
         assert (await produce(client, "nope", records(b"a"))).error_code == (
             ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -93,8 +88,6 @@ def test_unknown_topics_by_name_and_by_id() -> None:
         answer = response.responses[0].partition_responses[0]
         assert answer.error_code == ErrorCode.UNKNOWN_TOPIC_ID
         assert response.responses[0].topic_id == UUID(int=42)
-
-    run(main, auto_create_topics_enable=False)
 
 
 def _changed(**changes: int | bytes) -> bytearray:
@@ -149,8 +142,8 @@ def _changed(**changes: int | bytes) -> bytearray:
          "last offset delta", "control", "length too small", "length huge", "length negative",
          "two batches", "cut", "a byte more", "nothing", "zeroes", "ones", "sequence"],
 )  # fmt: skip
-def test_an_invalid_batch_is_rejected_and_not_written(data: bytes, error: ErrorCode) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_an_invalid_batch_is_rejected_and_not_written(data: bytes, error: ErrorCode) -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         assert (await produce(client, "t", records(b"before"))).base_offset == 0
@@ -161,12 +154,10 @@ def test_an_invalid_batch_is_rejected_and_not_written(data: bytes, error: ErrorC
         assert (await produce(client, "t", records(b"after"))).base_offset == 1
         assert await _end_offset(client, "t") == 2
 
-    run(main)
-
 
 @pytest.mark.parametrize("codec", [Codec.NONE, Codec.GZIP])
-def test_a_batch_beyond_max_message_bytes(codec: Codec) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_batch_beyond_max_message_bytes(codec: Codec) -> None:
+    async with running_node() as node:
         await node.create("t", max_message_bytes=1_000)
         client = await node.connect()
         large = encode_batch([random.Random(0).randbytes(20_000)], timestamps=0, codec=codec)
@@ -175,11 +166,9 @@ def test_a_batch_beyond_max_message_bytes(codec: Codec) -> None:
         assert (await produce(client, "t", records(b"x" * 900))).base_offset == 0
         assert node.node.replicas.topic_stats["t"].too_large == 1
 
-    run(main)
 
-
-def test_refused_batches_are_counted_with_acks_0_too() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_refused_batches_are_counted_with_acks_0_too() -> None:
+    async with running_node() as node:
         await node.create("t", max_message_bytes=1_000)
         client = await node.connect()
         await client.send(produce_request("t", records(b"x" * 1_000), acks=0), 9)
@@ -187,12 +176,10 @@ def test_refused_batches_are_counted_with_acks_0_too() -> None:
         stats = node.node.replicas.topic_stats["t"]
         assert (stats.failed_produce, stats.too_large) == (1, 1)
 
-    run(main)
-
 
 @pytest.mark.parametrize("version", [3, 6, 7, 9])
-def test_zstd_requires_a_version_that_supports_it(version: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_zstd_requires_a_version_that_supports_it(version: int) -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         data = encode_batch([b"x" * 1_000] * 3, timestamps=0, codec=Codec.ZSTD)
@@ -200,25 +187,20 @@ def test_zstd_requires_a_version_that_supports_it(version: int) -> None:
         expected = ErrorCode.NONE if version >= 7 else ErrorCode.UNSUPPORTED_COMPRESSION_TYPE
         assert answer.error_code == expected
 
-    run(main)
-
 
 @pytest.mark.parametrize("acks", [2, -2, 100])
-def test_invalid_acks_are_rejected(acks: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_invalid_acks_are_rejected(acks: int) -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         answer = await produce(client, "t", records(b"a"), acks=acks)
         assert answer.error_code == ErrorCode.INVALID_REQUIRED_ACKS
         assert await _end_offset(client, "t") == 0
 
-    run(main)
 
-
-def test_a_record_without_a_key_on_a_compacted_topic() -> None:
+async def test_a_record_without_a_key_on_a_compacted_topic() -> None:
     """The response lists the batch index of each such record (KIP-467)."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("t", cleanup_policy="compact")
         client = await node.connect()
         answer = await produce(client, "t", records(b"a", b"b", b"c", keys=[b"k", None, b"l"]))
@@ -229,12 +211,10 @@ def test_a_record_without_a_key_on_a_compacted_topic() -> None:
         good = await produce(client, "t", records(b"a", b"b", keys=[b"k", b"l"]))
         assert good.error_code == 0
 
-    run(main)
-
 
 @pytest.mark.parametrize("size", [1, 20_000], ids=["small", "checked off the event loop"])
-def test_records_without_a_key_are_counted_for_each_compacted_topic(size: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_records_without_a_key_are_counted_for_each_compacted_topic(size: int) -> None:
+    async with running_node() as node:
         await node.create("compacted", cleanup_policy="compact")
         await node.create("other")
         client = await node.connect()
@@ -251,8 +231,6 @@ def test_records_without_a_key_are_counted_for_each_compacted_topic(size: int) -
         counted = {name: stats[name].missing_key_records for name in ("compacted", "other")}
         assert counted == {"compacted": 3, "other": 0}
 
-    run(main)
-
 
 async def _producer_id(client: RawClient) -> int:
     response = await client.ask(
@@ -264,8 +242,8 @@ async def _producer_id(client: RawClient) -> int:
     return response.producer_id
 
 
-def test_a_retried_batch_gets_its_original_offset() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_retried_batch_gets_its_original_offset() -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         pid = await _producer_id(client)
@@ -279,11 +257,9 @@ def test_a_retried_batch_gets_its_original_offset() -> None:
             assert (again.error_code, again.base_offset) == (0, sequence)
         assert await _end_offset(client, "t") == 10
 
-    run(main)
 
-
-def test_sequence_gaps_and_old_producer_epochs() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_sequence_gaps_and_old_producer_epochs() -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         pid = await _producer_id(client)
@@ -299,11 +275,9 @@ def test_sequence_gaps_and_old_producer_epochs() -> None:
             assert answer.error_code == error, (epoch, sequence)
         assert await _end_offset(client, "t") == 3
 
-    run(main)
 
-
-def test_log_append_time_is_set_by_the_broker() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_log_append_time_is_set_by_the_broker() -> None:
+    async with running_node() as node:
         await node.create("t", message_timestamp_type="LogAppendTime")
         client = await node.connect()
         answer = await produce(client, "t", records(b"a"))
@@ -311,11 +285,9 @@ def test_log_append_time_is_set_by_the_broker() -> None:
         found = await fetch(client, fetch_request("t", 0))
         assert size_of(found[0]) > 0
 
-    run(main)
 
-
-def test_a_request_for_several_topics_gets_one_response_when_all_are_done() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_request_for_several_topics_gets_one_response_when_all_are_done() -> None:
+    async with running_node() as node:
         await node.create("a")
         await node.create("b")
         client = await node.connect()
@@ -327,5 +299,3 @@ def test_a_request_for_several_topics_gets_one_response_when_all_are_done() -> N
             ("b", 0),
         ]
         assert (await _end_offset(client, "a"), await _end_offset(client, "b")) == (1, 2)
-
-    run(main)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_quorum import (
     DescribeQuorumRequest,
@@ -16,7 +16,7 @@ from pegel_broker.handlers import quorum
 from pegel_controller.rpc.channel import ControllerChannel
 
 
-def test_a_leader_that_is_lost_during_the_request_is_missing(
+async def test_a_leader_that_is_lost_during_the_request_is_missing(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Clients learn which controllers respond, before they give up."""
@@ -28,7 +28,7 @@ def test_a_leader_that_is_lost_during_the_request_is_missing(
     async def ask(*_: object, **__: object) -> ErrorCode:
         return ErrorCode.REQUEST_TIMED_OUT
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await node.connect()
         monkeypatch.setattr(ControllerChannel, "finds_leader", finds_leader)
         monkeypatch.setattr(quorum, "ask", ask)
@@ -39,5 +39,3 @@ def test_a_leader_that_is_lost_during_the_request_is_missing(
         assert response.error_message == "there is no active controller"
         (voter,) = response.topics[0].partitions[0].current_voters
         assert voter.replica_id == 1
-
-    run(main)

@@ -34,33 +34,24 @@ def ask(runtime: Any, how: Respond = respond) -> Any:
     return coordinator_response(runtime, 0, lambda *_: pytest.fail("never run"), how)
 
 
-def test_a_refusal_or_an_immediate_reply_needs_no_future() -> None:
-    async def main() -> None:
-        refused, fenced = ErrorCode.NOT_COORDINATOR, ErrorCode.ILLEGAL_GENERATION
-        assert ask(Runtime(error=refused)) == respond(refused)
-        assert ask(Runtime(reply=fenced)) == respond(fenced)
-
-    asyncio.run(main())
+async def test_a_refusal_or_an_immediate_reply_needs_no_future() -> None:
+    refused, fenced = ErrorCode.NOT_COORDINATOR, ErrorCode.ILLEGAL_GENERATION
+    assert ask(Runtime(error=refused)) == respond(refused)
+    assert ask(Runtime(reply=fenced)) == respond(fenced)
 
 
-def test_a_later_reply_reaches_the_connection_at_once() -> None:
-    async def main() -> None:
-        runtime, sent = Runtime(), []
-        ask(runtime).listener = lambda future: sent.append(future.result())
-        runtime.handle.set_result(ErrorCode.NONE)
-        assert sent == [respond(ErrorCode.NONE)]
-
-    asyncio.run(main())
+async def test_a_later_reply_reaches_the_connection_at_once() -> None:
+    runtime, sent = Runtime(), []
+    ask(runtime).listener = lambda future: sent.append(future.result())
+    runtime.handle.set_result(ErrorCode.NONE)
+    assert sent == [respond(ErrorCode.NONE)]
 
 
-def test_a_bug_in_a_handler_fails_only_its_request() -> None:
+async def test_a_bug_in_a_handler_fails_only_its_request() -> None:
     def broken(_reply: object) -> HeartbeatResponse:
         raise KeyError
 
-    async def main() -> None:
-        runtime = Runtime()
-        response = ask(runtime, broken)
-        runtime.handle.set_result(ErrorCode.NONE)
-        assert isinstance(response.exception(), KeyError)
-
-    asyncio.run(main())
+    runtime = Runtime()
+    response = ask(runtime, broken)
+    runtime.handle.set_result(ErrorCode.NONE)
+    assert isinstance(response.exception(), KeyError)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, fetch, fetch_request, run
+from dev.support.node import RawClient, fetch, fetch_request, running_node
 from dev.support.unreadable_batches import unreadable_batch
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.restore_records import (
@@ -36,8 +36,8 @@ async def restore(client: RawClient, *batches: bytes, topic: str = "t") -> tuple
     return ErrorCode(answer.error_code), answer.log_end_offset
 
 
-def test_batches_keep_their_offsets() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_batches_keep_their_offsets() -> None:
+    async with running_node() as node:
         await node.create("t", message_timestamp_type="LogAppendTime", max_message_bytes=100)
         client = await node.connect()
         far = 2**31 - 1
@@ -56,8 +56,6 @@ def test_batches_keep_their_offsets() -> None:
         assert (header.base_offset, header.record_count) == (far + 9, 2)
         assert (header.max_timestamp, header.uses_log_append_time) == (T0, False)
 
-    run(main)
-
 
 @pytest.mark.parametrize(
     ("batches", "error"),
@@ -73,8 +71,8 @@ def test_batches_keep_their_offsets() -> None:
         ([nothing(n, 1) for n in range(MAX_BATCHES + 1)], ErrorCode.INVALID_REQUEST),
     ],
 )
-def test_other_batches_are_rejected(batches: list[bytes], error: ErrorCode) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_other_batches_are_rejected(batches: list[bytes], error: ErrorCode) -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         assert (await restore(client, *batches))[0] is error
@@ -86,14 +84,10 @@ def test_other_batches_are_rejected(batches: list[bytes], error: ErrorCode) -> N
         )
         assert await restore(client, batch(0, b"x")) == (ErrorCode.NONE, 1)
 
-    run(main)
-
 
 @pytest.mark.parametrize("codec", Codec)
-def test_batches_that_cannot_be_read_are_refused(codec: Codec) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_batches_that_cannot_be_read_are_refused(codec: Codec) -> None:
+    async with running_node() as node:
         await node.create("t")
         client, wrong = await node.connect(), unreadable_batch(codec, T0, base_offset=1)
         assert await restore(client, batch(0, b"x"), wrong) == (ErrorCode.INVALID_RECORD, 0)
-
-    run(main)

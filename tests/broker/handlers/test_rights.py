@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, fetch_request, records, run
+from dev.support.node import NodeUnderTest, RawClient, fetch_request, records, running_node
 from pegel.protocol import messages as m
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -473,8 +473,8 @@ def test_every_served_api_has_a_row() -> None:
     assert asks == ROWS.keys()
 
 
-def test_each_api_requires_its_rights() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_each_api_requires_its_rights() -> None:
+    async with running_node(**RIGHTS) as node:
         admin = await connected(node, "admin")
         await prepare(node, admin)
         alice = await connected(node, "alice")
@@ -502,11 +502,9 @@ def test_each_api_requires_its_rights() -> None:
             assert not row.seen or getattr(answer, row.seen), api_key.name
             assert not errors_in(await ask(admin, api_key)) & REFUSALS, api_key.name
 
-    run(main, **RIGHTS)
 
-
-def test_apis_that_do_nothing_here_need_no_right() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_apis_that_do_nothing_here_need_no_right() -> None:
+    async with running_node(**RIGHTS) as node:
         alice = await connected(node, "alice")
         for api_key, needs in NEEDS.items():
             if needs is NOT_OFFERED:
@@ -518,10 +516,8 @@ def test_apis_that_do_nothing_here_need_no_right() -> None:
                     E.INVALID_REQUEST,  # with which Kafka Streams shows the reason
                 }
 
-    run(main, **RIGHTS)
 
-
-def test_brokers_decide_as_rights_explain_says() -> None:
+async def test_brokers_decide_as_rights_explain_says() -> None:
     """If another right is enough: one on the cluster instead of the topic, or the reverse."""
     missing = part("delete_topics", "DeleteTopicState", name="none")
     asked = {
@@ -544,7 +540,7 @@ def test_brokers_decide_as_rights_explain_says() -> None:
         on(O.DELETE, R.TOPIC, "none"),
     ]
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**RIGHTS) as node:
         admin, alice = await connected(node, "admin"), await connected(node, "alice")
         rights = node.node.broker.authorizer  # type: ignore[union-attr]
         assert rights is not None
@@ -563,32 +559,26 @@ def test_brokers_decide_as_rights_explain_says() -> None:
                 )
                 assert refused != expected, (own, api_key.name)
 
-    run(main, **RIGHTS)
 
-
-def test_a_cluster_right_deletes_topics_that_the_user_cannot_describe() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_cluster_right_deletes_topics_that_the_user_cannot_describe() -> None:
+    async with running_node(**RIGHTS) as node:
         admin, alice = await connected(node, "admin"), await connected(node, "alice")
         await prepare(node, admin)
         await allow(admin, on(O.ALL))
         assert errors_in(await ask(alice, ApiKey.DELETE_TOPICS)) == set()
         assert errors_in(await ask(alice, ApiKey.DELETE_RECORDS)) == {TOPIC}
 
-    run(main, **RIGHTS)
 
-
-def test_describing_the_cluster_is_enough_to_see_who_is_throttled() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_describing_the_cluster_is_enough_to_see_who_is_throttled() -> None:
+    async with running_node(**RIGHTS) as node:
         admin, alice = await connected(node, "admin"), await connected(node, "alice")
         await allow(admin, on(O.DESCRIBE))
         assert not errors_in(await ask(alice, ApiKey.DESCRIBE_THROTTLED))
         assert errors_in(await ask(alice, ApiKey.DESCRIBE_CLIENT_QUOTAS)) == {CLUSTER}
 
-    run(main, **RIGHTS)
-
 
 @pytest.mark.parametrize("user", ["admin", "alice"])
-def test_clients_cannot_add_internal_topics_to_a_transaction(user: str) -> None:
+async def test_clients_cannot_add_internal_topics_to_a_transaction(user: str) -> None:
     """Whatever rights they have: only coordinators write there."""
     topics = [
         part("add_partitions_to_txn", "AddPartitionsToTxnTopic", name=name, partitions=[0])
@@ -598,7 +588,7 @@ def test_clients_cannot_add_internal_topics_to_a_transaction(user: str) -> None:
         v3_and_below_transactional_id="t", v3_and_below_topics=topics
     )
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**RIGHTS) as node:
         admin = await connected(node, "admin")
         await prepare(node, admin)
         await allow(admin, *_IN_TRANSACTION, on(O.WRITE, R.TOPIC, "*"))
@@ -614,11 +604,9 @@ def test_clients_cannot_add_internal_topics_to_a_transaction(user: str) -> None:
             "__consumer_offsets": TOPIC,
         }
 
-    run(main, **RIGHTS)
 
-
-def test_a_transactional_id_needs_a_right_only_in_transactions() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_transactional_id_needs_a_right_only_in_transactions() -> None:
+    async with running_node(**RIGHTS) as node:
         admin, alice = await connected(node, "admin"), await connected(node, "alice")
         await prepare(node, admin)
         await allow(admin, on(O.WRITE, R.TOPIC, "orders"))
@@ -630,8 +618,6 @@ def test_a_transactional_id_needs_a_right_only_in_transactions() -> None:
         write.topic_data = [TopicProduceData(name="orders", partition_data=data)]
         assert errors_in(await alice.ask(write, 12, RESPONSES[ApiKey.PRODUCE])) == {TRANSACTION}
 
-    run(main, **RIGHTS)
-
 
 # -- what one may not see is not told
 
@@ -642,8 +628,8 @@ async def metadata_of(client: RawClient, *names: str, version: int = 12, **more:
     return await client.ask(request, version, RESPONSES[ApiKey.METADATA])
 
 
-def test_a_topic_that_a_user_cannot_describe_looks_nonexistent() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_topic_that_a_user_cannot_describe_looks_nonexistent() -> None:
+    async with running_node(**RIGHTS) as node:
         admin = await connected(node, "admin")
         await prepare(node, admin)
         alice = await connected(node, "alice")
@@ -665,11 +651,9 @@ def test_a_topic_that_a_user_cannot_describe_looks_nonexistent() -> None:
         seen = await metadata_of(alice, "orders", "none")
         assert {t.name: t.error_code for t in seen.topics} == {"orders": 0, "none": TOPIC}
 
-    run(main, **RIGHTS)
 
-
-def test_a_missing_topic_is_auto_created_for_users_with_create_rights() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_missing_topic_is_auto_created_for_users_with_create_rights() -> None:
+    async with running_node(**RIGHTS) as node:
         admin = await connected(node, "admin")
         alice = await connected(node, "alice")
         await allow(admin, on(O.WRITE, R.TOPIC, "new"))
@@ -682,11 +666,9 @@ def test_a_missing_topic_is_auto_created_for_users_with_create_rights() -> None:
         (topic,) = (await metadata_of(alice, "newer")).topics
         assert topic.error_code == 0
 
-    run(main, **RIGHTS)
 
-
-def test_users_see_their_authorized_operations() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_users_see_their_authorized_operations() -> None:
+    async with running_node(**RIGHTS) as node:
         admin = await connected(node, "admin")
         await prepare(node, admin)
         alice = await connected(node, "alice")
@@ -711,15 +693,13 @@ def test_users_see_their_authorized_operations() -> None:
         (topic,) = (await metadata_of(admin, "orders", **with_all)).topics
         assert topic.topic_authorized_operations == bits(3, 4, 5, 6, 7, 8, 10, 11)
 
-    run(main, **RIGHTS)
-
 
 def bits(*operations: int) -> int:
     return sum(1 << operation for operation in operations)
 
 
-def test_a_fetch_session_reflects_changed_rights() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_fetch_session_reflects_changed_rights() -> None:
+    async with running_node(**RIGHTS) as node:
         admin = await connected(node, "admin")
         await prepare(node, admin)
         alice = await connected(node, "alice")
@@ -740,11 +720,9 @@ def test_a_fetch_session_reflects_changed_rights() -> None:
         assert not errors_in(again)
         assert again.responses[0].partitions[0].records, "nothing was named anew"
 
-    run(main, **RIGHTS)
 
-
-def test_a_waiting_fetch_returns_no_records_once_the_right_is_revoked() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_waiting_fetch_returns_no_records_once_the_right_is_revoked() -> None:
+    async with running_node(**RIGHTS) as node:
         admin = await connected(node, "admin")
         await prepare(node, admin)
         alice = await connected(node, "alice")
@@ -762,11 +740,11 @@ def test_a_waiting_fetch_returns_no_records_once_the_right_is_revoked() -> None:
         assert errors_in(answer) == {TOPIC}
         assert not answer.responses[0].partitions[0].records
 
-    run(main, **RIGHTS)
 
-
-def test_offsets_of_a_topic_that_becomes_known_during_a_wait_are_not_revealed(monkeypatch) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_offsets_of_a_topic_that_becomes_known_during_a_wait_are_not_revealed(
+    monkeypatch,
+) -> None:
+    async with running_node(**RIGHTS) as node:
         broker = node.node.broker
         before = broker.image
         admin = await connected(node, "admin")
@@ -789,11 +767,9 @@ def test_offsets_of_a_topic_that_becomes_known_during_a_wait_are_not_revealed(mo
         answer = await alice.ask(request, 10, RESPONSES[ApiKey.OFFSET_FETCH])
         assert errors_in(answer) == {E.UNKNOWN_TOPIC_ID}
 
-    run(main, **RIGHTS)
 
-
-def test_a_topic_unknown_to_the_broker_is_not_deleted_without_delete_rights() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_topic_unknown_to_the_broker_is_not_deleted_without_delete_rights() -> None:
+    async with running_node(**RIGHTS) as node:
         broker = node.node.broker
         assert broker is not None
         before = broker.image
@@ -811,8 +787,6 @@ def test_a_topic_unknown_to_the_broker_is_not_deleted_without_delete_rights() ->
         broker.image = now
         assert errors_in(await ask(alice, ApiKey.DELETE_TOPICS)) == {TOPIC}
         assert not errors_in(await ask(admin, ApiKey.DELETE_TOPICS)), "it is still there"
-
-    run(main, **RIGHTS)
 
 
 class Compared(str):
@@ -838,8 +812,8 @@ def test_checking_denied_groups_takes_linear_time() -> None:
     assert Compared.times <= 2 * len(keys)
 
 
-def test_only_brokers_fetch_as_followers_and_a_denied_write_with_acks_0_disconnects() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_only_brokers_fetch_as_followers_and_a_denied_write_with_acks_0_disconnects() -> None:
+    async with running_node(**RIGHTS) as node:
         admin = await connected(node, "admin")
         await prepare(node, admin)
         alice = await connected(node, "alice")
@@ -852,11 +826,9 @@ def test_only_brokers_fetch_as_followers_and_a_denied_write_with_acks_0_disconne
         await alice.send(write, 12)
         assert await alice.is_closed()
 
-    run(main, **RIGHTS)
 
-
-def test_resources_without_acls_can_be_open_to_everybody() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_resources_without_acls_can_be_open_to_everybody() -> None:
+    async with running_node(**RIGHTS, allow_everyone_if_no_acl_found=True) as node:
         admin = await connected(node, "admin")
         await prepare(node, admin)
         alice = await connected(node, "alice")
@@ -864,28 +836,25 @@ def test_resources_without_acls_can_be_open_to_everybody() -> None:
         await allow(admin, on(O.READ, R.TOPIC, "orders"))
         assert errors_in(await ask(alice, ApiKey.PRODUCE)) == {TOPIC}
 
-    run(main, **RIGHTS, allow_everyone_if_no_acl_found=True)
 
-
-def test_denials_are_logged_once_and_counted(caplog: pytest.LogCaptureFixture) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_denials_are_logged_once_and_counted(caplog: pytest.LogCaptureFixture) -> None:
+    async with running_node(**RIGHTS) as node:
         alice = await connected(node, "alice")
         for _ in range(3):
             await metadata_of(alice, "orders")
         rights = node.node.broker.authorizer  # type: ignore[union-attr]
         assert rights is not None
         assert rights.refused == {R.TOPIC: 3}
-
-    run(main, **RIGHTS)
     (line,) = [r.getMessage() for r in caplog.records if r.name == "pegel.authorizer"]
     assert "authorization_failed principal='User:alice'" in line
     assert "api=Metadata operation=Describe resource=Topic name='orders'" in line
 
 
-def test_acl_changes_are_validated_listed_and_logged(caplog: pytest.LogCaptureFixture) -> None:
+async def test_acl_changes_are_validated_listed_and_logged(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     caplog.set_level("INFO", "pegel.authorizer")
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**RIGHTS) as node:
         admin = await connected(node, "admin")
         good = AclCreation(
             resource_type=R.TOPIC,
@@ -903,8 +872,6 @@ def test_acl_changes_are_validated_listed_and_logged(caplog: pytest.LogCaptureFi
         assert [(r.resource_name, r.pattern_type, len(r.acls)) for r in told.resources] == [
             ("or", Pattern.PREFIXED, 1)
         ]
-
-    run(main, **RIGHTS)
     assert "rule='deny User:alice read topic prefixed or *'" in caplog.text
 
 

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, produce, records, run
+from dev.support.node import NodeUnderTest, RawClient, produce, records, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import create_partitions as cp
 from pegel.protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicsResponse
@@ -42,8 +42,8 @@ async def rejoin_until(client: RawClient, partitions: list[int]) -> None:
 
 
 @pytest.mark.parametrize("has_members", [True, False])
-def test_an_added_partition_begins_with_its_first_job(has_members: bool) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_an_added_partition_begins_with_its_first_job(has_members: bool) -> None:
+    async with running_node() as node:
         client = await joined(node)
         if not has_members:
             await beat(client, -1)
@@ -51,11 +51,9 @@ def test_an_added_partition_begins_with_its_first_job(has_members: bool) -> None
         await rejoin_until(client, [0, 1])
         assert (await offsets(client))[1] == (0, 2, 0)
 
-    run(main)
 
-
-def test_a_new_group_still_begins_at_the_end_of_every_partition() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_new_group_still_begins_at_the_end_of_every_partition() -> None:
+    async with running_node() as node:
         await node.create("jobs")
         client = await coordinator(node)
         await add_partition_with_two_jobs(node, client)
@@ -63,14 +61,12 @@ def test_a_new_group_still_begins_at_the_end_of_every_partition() -> None:
             assert given(await beat(client, 0, topics=["jobs"])) == [0, 1]
         assert [start for start, _, _ in await offsets(client)] == [-1, -1]
 
-    run(main)
 
-
-def test_nobody_gets_an_added_partition_while_the_persister_is_away() -> None:
+async def test_nobody_gets_an_added_partition_while_the_persister_is_away() -> None:
     async def away(*_: object) -> StateSummary:
         return StateSummary(ErrorCode.COORDINATOR_NOT_AVAILABLE)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await joined(node)
         await add_partition_with_two_jobs(node, client)
         with pytest.MonkeyPatch.context() as patch:
@@ -83,11 +79,9 @@ def test_nobody_gets_an_added_partition_while_the_persister_is_away() -> None:
         assert given(response) == [0, 1]
         assert response.member_epoch > epoch
 
-    run(main)
 
-
-def test_a_topic_that_was_created_again_begins_with_its_first_job() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_topic_that_was_created_again_begins_with_its_first_job() -> None:
+    async with running_node() as node:
         client = await joined(node)
         request = DeleteTopicsRequest(topic_names=["jobs"], timeout_ms=60_000)
         await client.ask(request, 5, DeleteTopicsResponse)
@@ -99,5 +93,3 @@ def test_a_topic_that_was_created_again_begins_with_its_first_job() -> None:
         await rejoin_until(client, [0])
         (worker,) = await hired(node, "one")
         assert await worker.take() == [(0, 1, 1)]
-
-    run(main)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from dev.support.node import NodeUnderTest, RawClient, produce, records, run
+from dev.support.node import NodeUnderTest, RawClient, produce, records, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
@@ -120,8 +120,8 @@ async def jobs(node: NodeUnderTest, *values: bytes) -> None:
     assert (await produce(client, "jobs", records(*values))).error_code == 0
 
 
-def test_members_share_a_partition() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_members_share_a_partition() -> None:
+    async with running_node() as node:
         await node.create("jobs")
         one, two = await hired(node, "one", "two")
         first = asyncio.create_task(one.take(most=2))
@@ -139,8 +139,6 @@ def test_members_share_a_partition() -> None:
         assert await two.take((2, 2, ACCEPT)) == [(1, 1, 2)]
         two.client.close()
         assert await one.take() == [(1, 1, 3), (3, 3, 2)]
-
-    run(main)
 
 
 async def partitions(
@@ -180,10 +178,9 @@ async def with_two_partitions(node: NodeUnderTest, jobs: int) -> RawClient:
     return client
 
 
-def test_members_that_never_wait_get_jobs() -> None:
+async def test_members_that_never_wait_get_jobs() -> None:
     """Their fetches do not overlap, and the state of the group is read again for new ones only."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("jobs")
         broker = node.node.broker
         assert broker is not None
@@ -200,20 +197,16 @@ def test_members_that_never_wait_get_jobs() -> None:
                 await jobs(node, b"a")
         assert taken == [0]
 
-    run(main)
 
-
-def test_a_full_partition_does_not_hold_up_the_next_one() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_full_partition_does_not_hold_up_the_next_one() -> None:
+    async with running_node() as node:
         client = await with_two_partitions(node, jobs=4)
         taken = [await partitions(node, client, epoch, 1) for epoch in range(1, 5)]
         assert sorted(taken) == [[0], [0], [1], [1]]
 
-    run(main)
 
-
-def test_a_group_can_begin_with_the_records_of_more_years_than_there_were() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_group_can_begin_with_the_records_of_more_years_than_there_were() -> None:
+    async with running_node() as node:
         await node.create("jobs")
         await jobs(node, b"a", b"b")
         (worker,) = await hired(node, "one")
@@ -228,13 +221,10 @@ def test_a_group_can_begin_with_the_records_of_more_years_than_there_were() -> N
             await asyncio.sleep(0)
         assert await worker.take() == [(0, 1, 1)]
 
-    run(main)
 
-
-def test_a_new_group_begins_in_all_partitions_at_once() -> None:
+async def test_a_new_group_begins_in_all_partitions_at_once() -> None:
     """Also in those that its first fetch takes nothing from."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("jobs", partitions=2)
         broker = node.node.broker
         assert broker is not None
@@ -251,22 +241,18 @@ def test_a_new_group_begins_in_all_partitions_at_once() -> None:
         await produce(client, "jobs", records(b"b"), partition=1)
         assert await partitions(node, client, 1) == [1]
 
-    run(main)
 
-
-def test_on_its_last_delivery_a_job_is_alone_among_all_partitions() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_on_its_last_delivery_a_job_is_alone_among_all_partitions() -> None:
+    async with running_node(group_share_delivery_count_limit=2) as node:
         client = await with_two_partitions(node, jobs=1)
         assert await partitions(node, client, 1) == [0, 1]
         # A new session: the jobs of the last one are released.
         taken = [await partitions(node, client, epoch) for epoch in range(2)]
         assert sorted(taken) == [[0], [1]]
 
-    run(main, group_share_delivery_count_limit=2)
 
-
-def test_there_is_a_limit_of_sessions() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_there_is_a_limit_of_sessions() -> None:
+    async with running_node(group_share_max_share_sessions=1) as node:
         await node.create("jobs")
         one, two = await hired(node, "one", "two")
         assert (await one.fetch()).error_code == 0
@@ -275,11 +261,9 @@ def test_there_is_a_limit_of_sessions() -> None:
         while (await two.fetch()).error_code:
             pass
 
-    run(main, group_share_max_share_sessions=1)
 
-
-def test_the_state_is_written_whole_after_some_changes() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_state_is_written_whole_after_some_changes() -> None:
+    async with running_node(share_coordinator_snapshot_update_records_per_snapshot=2) as node:
         await node.create("jobs")
         (worker,) = await hired(node, "one")
         await worker.fetch()
@@ -294,5 +278,3 @@ def test_the_state_is_written_whole_after_some_changes() -> None:
         states = broker.service(Queues).states
         known = [k for p in states.partitions() for k in states.machine(p)._known.values()]
         assert [state.snapshot_epoch >= 2 for state in known] == [True]
-
-    run(main, share_coordinator_snapshot_update_records_per_snapshot=2)

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, run
+from dev.support.node import NodeUnderTest, RawClient, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import alter_share_group_offsets as a
 from pegel.protocol.messages import delete_groups as dg
@@ -75,8 +75,8 @@ async def described(client: RawClient) -> sd.DescribedGroup:
     return (await client.ask(request, 1, sd.ShareGroupDescribeResponse)).groups[0]
 
 
-def test_members_share_every_partition() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_members_share_every_partition() -> None:
+    async with running_node() as node:
         await node.create("jobs")
         client = await coordinator(node)
         for member in ("one", "two"):
@@ -94,11 +94,9 @@ def test_members_share_every_partition() -> None:
         assert (await beat(client, -1, "two")).member_epoch == -1
         assert len((await described(client)).members) == 1
 
-    run(main)
 
-
-def test_tools_see_and_change_where_a_group_is() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_tools_see_and_change_where_a_group_is() -> None:
+    async with running_node() as node:
         await node.create("jobs")
         client = await coordinator(node)
         assert (await beat(client, 0, topics=["jobs"])).error_code == 0
@@ -127,14 +125,11 @@ def test_tools_see_and_change_where_a_group_is() -> None:
         assert gone.results[0].error_code == 0
         assert (await described(client)).error_code == ErrorCode.GROUP_ID_NOT_FOUND
 
-    run(main)
-
 
 @pytest.mark.parametrize(("start", "taken"), [(0, (0, 2, 1)), (2, (2, 2, 1))])
-def test_a_worker_that_was_suspended_during_a_reset(start, taken) -> None:
+async def test_a_worker_that_was_suspended_during_a_reset(start, taken) -> None:
     """Its share session lasts, although the coordinator has removed it from the group."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("jobs")
         client = await coordinator(node)
         await beat(client, 0, topics=["jobs"])
@@ -152,8 +147,6 @@ def test_a_worker_that_was_suspended_during_a_reset(start, taken) -> None:
         assert await alter(client, start) == 0
         assert await worker.take() == [taken]
 
-    run(main)
-
 
 async def progress(client: RawClient, version: int = 2) -> dp.SharePartition:
     request = dp.DescribeSharePartitionsRequest(group_id="workers", topics=["jobs", "none"])
@@ -164,10 +157,9 @@ async def progress(client: RawClient, version: int = 2) -> dp.SharePartition:
     return partition
 
 
-def test_who_works_on_what() -> None:
+async def test_who_works_on_what() -> None:
     """What was given up is remembered when the last worker has left, until the offsets change."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("jobs")
         client = await coordinator(node)
         await beat(client, 0, topics=["jobs"])
@@ -199,14 +191,11 @@ def test_who_works_on_what() -> None:
         for found in await asyncio.gather(progress(client), progress(await coordinator(node))):
             assert (found.given_up, found.last_given_up) == (0, -1)
 
-    run(main)
-
 
 @pytest.mark.parametrize("deletes", [True, False])
-def test_a_worker_that_stayed_too_long_does_not_keep_the_old_progress(deletes: bool) -> None:
+async def test_a_worker_that_stayed_too_long_does_not_keep_the_old_progress(deletes: bool) -> None:
     """It is out of the group, but its connection is open, so the leader has a state in memory."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("jobs")
         client = await coordinator(node)
         await beat(client, 0, topics=["jobs"])
@@ -232,8 +221,6 @@ def test_a_worker_that_stayed_too_long_does_not_keep_the_old_progress(deletes: b
             assert await new.take() == [(0, 2, 1)]
             assert await new.say(0, 2, ACCEPT) == 0
 
-    run(main)
-
 
 async def offsets_of_the_persister(node: NodeUnderTest) -> int:
     assert node.node.broker is not None
@@ -241,10 +228,9 @@ async def offsets_of_the_persister(node: NodeUnderTest) -> int:
     return (await node.node.broker.service(Queues).groups.persister.summary(key)).start
 
 
-def test_other_requests_for_offsets() -> None:
+async def test_other_requests_for_offsets() -> None:
     """Ordinary commits mean nothing to a share group, and no other group needs the persister."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("jobs")
         client = await coordinator(node)
         assert await offsets(client) == []
@@ -269,11 +255,9 @@ def test_other_requests_for_offsets() -> None:
         answer = await client.ask(deletion, 0, od.OffsetDeleteResponse)
         assert answer.error_code == ErrorCode.GROUP_ID_NOT_FOUND
 
-    run(main)
 
-
-def test_a_group_that_is_ahead_of_the_log_gets_what_comes_next() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_group_that_is_ahead_of_the_log_gets_what_comes_next() -> None:
+    async with running_node() as node:
         await node.create("jobs")
         await jobs(node, b"a", b"b")
         client = await coordinator(node)
@@ -288,14 +272,14 @@ def test_a_group_that_is_ahead_of_the_log_gets_what_comes_next() -> None:
         await jobs(node, b"c")
         assert await worker.take() == [(2, 2, 1)]
 
-    run(main)
 
-
-def test_a_group_whose_progress_cannot_be_deleted_stays(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_group_whose_progress_cannot_be_deleted_stays(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     async def refuse(_self: Persister, _key: SharePartitionKey) -> ErrorCode:
         return ErrorCode.COORDINATOR_NOT_AVAILABLE
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("jobs")
         client = await coordinator(node)
         await beat(client, 0, topics=["jobs"])
@@ -307,13 +291,11 @@ def test_a_group_whose_progress_cannot_be_deleted_stays(monkeypatch: pytest.Monk
         assert failed.results[0].error_code == ErrorCode.COORDINATOR_NOT_AVAILABLE
         assert (await described(client)).group_state == "Empty"
 
-    run(main)
 
-
-def test_a_group_is_deleted_and_opens_again_although_its_coordinator_had_no_lease(
+async def test_a_group_is_deleted_and_opens_again_although_its_coordinator_had_no_lease(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("jobs")
         client = await coordinator(node)
         await beat(client, 0, topics=["jobs"])
@@ -331,16 +313,14 @@ def test_a_group_is_deleted_and_opens_again_although_its_coordinator_had_no_leas
         async with asyncio.timeout(20):
             assert (await beat(client, 0, topics=["jobs"])).error_code == 0
 
-    run(main)
 
-
-def test_nobody_joins_while_the_progress_is_deleted_or_changed(
+async def test_nobody_joins_while_the_progress_is_deleted_or_changed(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """A worker that came too early would lose its place, and skip jobs or do them again."""
     joined: list[int] = []
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("jobs")
         client, worker = await coordinator(node), await coordinator(node)
         await beat(client, 0, topics=["jobs"])
@@ -378,5 +358,3 @@ def test_nobody_joins_while_the_progress_is_deleted_or_changed(
         assert joined == [ErrorCode.COORDINATOR_LOAD_IN_PROGRESS] * 4
         await join()
         assert joined[-1] == 0
-
-    run(main)

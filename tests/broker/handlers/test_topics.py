@@ -6,7 +6,7 @@ from uuid import UUID
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, produce, records, run
+from dev.support.node import RawClient, produce, records, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_partitions import (
     CreatePartitionsRequest,
@@ -67,8 +67,8 @@ async def _names(client: RawClient) -> list[str | None]:
 
 
 @pytest.mark.parametrize("version", range(2, 8))
-def test_a_created_topic_is_in_the_metadata_when_the_response_arrives(version: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_created_topic_is_in_the_metadata_when_the_response_arrives(version: int) -> None:
+    async with running_node() as node:
         client = await node.connect()
         (made,) = await _create(client, _topic("t", 3, retention_ms=5), version=version)
         assert (made.name, made.error_code, made.error_message) == ("t", 0, None)
@@ -81,11 +81,9 @@ def test_a_created_topic_is_in_the_metadata_when_the_response_arrives(version: i
             assert made.topic_id == node.topic_id("t")
         assert (await produce(client, "t", records(b"a"), partition=2)).error_code == 0
 
-    run(main)
 
-
-def test_results_are_in_request_order() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_results_are_in_request_order() -> None:
+    async with running_node() as node:
         client = await node.connect()
         await _create(client, _topic("there"))
         asked = [
@@ -109,11 +107,9 @@ def test_results_are_in_request_order() -> None:
         assert all(bool(m.error_message) == bool(m.error_code) for m in made)
         assert await _names(client) == ["good", "last", "there"]
 
-    run(main)
 
-
-def test_error_messages_are_those_of_kafka() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_error_messages_are_those_of_kafka() -> None:
+    async with running_node() as node:
         client = await node.connect()
         await _create(client, _topic("t", 3), _topic("a_b"))
         said = [
@@ -129,11 +125,9 @@ def test_error_messages_are_those_of_kafka() -> None:
             "Topic 'a.b' collides with existing topic: a_b",
         ]
 
-    run(main)
 
-
-def test_a_topic_that_is_named_twice_in_one_request() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_topic_that_is_named_twice_in_one_request() -> None:
+    async with running_node() as node:
         client = await node.connect()
         made = await _create(client, _topic("twice"), _topic("once"), _topic("twice"))
         assert {(m.name, m.error_code) for m in made} == {
@@ -142,11 +136,9 @@ def test_a_topic_that_is_named_twice_in_one_request() -> None:
         }
         assert await _names(client) == ["once"]
 
-    run(main)
 
-
-def test_default_and_manual_assignments() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_default_and_manual_assignments() -> None:
+    async with running_node(num_partitions=4) as node:
         client = await node.connect()
         by_hand = CreatableTopic(
             name="hand",
@@ -169,22 +161,18 @@ def test_default_and_manual_assignments() -> None:
             (ErrorCode.INVALID_REPLICA_ASSIGNMENT, -1, -1),
         ]
 
-    run(main, num_partitions=4)
 
-
-def test_validate_only_creates_nothing() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_validate_only_creates_nothing() -> None:
+    async with running_node() as node:
         client = await node.connect()
         made = await _create(client, _topic("t", 2), _topic("a b"), validate_only=True)
         assert [m.error_code for m in made] == [0, ErrorCode.INVALID_TOPIC_EXCEPTION]
         assert await _names(client) == []
 
-    run(main)
-
 
 @pytest.mark.parametrize("version", range(4))
-def test_partitions_can_be_added(version: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_partitions_can_be_added(version: int) -> None:
+    async with running_node() as node:
         await node.create("t", 3)
         client = await node.connect()
 
@@ -213,11 +201,9 @@ def test_partitions_can_be_added(version: int) -> None:
         )
         assert (await grow("nope", 2))[0] == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
-    run(main)
 
-
-def test_topics_can_be_deleted_by_name_and_by_id() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_topics_can_be_deleted_by_name_and_by_id() -> None:
+    async with running_node() as node:
         for name in ("a", "b", "c"):
             await node.create(name)
         client = await node.connect()
@@ -243,12 +229,10 @@ def test_topics_can_be_deleted_by_name_and_by_id() -> None:
         assert told[2][1] == 0
         assert await _names(client) == []
 
-    run(main)
-
 
 @pytest.mark.parametrize("version", range(3))
-def test_electing_preferred_leaders_that_lead_already(version: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_electing_preferred_leaders_that_lead_already(version: int) -> None:
+    async with running_node() as node:
         await node.create("t", 2)
         client = await node.connect()
         request = ElectLeadersRequest(
@@ -273,10 +257,8 @@ def test_electing_preferred_leaders_that_lead_already(version: int) -> None:
             ("nope", 0): ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
         }
 
-    run(main)
 
-
-def test_a_preferred_election_is_retried_if_the_controller_is_replaced() -> None:
+async def test_a_preferred_election_is_retried_if_the_controller_is_replaced() -> None:
     """Repeating it is harmless; repeating an unclean one could lose records written since."""
 
     class Replaced:
@@ -293,7 +275,7 @@ def test_a_preferred_election_is_retried_if_the_controller_is_replaced() -> None
                 raise ControllerUnavailableError("the connection broke")
             return await self._next.call(method, request, timeout)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         broker = node.node.broker
@@ -303,5 +285,3 @@ def test_a_preferred_election_is_retried_if_the_controller_is_replaced() -> None
             request = ElectLeadersRequest(election_type=kind, timeout_ms=5_000)
             response = await client.ask(request, 2, ElectLeadersResponse)
             assert response.error_code == error
-
-    run(main)

@@ -3,13 +3,13 @@ coordinator."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from typing import Any
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient
-from dev.support.node import run as run_node
+from dev.support.node import NodeUnderTest, RawClient, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.offset_fetch import (
     OffsetFetchRequest,
@@ -70,14 +70,13 @@ def word(monkeypatch: pytest.MonkeyPatch) -> Word:
     return word
 
 
-def run(main: Callable[[NodeUnderTest, RawClient], Coroutine[Any, Any, None]]) -> None:
-    async def body(node: NodeUnderTest) -> None:
+@asynccontextmanager
+async def node_with_coordinator() -> AsyncIterator[tuple[NodeUnderTest, RawClient]]:
+    async with running_node(**{"offsets.topic.num.partitions": 1}) as node:
         await node.create("t")
         client = await node.connect()
         await find(client, "g")
-        await main(node, client)
-
-    run_node(body, **{"offsets.topic.num.partitions": 1})
+        yield node, client
 
 
 async def commit(client: RawClient, offset: int, version: int = 5, **more: Any) -> int:
@@ -129,8 +128,10 @@ async def fetched(
 
 
 @pytest.mark.parametrize("version", range(6))
-def test_offsets_are_returned_once_their_transaction_is_committed(word: Word, version: int) -> None:
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+async def test_offsets_are_returned_once_their_transaction_is_committed(
+    word: Word, version: int
+) -> None:
+    async with node_with_coordinator() as (_, client):
         assert await commit(client, 5, version) == 0
         assert word.claims == [TransactionalProducer("id", PRODUCER, 3, joins=version >= 5)]
         assert await fetched(client) == (-1, 0)
@@ -141,14 +142,12 @@ def test_offsets_are_returned_once_their_transaction_is_committed(word: Word, ve
         await end(client, committed=True)
         assert await fetched(client, stable=True) == (6, 0)
 
-    run(main)
-
 
 @pytest.mark.parametrize("version", [7, 8, 9])
-def test_a_fetch_of_stable_offsets_is_retried_while_a_transaction_is_open(
+async def test_a_fetch_of_stable_offsets_is_retried_while_a_transaction_is_open(
     word: Word, version: int
 ) -> None:
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+    async with node_with_coordinator() as (_, client):
         await commit(client, 5)
         await end(client, committed=True)
         await commit(client, 9)
@@ -158,8 +157,6 @@ def test_a_fetch_of_stable_offsets_is_retried_while_a_transaction_is_open(
         assert await fetched(client, version) == (5, 0)
         await end(client, committed=True)
         assert await fetched(client, version, stable=True) == (9, 0)
-
-    run(main)
 
 
 @pytest.mark.parametrize(
@@ -174,19 +171,17 @@ def test_a_fetch_of_stable_offsets_is_retried_while_a_transaction_is_open(
         (ErrorCode.CONCURRENT_TRANSACTIONS, 4, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS),
     ],
 )
-def test_coordinator_errors_are_translated_for_the_client(
+async def test_coordinator_errors_are_translated_for_the_client(
     word: Word, said: ErrorCode, version: int, told: ErrorCode
 ) -> None:
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+    async with node_with_coordinator() as (_, client):
         word.error = said
         assert await commit(client, 5, version) == told
         assert await fetched(client, stable=True) == (-1, 0)
 
-    run(main)
 
-
-def test_invalid_commits_are_rejected(word: Word, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def main(_node: NodeUnderTest, client: RawClient) -> None:
+async def test_invalid_commits_are_rejected(word: Word, monkeypatch: pytest.MonkeyPatch) -> None:
+    async with node_with_coordinator() as (_, client):
         assert await commit(client, 5, topic="none") == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         assert await commit(client, 5, group="") == ErrorCode.INVALID_GROUP_ID
         assert word.claims == []
@@ -194,8 +189,6 @@ def test_invalid_commits_are_rejected(word: Word, monkeypatch: pytest.MonkeyPatc
         monkeypatch.setattr(level, "OFFERED", False)
         refused = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
         assert await commit(client, 5) == refused
-
-    run(main)
 
 
 def test_an_offset_is_unstable_while_a_transaction_may_replace_it() -> None:

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, run
+from dev.support.node import RawClient, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.add_offsets_to_txn import (
     AddOffsetsToTxnRequest,
@@ -115,8 +115,8 @@ def topics(*partitions: int, name: str = "a") -> list[AddPartitionsToTxnTopic]:
     return [AddPartitionsToTxnTopic(name=name, partitions=list(partitions))]
 
 
-def test_the_life_of_a_transaction(leaders: Leaders) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_life_of_a_transaction(leaders: Leaders) -> None:
+    async with running_node() as node:
         client = await node.connect()
         await node.create("a", 3)
         producer = await begin(client)
@@ -162,11 +162,9 @@ def test_the_life_of_a_transaction(leaders: Leaders) -> None:
         assert again == ended
         assert (producer.producer_id, 1, True, "a", [0, 2]) in leaders.markers
 
-    run(main)
 
-
-def test_old_clients_add_partitions_explicitly_and_keep_their_epoch(leaders: Leaders) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_old_clients_add_partitions_explicitly_and_keep_their_epoch(leaders: Leaders) -> None:
+    async with running_node() as node:
         client = await node.connect()
         await node.create("a", 1)
         producer = await begin(client)
@@ -196,11 +194,9 @@ def test_old_clients_add_partitions_explicitly_and_keep_their_epoch(leaders: Lea
             assert (await client.ask(end, version, EndTxnResponse)).error_code == error
         assert leaders.markers == [(producer.producer_id, 0, False, "a", [0])]
 
-    run(main)
 
-
-def test_transactions_are_listed_by_state_and_producer(leaders: Leaders) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_transactions_are_listed_by_state_and_producer(leaders: Leaders) -> None:
+    async with running_node() as node:
         client = await node.connect()
         ids = {name: (await begin(client, name)).producer_id for name in ("a-1", "a-2", "b-1")}
 
@@ -222,8 +218,6 @@ def test_transactions_are_listed_by_state_and_producer(leaders: Leaders) -> None
         answer = await client.ask(unknown, 1, ListTransactionsResponse)
         assert answer.unknown_state_filters == ["x"]
 
-    run(main)
-
 
 @pytest.mark.parametrize(
     ("more", "error"),
@@ -235,18 +229,16 @@ def test_transactions_are_listed_by_state_and_producer(leaders: Leaders) -> None
         ({"name": "ü" * 20_000}, ErrorCode.INVALID_REQUEST),
     ],
 )
-def test_invalid_requests_of_producers_are_rejected(
+async def test_invalid_requests_of_producers_are_rejected(
     more: dict[str, Any], error: ErrorCode, leaders: Leaders
 ) -> None:
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await node.connect()
         assert (await begin(client, **more)).error_code == error
 
-    run(main)
 
-
-def test_with_authentication_only_brokers_can_send_batched_requests(leaders: Leaders) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_with_authentication_only_brokers_can_send_batched_requests(leaders: Leaders) -> None:
+    async with running_node(users="alice:secret") as node:
         client = await node.connect()
         await log_in(client, "PLAIN", "alice", "secret")
         one = AddPartitionsToTxnTransaction(transactional_id="t", verify_only=True)
@@ -256,16 +248,14 @@ def test_with_authentication_only_brokers_can_send_batched_requests(leaders: Lea
         assert answer.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
         assert not (await begin(client)).error_code
 
-    run(main, users="alice:secret")
 
-
-def test_a_transaction_completes_though_its_id_now_maps_to_another_partition(
+async def test_a_transaction_completes_though_its_id_now_maps_to_another_partition(
     leaders: Leaders, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Earlier releases allowed more partitions of ``__transaction_state``."""
     monkeypatch.setattr(control, "_HOLDS", {})
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(transaction_state_log_num_partitions=1) as node:
         client = await node.connect()
         await node.create("a")
         producer = await begin(client, "b", timeout=1)
@@ -286,5 +276,3 @@ def test_a_transaction_completes_though_its_id_now_maps_to_another_partition(
                 told = await client.ask(ListTransactionsRequest(), 0, ListTransactionsResponse)
                 if told.transaction_states[0].transaction_state == "CompleteAbort":
                     break
-
-    run(main, transaction_state_log_num_partitions=1)

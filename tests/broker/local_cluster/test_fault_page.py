@@ -98,34 +98,29 @@ def test_the_timeline_names_the_leader_under_load_and_not_one_of_fifty_others() 
 
 
 @pytest.mark.skipif(not IS_POSSIBLE, reason="sockets have no filters here")
-def test_a_cut_link_holds_back_everything_until_it_is_repaired() -> None:
-    async def main() -> None:
-        network = SeverableNetwork(RealNetwork())
-        ours, theirs = socket.create_server(("127.0.0.1", 0)), socket.socket()
-        theirs.connect(ours.getsockname())
-        accepted, _ = ours.accept()
-        accepted.setblocking(False)
-        network.cut()
-        theirs.sendall(b"x")
-        connecting = asyncio.ensure_future(
-            network.connect(asyncio.Protocol, *ours.getsockname()[:2])
-        )
-        await asyncio.sleep(0)
-        with pytest.raises(BlockingIOError):  # sent, and dropped
-            accepted.recv(1)
-        assert not connecting.done()
-        network.join()
-        async with asyncio.timeout(120):
-            assert await asyncio.get_running_loop().sock_recv(accepted, 1) == b"x"
-            transport, _ = await connecting
-        transport.close()
-        for each in (ours, theirs, accepted):
-            each.close()
-
-    asyncio.run(main())
+async def test_a_cut_link_holds_back_everything_until_it_is_repaired() -> None:
+    network = SeverableNetwork(RealNetwork())
+    ours, theirs = socket.create_server(("127.0.0.1", 0)), socket.socket()
+    theirs.connect(ours.getsockname())
+    accepted, _ = ours.accept()
+    accepted.setblocking(False)
+    network.cut()
+    theirs.sendall(b"x")
+    connecting = asyncio.ensure_future(network.connect(asyncio.Protocol, *ours.getsockname()[:2]))
+    await asyncio.sleep(0)
+    with pytest.raises(BlockingIOError):  # sent, and dropped
+        accepted.recv(1)
+    assert not connecting.done()
+    network.join()
+    async with asyncio.timeout(120):
+        assert await asyncio.get_running_loop().sock_recv(accepted, 1) == b"x"
+        transport, _ = await connecting
+    transport.close()
+    for each in (ours, theirs, accepted):
+        each.close()
 
 
-def test_a_page_whose_password_file_is_missing_rejects_everybody_with_the_reason(
+async def test_a_page_whose_password_file_is_missing_rejects_everybody_with_the_reason(
     tmp_path: Path,
 ) -> None:
     file = tmp_path / "admin.password"
@@ -137,22 +132,19 @@ def test_a_page_whose_password_file_is_missing_rejects_everybody_with_the_reason
     with pytest.raises(PegelError, match=r"admin\.password is to have the password of admin: No"):
         owner.credentials(config)
 
-    async def main() -> None:
-        authenticator = owner.authenticator(real_world())
-        with pytest.raises(AccessDeniedError, match="is to have the password") as refused:
-            await authenticator.admit(shown)
-        assert refused.value.status == 503
-        file.write_text("secret\n")
-        assert await authenticator.admit(shown) == "admin"
-        with pytest.raises(AccessDeniedError) as asked:
-            await authenticator.admit(RequestCredentials(b"", None, "127.0.0.1:1"))
-        assert str(asked.value) == (
-            "authentication is required: reload the page, and your browser asks for the name admin "
-            f"and the password in {file} (with curl: -u admin:PASSWORD)"
-        )
-        assert owner.credentials(config) == Scram256("admin", "secret")
-
-    asyncio.run(main())
+    authenticator = owner.authenticator(real_world())
+    with pytest.raises(AccessDeniedError, match="is to have the password") as refused:
+        await authenticator.admit(shown)
+    assert refused.value.status == 503
+    file.write_text("secret\n")
+    assert await authenticator.admit(shown) == "admin"
+    with pytest.raises(AccessDeniedError) as asked:
+        await authenticator.admit(RequestCredentials(b"", None, "127.0.0.1:1"))
+    assert str(asked.value) == (
+        "authentication is required: reload the page, and your browser asks for the name admin "
+        f"and the password in {file} (with curl: -u admin:PASSWORD)"
+    )
+    assert owner.credentials(config) == Scram256("admin", "secret")
 
 
 _BUSY_PAGE = """

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from types import SimpleNamespace
 
 from pegel_broker.local_cluster.startup_barrier import knows, wait_for_brokers
@@ -21,7 +20,7 @@ def test_a_fenced_broker_does_not_count_as_started() -> None:
     assert not knows(image(b1=False), [1, 2])
 
 
-def test_a_broker_waits_until_the_others_are_there() -> None:
+async def test_a_broker_waits_until_the_others_are_there() -> None:
     told = [image(b1=False), image(b1=False, b2=True), image(b1=False, b2=False)]
-    assert asyncio.run(wait_for_brokers(lambda: told.pop(0), [1, 2]))
+    assert await wait_for_brokers(lambda: told.pop(0), [1, 2])
     assert not told

@@ -5,7 +5,7 @@ from __future__ import annotations
 import struct
 
 from dev.support.compaction_history import marker
-from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, config, reopen, run, settle
+from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, config, reopen, settle
 from pegel.protocol.record_batch import encode_batch
 from pegel_broker.log.producers.aborted_transactions import aborted_within, entries_below
 
@@ -35,50 +35,44 @@ def test_a_fetch_finds_the_aborted_transactions_in_its_range() -> None:
     assert entries_below(entries, 6) == b""
 
 
-def test_truncated_transactions_are_forgotten() -> None:
-    async def main() -> None:
-        harness = Harness()
-        manager = await harness.manager(config())
-        log = manager.create("t", 0, TOPIC_ID)
-        for first, producer in ((0, 7), (2, 8)):
-            log.append_as_follower(
-                encode_batch(
-                    [b"x"],
-                    timestamps=NOW,
-                    base_offset=first,
-                    leader_epoch=0,
-                    producer_id=producer,
-                    producer_epoch=0,
-                    base_sequence=0,
-                    transactional=True,
-                )
+async def test_truncated_transactions_are_forgotten() -> None:
+    harness = Harness()
+    manager = await harness.manager(config())
+    log = manager.create("t", 0, TOPIC_ID)
+    for first, producer in ((0, 7), (2, 8)):
+        log.append_as_follower(
+            encode_batch(
+                [b"x"],
+                timestamps=NOW,
+                base_offset=first,
+                leader_epoch=0,
+                producer_id=producer,
+                producer_epoch=0,
+                base_sequence=0,
+                transactional=True,
             )
-            log.append_as_follower(marker(first + 1, 0, producer, commit=False))
-        await settle(log)
-        await manager.close()
-        harness.disk.write_file(INDEX, entry(7, 0, 1, 2) + entry(8, 2, 3, 4))
-        manager, log = await reopen(harness.disk)
-        assert log.aborted_from(0)(4) == [(7, 0), (8, 2)]
-        await log.truncate_to(3)
-        assert log.aborted_from(0)(4) == [(7, 0)]
-        await manager.close()
-        assert harness.disk.read_file(INDEX) == entry(7, 0, 1, 2)
+        )
+        log.append_as_follower(marker(first + 1, 0, producer, commit=False))
+    await settle(log)
+    await manager.close()
+    harness.disk.write_file(INDEX, entry(7, 0, 1, 2) + entry(8, 2, 3, 4))
+    manager, log = await reopen(harness.disk)
+    assert log.aborted_from(0)(4) == [(7, 0), (8, 2)]
+    await log.truncate_to(3)
+    assert log.aborted_from(0)(4) == [(7, 0)]
+    await manager.close()
+    assert harness.disk.read_file(INDEX) == entry(7, 0, 1, 2)
 
-    run(main)
 
-
-def test_a_damaged_entry_takes_the_log_offline_and_the_file_stays_as_it_is() -> None:
-    async def main() -> None:
-        harness = Harness()
-        manager = await harness.manager(config())
-        log = manager.create("t", 0, TOPIC_ID)
-        for offset in range(6):
-            log.append_as_follower(marker(offset, 0, 7, commit=False))
-        await manager.close()
-        damaged = entry(7, 0, 1, 2) + entry(7, 2, 0, 4) + entry(7, 4, 5, 6)
-        harness.disk.write_file(INDEX, damaged)
-        _, log = await reopen(harness.disk)
-        assert INDEX in str(log.offline)
-        assert harness.disk.read_file(INDEX) == damaged
-
-    run(main)
+async def test_a_damaged_entry_takes_the_log_offline_and_the_file_stays_as_it_is() -> None:
+    harness = Harness()
+    manager = await harness.manager(config())
+    log = manager.create("t", 0, TOPIC_ID)
+    for offset in range(6):
+        log.append_as_follower(marker(offset, 0, 7, commit=False))
+    await manager.close()
+    damaged = entry(7, 0, 1, 2) + entry(7, 2, 0, 4) + entry(7, 4, 5, 6)
+    harness.disk.write_file(INDEX, damaged)
+    _, log = await reopen(harness.disk)
+    assert INDEX in str(log.offline)
+    assert harness.disk.read_file(INDEX) == damaged

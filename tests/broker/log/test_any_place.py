@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from dev.support.logs import NOW, TOPIC_ID, Harness, config, drain, read, run, settle
+from dev.support.logs import NOW, TOPIC_ID, Harness, config, drain, read, settle
 from dev.support.seeds import quick_first
 from pegel.protocol.record_batch.batch import iter_batches, read_header
 from pegel.protocol.record_batch.decode import decode_batch
@@ -35,46 +35,40 @@ async def _follower(harness: Harness, **settings: int) -> PartitionLog:
 
 
 @pytest.mark.parametrize("segment", ["empty", "not created", "written in part"])
-def test_a_read_in_a_gap_finds_the_next_batch_before_it_is_written(segment: str) -> None:
-    async def main() -> None:
-        harness = Harness()
-        log = await _follower(harness)
-        log.append_as_follower(_batch(0, b"a"))
-        if segment != "written in part":
-            log.roll(NOW)
-        await drain()
-        if segment == "empty":
-            harness.disk.open(log.segments[-1].path(), create=True).close()
-        log._tail.clear()
-        harness.queues.named("log-write").hold()
-        log.append_as_follower(_batch(5, b"b"))
-        assert (await read(log, 1)).records == [_batch(5, b"b")]
-        assert log.offline is None
-
-    run(main)
-
-
-def test_a_write_during_a_read_does_not_make_it_skip_batches() -> None:
-    async def main() -> None:
-        harness = Harness()
-        log = await _follower(harness)
-        log.append_as_follower(_batch(0, b"a"))
-        await drain()
-        log._tail.clear()
-        writes, reads = harness.queues.named("log-write"), harness.queues.named("log-read")
-        writes.hold()
-        reads.hold()
-        log.append_as_follower(_batch(5, b"b"))
+async def test_a_read_in_a_gap_finds_the_next_batch_before_it_is_written(segment: str) -> None:
+    harness = Harness()
+    log = await _follower(harness)
+    log.append_as_follower(_batch(0, b"a"))
+    if segment != "written in part":
         log.roll(NOW)
-        log.append_as_follower(_batch(6, b"c"))
-        reading = asyncio.ensure_future(read(log, 1))
-        await drain()
-        writes.release()
-        await settle(log)
-        reads.release()
-        assert (await reading).first_offset == 5
+    await drain()
+    if segment == "empty":
+        harness.disk.open(log.segments[-1].path(), create=True).close()
+    log._tail.clear()
+    harness.queues.named("log-write").hold()
+    log.append_as_follower(_batch(5, b"b"))
+    assert (await read(log, 1)).records == [_batch(5, b"b")]
+    assert log.offline is None
 
-    run(main)
+
+async def test_a_write_during_a_read_does_not_make_it_skip_batches() -> None:
+    harness = Harness()
+    log = await _follower(harness)
+    log.append_as_follower(_batch(0, b"a"))
+    await drain()
+    log._tail.clear()
+    writes, reads = harness.queues.named("log-write"), harness.queues.named("log-read")
+    writes.hold()
+    reads.hold()
+    log.append_as_follower(_batch(5, b"b"))
+    log.roll(NOW)
+    log.append_as_follower(_batch(6, b"c"))
+    reading = asyncio.ensure_future(read(log, 1))
+    await drain()
+    writes.release()
+    await settle(log)
+    reads.release()
+    assert (await reading).first_offset == 5
 
 
 class History:
@@ -165,28 +159,27 @@ class History:
 
 
 @pytest.mark.parametrize("seed", quick_first(range(100), 12))
-def test_reads_and_lookups_match_the_content(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_reads_and_lookups_match_the_content(
+    seed: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
     random = Random(seed)
     monkeypatch.setattr(log_directory, "TAIL_CACHE_BYTES", random.choice((0, 1_000, 1 << 20)))
 
-    async def main() -> None:
-        harness = Harness(seed=seed)
-        harness.disk.at_once = False
-        settings = config(
-            COMPACTED,
-            segment_bytes=random.choice((300, 2_000)),
-            index_interval_bytes=random.choice((0, 200, 4_096)),
-        )
-        manager = await harness.manager(settings)
-        history = History(random, harness, manager.create("t", 0, TOPIC_ID))
-        cleaner = Cleaner(harness.world, manager, lambda *_: True)
-        for _ in range(80):
-            await history.step(cleaner)
-            for _ in range(3):
-                await history.check_read()
-            await history.check_lookups()
-            assert history.log.offline is None
-        history.writes.release()
-        await manager.close()
-
-    run(main)
+    harness = Harness(seed=seed)
+    harness.disk.at_once = False
+    settings = config(
+        COMPACTED,
+        segment_bytes=random.choice((300, 2_000)),
+        index_interval_bytes=random.choice((0, 200, 4_096)),
+    )
+    manager = await harness.manager(settings)
+    history = History(random, harness, manager.create("t", 0, TOPIC_ID))
+    cleaner = Cleaner(harness.world, manager, lambda *_: True)
+    for _ in range(80):
+        await history.step(cleaner)
+        for _ in range(3):
+            await history.check_read()
+        await history.check_lookups()
+        assert history.log.offline is None
+    history.writes.release()
+    await manager.close()

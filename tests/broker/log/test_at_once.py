@@ -15,7 +15,6 @@ from dev.support.logs import (
     config,
     drain,
     read_all,
-    run,
     settle,
 )
 from pegel.runtime.disk import RealDisk
@@ -52,72 +51,56 @@ async def _log(harness: Harness, **settings: int) -> PartitionLog:
     return log
 
 
-def test_a_small_write_is_on_disk_at_once() -> None:
-    async def main() -> None:
-        log = await _log(Harness())
-        assert [_append(log) for _ in range(3)] == [2, 3, 4]
-        await drain()
-        assert log.stable_offset == log.log_end_offset == 4
-        assert len(await read_all(log)) == log.size_bytes
-
-    run(main)
+async def test_a_small_write_is_on_disk_at_once() -> None:
+    log = await _log(Harness())
+    assert [_append(log) for _ in range(3)] == [2, 3, 4]
+    await drain()
+    assert log.stable_offset == log.log_end_offset == 4
+    assert len(await read_all(log)) == log.size_bytes
 
 
-def test_queued_writes_come_first() -> None:
+async def test_queued_writes_come_first() -> None:
     """Even those of other logs: the queue may close any file to open another."""
-
-    async def main() -> None:
-        harness = Harness()
-        log, other = await _logs(harness, 2)
-        queue = harness.queues.named("log-write")
-        queue.hold()
-        assert _append(log, size=log_directory.AT_ONCE_BYTES) == 1
-        await drain()
-        assert _append(log) == _append(other) == 1
-        queue.release()
-        await settle(log)
-        assert (_append(log), _append(other)) == (4, 3)
-        (path,) = [path for path in harness.disk.files if path.endswith("t-0/" + 20 * "0" + ".log")]
-        assert bytes(harness.disk.files[path].data) == await read_all(log)
-
-    run(main)
+    harness = Harness()
+    log, other = await _logs(harness, 2)
+    queue = harness.queues.named("log-write")
+    queue.hold()
+    assert _append(log, size=log_directory.AT_ONCE_BYTES) == 1
+    await drain()
+    assert _append(log) == _append(other) == 1
+    queue.release()
+    await settle(log)
+    assert (_append(log), _append(other)) == (4, 3)
+    (path,) = [path for path in harness.disk.files if path.endswith("t-0/" + 20 * "0" + ".log")]
+    assert bytes(harness.disk.files[path].data) == await read_all(log)
 
 
-def test_writes_that_need_a_sync_are_left_to_the_queue() -> None:
-    async def main() -> None:
-        log = await _log(Harness(), flush_messages=2)
-        assert _append(log) == 1
-        await settle(log)
-        assert log.recovery_point >= 2
-
-    run(main)
+async def test_writes_that_need_a_sync_are_left_to_the_queue() -> None:
+    log = await _log(Harness(), flush_messages=2)
+    assert _append(log) == 1
+    await settle(log)
+    assert log.recovery_point >= 2
 
 
-def test_after_a_slow_write_the_queue_takes_over(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def main() -> None:
-        log = await _log(Harness())
-        monkeypatch.setattr(log_directory, "LONG_WRITE", -1.0)
-        monkeypatch.setattr(log_directory, "LONG_WRITE_PAUSES", 1e9)
-        assert _append(log) == 2
-        assert _append(log) == 2
-        await settle(log)
-        assert log.stable_offset == 3
-
-    run(main)
+async def test_after_a_slow_write_the_queue_takes_over(monkeypatch: pytest.MonkeyPatch) -> None:
+    log = await _log(Harness())
+    monkeypatch.setattr(log_directory, "LONG_WRITE", -1.0)
+    monkeypatch.setattr(log_directory, "LONG_WRITE_PAUSES", 1e9)
+    assert _append(log) == 2
+    assert _append(log) == 2
+    await settle(log)
+    assert log.stable_offset == 3
 
 
-def test_on_a_full_disk_writes_are_left_to_the_queue_which_retries() -> None:
-    async def main() -> None:
-        harness = Harness()
-        log = await _log(harness)
-        harness.disk.capacity = 0
-        assert _append(log) == 1
-        harness.disk.capacity = None
-        await settle(log)
-        assert log.stable_offset == 2
-        assert len(await read_all(log)) == log.size_bytes
-
-    run(main)
+async def test_on_a_full_disk_writes_are_left_to_the_queue_which_retries() -> None:
+    harness = Harness()
+    log = await _log(harness)
+    harness.disk.capacity = 0
+    assert _append(log) == 1
+    harness.disk.capacity = None
+    await settle(log)
+    assert log.stable_offset == 2
+    assert len(await read_all(log)) == log.size_bytes
 
 
 def test_a_write_to_a_real_file_is_all_or_nothing(tmp_path: Path) -> None:

@@ -14,7 +14,6 @@ from dev.support.logs import (
     drain,
     read_all,
     reopen,
-    run,
     settle,
 )
 from pegel.protocol.errors import ErrorCode
@@ -34,39 +33,33 @@ async def _empty_log(harness: Harness) -> PartitionLog:
     return log
 
 
-def test_it_has_the_whole_batch_and_returns_only_records_that_are_not_deleted() -> None:
-    async def main() -> None:
-        harness = Harness()
-        log = await _empty_log(harness)
-        log.append_as_follower(FIRST + SECOND)
-        await settle(log)
-        for _ in range(2):
-            assert (log.log_start_offset, log.log_end_offset) == (START, 15)
-            assert await read_all(log) == FIRST + SECOND
-            with pytest.raises(LogError) as caught:
-                log.read(START - 1, 100, limit_offset=15)
-            assert caught.value.code == ErrorCode.OFFSET_OUT_OF_RANGE
-            harness.kill()
-            _, log = await reopen(harness.disk)
-
-    run(main)
+async def test_it_has_the_whole_batch_and_returns_only_records_that_are_not_deleted() -> None:
+    harness = Harness()
+    log = await _empty_log(harness)
+    log.append_as_follower(FIRST + SECOND)
+    await settle(log)
+    for _ in range(2):
+        assert (log.log_start_offset, log.log_end_offset) == (START, 15)
+        assert await read_all(log) == FIRST + SECOND
+        with pytest.raises(LogError) as caught:
+            log.read(START - 1, 100, limit_offset=15)
+        assert caught.value.code == ErrorCode.OFFSET_OUT_OF_RANGE
+        harness.kill()
+        _, log = await reopen(harness.disk)
 
 
 @pytest.mark.parametrize("offset", [0, 2, START])
-def test_other_overlaps_are_rejected(offset: int) -> None:
-    async def main() -> None:
-        log = await _empty_log(Harness())
-        if offset == START:  # not empty any more
-            log.append_as_follower(FIRST)
-        with pytest.raises(LogError) as caught:
-            log.append_as_follower(batch(5, base_offset=offset))
-        assert caught.value.code == ErrorCode.OFFSET_OUT_OF_RANGE
-
-    run(main)
+async def test_other_overlaps_are_rejected(offset: int) -> None:
+    log = await _empty_log(Harness())
+    if offset == START:  # not empty any more
+        log.append_as_follower(FIRST)
+    with pytest.raises(LogError) as caught:
+        log.append_as_follower(batch(5, base_offset=offset))
+    assert caught.value.code == ErrorCode.OFFSET_OUT_OF_RANGE
 
 
 @pytest.mark.parametrize("lose_power", [False, True])
-def test_a_crash_at_any_disk_call_leaves_a_usable_log(lose_power: bool) -> None:
+async def test_a_crash_at_any_disk_call_leaves_a_usable_log(lose_power: bool) -> None:
     async def crash_at(number: int) -> bool:
         """Returns whether there are so many calls."""
         harness = Harness(seed=number)
@@ -99,11 +92,8 @@ def test_a_crash_at_any_disk_call_leaves_a_usable_log(lose_power: bool) -> None:
         assert await read_all(log) == FIRST + SECOND
         return reached
 
-    async def main() -> None:
-        assert await crash_at(0)
-        number = 1
-        while await crash_at(number):
-            number += 1
-        assert number > 10
-
-    run(main)
+    assert await crash_at(0)
+    number = 1
+    while await crash_at(number):
+        number += 1
+    assert number > 10

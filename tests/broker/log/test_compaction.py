@@ -13,7 +13,7 @@ import pytest
 
 from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, config, drain, read_all, settle
 from dev.support.memory_disk import MemoryDisk
-from dev.support.node import TIMEOUT, NodeUnderTest, produce, records, run
+from dev.support.node import TIMEOUT, produce, records, running_node
 from pegel.protocol.record_batch.batch import (
     HEADER_SIZE,
     compute_crc,
@@ -97,124 +97,111 @@ def _updates(seed: int, count: int, keys: int) -> list[tuple[bytes, bytes | None
     return [(b"key-%d" % r.randrange(keys), b"value-%d" % n) for n in range(count)]
 
 
-def test_compaction_waits_for_more_urgent_work(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_compaction_waits_for_more_urgent_work(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("pegel_broker.log.compaction.cleaner.WAIT_CHECK", 0)
+    h = Harness()
+    manager = await h.manager(_compacted())
+    log = manager.create("t", 0, TOPIC_ID)
+    await _fill(log, _updates(1, 300, 20), Codec.NONE)
+    cleaned_while_waiting: list[int] = []
 
-    async def main() -> None:
-        h = Harness()
-        manager = await h.manager(_compacted())
-        log = manager.create("t", 0, TOPIC_ID)
-        await _fill(log, _updates(1, 300, 20), Codec.NONE)
-        cleaned_while_waiting: list[int] = []
+    def must_wait() -> bool:
+        if len(cleaned_while_waiting) == 1_000:
+            return False
+        cleaned_while_waiting.append(log.cleaned_offset)
+        return True
 
-        def must_wait() -> bool:
-            if len(cleaned_while_waiting) == 1_000:
-                return False
-            cleaned_while_waiting.append(log.cleaned_offset)
-            return True
-
-        assert await Cleaner(h.world, manager, must_wait=must_wait).clean_dirtiest()
-        assert cleaned_while_waiting == [0] * 1_000
-        assert log.cleaned_offset == log.segments[-1].base_offset
-
-    asyncio.run(main())
+    assert await Cleaner(h.world, manager, must_wait=must_wait).clean_dirtiest()
+    assert cleaned_while_waiting == [0] * 1_000
+    assert log.cleaned_offset == log.segments[-1].base_offset
 
 
 @pytest.mark.parametrize("codec", [Codec.NONE, Codec.GZIP, Codec.LZ4, Codec.ZSTD, Codec.SNAPPY])
-def test_the_newest_record_of_each_key_remains_at_its_offset(codec: Codec) -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await h.manager(_compacted())
-        log = manager.create("t", 0, TOPIC_ID)
-        updates = _updates(1, 300, 20)
-        await _fill(log, updates, codec)
-        before = [(n, k, v) for n, (k, v) in enumerate(updates)]
-        assert await _content(log) == before
-        cleaner = Cleaner(h.world, manager)
-        active = log.segments[-1].base_offset
-        size = log.size_bytes
+async def test_the_newest_record_of_each_key_remains_at_its_offset(codec: Codec) -> None:
+    h = Harness()
+    manager = await h.manager(_compacted())
+    log = manager.create("t", 0, TOPIC_ID)
+    updates = _updates(1, 300, 20)
+    await _fill(log, updates, codec)
+    before = [(n, k, v) for n, (k, v) in enumerate(updates)]
+    assert await _content(log) == before
+    cleaner = Cleaner(h.world, manager)
+    active = log.segments[-1].base_offset
+    size = log.size_bytes
+    assert await cleaner.clean_dirtiest()
+    assert await _content(log) == _newest(before, active)
+    assert (log.log_end_offset, log.cleaned_offset) == (300, active)
+    assert log.size_bytes < size / 2
+    assert not await cleaner.clean_dirtiest()  # nothing is dirty
+    # More of the same keys: a second pass goes over what the first has left, too.
+    await _fill(log, _updates(2, 200, 20), codec)
+    everything = await _content(log)
+    assert await cleaner.clean_dirtiest()
+    assert await _content(log) == _newest(everything, log.segments[-1].base_offset)
+    # The files say the same, after a clean shutdown and after a kill.
+    content = await _content(log)
+    await manager.close()
+    manager = await h.manager(_compacted())
+    log = manager.get("t", 0)
+    assert await _content(log) == content
+    assert log.cleaned_offset == log.segments[-1].base_offset
+    h.kill()
+    manager = await h.manager(_compacted())
+    log = manager.get("t", 0)
+    assert log.offline is None
+    assert await _content(log) == content
+
+
+async def test_every_offset_can_be_fetched_and_small_segments_are_merged() -> None:
+    h = Harness()
+    manager = await h.manager(_compacted())
+    log = manager.create("t", 0, TOPIC_ID)
+    await _fill(log, _updates(3, 400, 5), Codec.NONE)
+    count = len(log.segments)
+    cleaner = Cleaner(h.world, manager)
+    await cleaner.clean_dirtiest()
+    # As in Kafka, they are merged by their sizes before a pass: in the next one.
+    await _fill(log, _updates(4, 20, 5), Codec.NONE)
+    await cleaner.clean_dirtiest()
+    assert len(log.segments) < count / 3
+    names = [n for n in h.disk.list_directory(f"{PATH}/t-0") if n.endswith(".log")]
+    assert len(names) == len(log.segments)
+    content = await _content(log)
+    for offset in range(log.log_end_offset):
+        found = log.read(offset, 1, limit_offset=log.log_end_offset)
+        result = await found if isinstance(found, asyncio.Future) else found
+        records = _records(b"".join(bytes(piece) for piece in result.records))
+        expected = next(r for r in content if r[0] >= offset)
+        after = [r for r in records if r[0] >= offset]
+        # An emptied batch still covers its offsets: the reader continues after it.
+        assert after[:1] == [expected] or result.next_offset > offset
+
+
+async def test_removed_bytes_are_counted_for_each_topic() -> None:
+    h = Harness()
+    manager = await h.manager(_compacted())
+    stats = {topic: TopicStats(topic) for topic in ("t", "grows", "idle")}
+    cleaner = Cleaner(h.world, manager, topic_stats=stats)
+    before = 0
+    logs = [manager.create("t", number, TOPIC_ID) for number in range(2)]
+    for log in logs:
+        await _fill(log, _updates(log.partition, 300, 20), Codec.NONE)
+        before += log.size_bytes
         assert await cleaner.clean_dirtiest()
-        assert await _content(log) == _newest(before, active)
-        assert (log.log_end_offset, log.cleaned_offset) == (300, active)
-        assert log.size_bytes < size / 2
-        assert not await cleaner.clean_dirtiest()  # nothing is dirty
-        # More of the same keys: a second pass goes over what the first has left, too.
-        await _fill(log, _updates(2, 200, 20), codec)
-        everything = await _content(log)
-        assert await cleaner.clean_dirtiest()
-        assert await _content(log) == _newest(everything, log.segments[-1].base_offset)
-        # The files say the same, after a clean shutdown and after a kill.
-        content = await _content(log)
-        await manager.close()
-        manager = await h.manager(_compacted())
-        log = manager.get("t", 0)
-        assert await _content(log) == content
-        assert log.cleaned_offset == log.segments[-1].base_offset
-        h.kill()
-        manager = await h.manager(_compacted())
-        log = manager.get("t", 0)
-        assert log.offline is None
-        assert await _content(log) == content
-
-    asyncio.run(main())
+    removed = before - sum(log.size_bytes for log in logs)
+    assert removed > before / 2
+    # Nothing is superseded here, and the tombstones get a delete horizon, which takes space.
+    log = manager.create("grows", 0, TOPIC_ID)
+    await _fill(log, [(b"key-%d" % n, None) for n in range(60)], Codec.NONE)
+    size = log.size_bytes
+    assert await cleaner.clean_dirtiest()
+    assert log.size_bytes > size
+    counted = {topic: each.compaction_removed_bytes for topic, each in stats.items()}
+    assert counted == {"t": removed, "grows": 0, "idle": 0}
 
 
-def test_every_offset_can_be_fetched_and_small_segments_are_merged() -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await h.manager(_compacted())
-        log = manager.create("t", 0, TOPIC_ID)
-        await _fill(log, _updates(3, 400, 5), Codec.NONE)
-        count = len(log.segments)
-        cleaner = Cleaner(h.world, manager)
-        await cleaner.clean_dirtiest()
-        # As in Kafka, they are merged by their sizes before a pass: in the next one.
-        await _fill(log, _updates(4, 20, 5), Codec.NONE)
-        await cleaner.clean_dirtiest()
-        assert len(log.segments) < count / 3
-        names = [n for n in h.disk.list_directory(f"{PATH}/t-0") if n.endswith(".log")]
-        assert len(names) == len(log.segments)
-        content = await _content(log)
-        for offset in range(log.log_end_offset):
-            found = log.read(offset, 1, limit_offset=log.log_end_offset)
-            result = await found if isinstance(found, asyncio.Future) else found
-            records = _records(b"".join(bytes(piece) for piece in result.records))
-            expected = next(r for r in content if r[0] >= offset)
-            after = [r for r in records if r[0] >= offset]
-            # An emptied batch still covers its offsets: the reader continues after it.
-            assert after[:1] == [expected] or result.next_offset > offset
-
-    asyncio.run(main())
-
-
-def test_removed_bytes_are_counted_for_each_topic() -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await h.manager(_compacted())
-        stats = {topic: TopicStats(topic) for topic in ("t", "grows", "idle")}
-        cleaner = Cleaner(h.world, manager, topic_stats=stats)
-        before = 0
-        logs = [manager.create("t", number, TOPIC_ID) for number in range(2)]
-        for log in logs:
-            await _fill(log, _updates(log.partition, 300, 20), Codec.NONE)
-            before += log.size_bytes
-            assert await cleaner.clean_dirtiest()
-        removed = before - sum(log.size_bytes for log in logs)
-        assert removed > before / 2
-        # Nothing is superseded here, and the tombstones get a delete horizon, which takes space.
-        log = manager.create("grows", 0, TOPIC_ID)
-        await _fill(log, [(b"key-%d" % n, None) for n in range(60)], Codec.NONE)
-        size = log.size_bytes
-        assert await cleaner.clean_dirtiest()
-        assert log.size_bytes > size
-        counted = {topic: each.compaction_removed_bytes for topic, each in stats.items()}
-        assert counted == {"t": removed, "grows": 0, "idle": 0}
-
-    asyncio.run(main())
-
-
-def test_a_node_counts_removed_bytes() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_node_counts_removed_bytes() -> None:
+    async with running_node(log_cleaner_backoff_ms=1) as node:
         await node.create("t", cleanup_policy="compact", segment_bytes=1_000)
         client = await node.connect()
         for _ in range(10):
@@ -224,158 +211,138 @@ def test_a_node_counts_removed_bytes() -> None:
             while not stats.compaction_removed_bytes:
                 await asyncio.sleep(0.01)
 
-    run(main, log_cleaner_backoff_ms=1)
 
+async def test_tombstones_remain_until_their_delete_horizon() -> None:
+    h = Harness()
+    settings = _compacted(**{"delete.retention.ms": DAY_MS})
+    manager = await h.manager(settings)
+    log = manager.create("t", 0, TOPIC_ID)
+    filler = [(b"filler-%d" % n, b"x" * 50) for n in range(12)]
+    await _fill(log, [(b"a", b"1"), (b"b", b"2"), (b"a", None), *filler], Codec.NONE)
+    cleaner = Cleaner(h.world, manager)
+    assert await cleaner.clean_dirtiest()
+    assert (await _content(log))[:2] == [(1, b"b", b"2"), (2, b"a", None)]
+    header = read_header(await read_all(log))
+    assert header.has_delete_horizon
+    assert header.base_timestamp == NOW + DAY_MS
+    assert decode_batch(await read_all(log)).timestamps == [NOW, NOW]
 
-def test_tombstones_remain_until_their_delete_horizon() -> None:
-    async def main() -> None:
-        h = Harness()
-        settings = _compacted(**{"delete.retention.ms": DAY_MS})
-        manager = await h.manager(settings)
-        log = manager.create("t", 0, TOPIC_ID)
-        filler = [(b"filler-%d" % n, b"x" * 50) for n in range(12)]
-        await _fill(log, [(b"a", b"1"), (b"b", b"2"), (b"a", None), *filler], Codec.NONE)
-        cleaner = Cleaner(h.world, manager)
-        assert await cleaner.clean_dirtiest()
-        assert (await _content(log))[:2] == [(1, b"b", b"2"), (2, b"a", None)]
-        header = read_header(await read_all(log))
-        assert header.has_delete_horizon
-        assert header.base_timestamp == NOW + DAY_MS
-        assert decode_batch(await read_all(log)).timestamps == [NOW, NOW]
-
-        async def again() -> list[Record]:
-            await _fill(log, filler, Codec.NONE)
-            assert await cleaner.clean_dirtiest()
-            return [r for r in await _content(log) if r[1] in {b"a", b"b"}]
-
-        h.clock.now_ms = NOW + DAY_MS - 1
-        assert await again() == [(1, b"b", b"2"), (2, b"a", None)]
-        h.clock.now_ms += 1
-        assert await again() == [(1, b"b", b"2")]
-
-    asyncio.run(main())
-
-
-def test_a_producers_last_batch_is_kept_for_its_sequence_number() -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await h.manager(_compacted())
-        log = manager.create("t", 0, TOPIC_ID)
-        log.append_as_leader(_batch([(b"k", b"1")], producer=(7, 0, 0)), 0, NOW)
-        log.append_as_leader(_batch([(b"k", b"2")], producer=(7, 0, 1)), 0, NOW)
-        filler = [(b"k", b"x" * 50), (b"f", b"x" * 50)] * 8
+    async def again() -> list[Record]:
         await _fill(log, filler, Codec.NONE)
-        await Cleaner(h.world, manager).clean_dirtiest()
-        batches = [header for _, header in iter_batches(await read_all(log))]
-        assert [
-            (b.base_offset, b.record_count, b.base_sequence)
-            for b in batches
-            if b.producer_id == 7 and b.base_offset
-        ] == [(1, 0, 1)]
-        # Known after a restart without any snapshot, from the batches alone.
-        await manager.close()
-        for name in h.disk.list_directory(f"{PATH}/t-0"):
-            if name.endswith(".snapshot"):
-                h.disk.remove(f"{PATH}/t-0/{name}")
-        log = (await h.manager(_compacted())).get("t", 0)
-        again = log.append_as_leader(_batch([(b"k", b"2")], producer=(7, 0, 1)), 0, NOW)
-        assert (again.duplicate, again.first_offset) == (True, 1)
-
-    asyncio.run(main())
-
-
-def test_uncommitted_and_recent_records_are_not_compacted() -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await h.manager(_compacted(**{"min.compaction.lag.ms": 1_000}))
-        log = manager.create("t", 0, TOPIC_ID)
-        await _fill(log, _updates(4, 100, 3), Codec.NONE)
-        cleaner = Cleaner(h.world, manager)
-        assert not await cleaner.clean_dirtiest()  # too recent
-        h.clock.now_ms += 1_001
-        before = await _content(log)
-        log.state.high_watermark = log.segments[2].base_offset + 1  # the third is not all committed
         assert await cleaner.clean_dirtiest()
-        assert await _content(log) == _newest(before, log.cleaned_offset)
-        assert log.cleaned_offset < log.high_watermark
+        return [r for r in await _content(log) if r[1] in {b"a", b"b"}]
 
-    asyncio.run(main())
-
-
-def test_keys_that_exceed_the_memory_limit_wait_for_the_next_pass() -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await h.manager(_compacted())
-        log = manager.create("t", 0, TOPIC_ID)
-        await _fill(log, _updates(5, 300, 60), Codec.NONE)
-        before = await _content(log)
-        cleaner = Cleaner(h.world, manager, table_bytes=lambda: 600)
-        passes = 0
-        while await cleaner.clean_dirtiest():
-            passes += 1
-            assert passes < 100
-        assert passes > 3
-        assert await _content(log) == _newest(before, log.segments[-1].base_offset)
-
-    asyncio.run(main())
+    h.clock.now_ms = NOW + DAY_MS - 1
+    assert await again() == [(1, b"b", b"2"), (2, b"a", None)]
+    h.clock.now_ms += 1
+    assert await again() == [(1, b"b", b"2")]
 
 
-def test_a_pass_waits_while_its_rate_limit_is_exhausted() -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await h.manager(_compacted())
-        log = manager.create("t", 0, TOPIC_ID)
-        await _fill(log, _updates(1, 60, 5), Codec.NONE)
-        limits = [0.0]
-        asked = asyncio.Event()
-
-        def limit() -> float:
-            asked.set()
-            return limits[-1]
-
-        cleaner = Cleaner(h.world, manager, bytes_per_second=limit)
-        compaction = asyncio.create_task(cleaner.clean_dirtiest())
-        await asked.wait()
-        await drain()
-        assert not compaction.done()
-        limits.append(math.inf)
-        cleaner.on_configs_changed()
-        assert await compaction
-        assert log.cleaned_offset == log.segments[-1].base_offset
-
-    asyncio.run(main())
-
-
-def test_truncating_or_deleting_the_log_cancels_the_pass() -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await h.manager(_compacted())
-        log = manager.create("t", 0, TOPIC_ID)
-        await _fill(log, _updates(6, 300, 5), Codec.NONE)
-        cleaner = Cleaner(h.world, manager)
-        cleaning = asyncio.ensure_future(cleaner.clean_dirtiest())
-        for _ in range(7):
-            await asyncio.sleep(0)
-        await log.truncate_to(250)
-        assert await cleaning
-        content = await _content(log)
-        assert content[-1][0] < 250
-        assert {k for _, k, _ in content} == {b"key-%d" % n for n in range(5)}
-        assert not [n for n in h.disk.list_directory(f"{PATH}/t-0") if n.endswith(("ed", "swap"))]
-        cleaning = asyncio.ensure_future(cleaner.clean_dirtiest())
-        for _ in range(7):
-            await asyncio.sleep(0)
-        await manager.delete("t", 0)
-        await cleaning
-        await drain()
-        assert manager.get("t", 0) is None
-        assert not [d for d in h.disk.list_directory(PATH) if d.startswith("t-0")]
-        assert manager.directories[0].offline is None
-
-    asyncio.run(main())
+async def test_a_producers_last_batch_is_kept_for_its_sequence_number() -> None:
+    h = Harness()
+    manager = await h.manager(_compacted())
+    log = manager.create("t", 0, TOPIC_ID)
+    log.append_as_leader(_batch([(b"k", b"1")], producer=(7, 0, 0)), 0, NOW)
+    log.append_as_leader(_batch([(b"k", b"2")], producer=(7, 0, 1)), 0, NOW)
+    filler = [(b"k", b"x" * 50), (b"f", b"x" * 50)] * 8
+    await _fill(log, filler, Codec.NONE)
+    await Cleaner(h.world, manager).clean_dirtiest()
+    batches = [header for _, header in iter_batches(await read_all(log))]
+    assert [
+        (b.base_offset, b.record_count, b.base_sequence)
+        for b in batches
+        if b.producer_id == 7 and b.base_offset
+    ] == [(1, 0, 1)]
+    # Known after a restart without any snapshot, from the batches alone.
+    await manager.close()
+    for name in h.disk.list_directory(f"{PATH}/t-0"):
+        if name.endswith(".snapshot"):
+            h.disk.remove(f"{PATH}/t-0/{name}")
+    log = (await h.manager(_compacted())).get("t", 0)
+    again = log.append_as_leader(_batch([(b"k", b"2")], producer=(7, 0, 1)), 0, NOW)
+    assert (again.duplicate, again.first_offset) == (True, 1)
 
 
-def test_a_crash_while_segments_are_replaced_loses_nothing() -> None:
+async def test_uncommitted_and_recent_records_are_not_compacted() -> None:
+    h = Harness()
+    manager = await h.manager(_compacted(**{"min.compaction.lag.ms": 1_000}))
+    log = manager.create("t", 0, TOPIC_ID)
+    await _fill(log, _updates(4, 100, 3), Codec.NONE)
+    cleaner = Cleaner(h.world, manager)
+    assert not await cleaner.clean_dirtiest()  # too recent
+    h.clock.now_ms += 1_001
+    before = await _content(log)
+    log.state.high_watermark = log.segments[2].base_offset + 1  # the third is not all committed
+    assert await cleaner.clean_dirtiest()
+    assert await _content(log) == _newest(before, log.cleaned_offset)
+    assert log.cleaned_offset < log.high_watermark
+
+
+async def test_keys_that_exceed_the_memory_limit_wait_for_the_next_pass() -> None:
+    h = Harness()
+    manager = await h.manager(_compacted())
+    log = manager.create("t", 0, TOPIC_ID)
+    await _fill(log, _updates(5, 300, 60), Codec.NONE)
+    before = await _content(log)
+    cleaner = Cleaner(h.world, manager, table_bytes=lambda: 600)
+    passes = 0
+    while await cleaner.clean_dirtiest():
+        passes += 1
+        assert passes < 100
+    assert passes > 3
+    assert await _content(log) == _newest(before, log.segments[-1].base_offset)
+
+
+async def test_a_pass_waits_while_its_rate_limit_is_exhausted() -> None:
+    h = Harness()
+    manager = await h.manager(_compacted())
+    log = manager.create("t", 0, TOPIC_ID)
+    await _fill(log, _updates(1, 60, 5), Codec.NONE)
+    limits = [0.0]
+    asked = asyncio.Event()
+
+    def limit() -> float:
+        asked.set()
+        return limits[-1]
+
+    cleaner = Cleaner(h.world, manager, bytes_per_second=limit)
+    compaction = asyncio.create_task(cleaner.clean_dirtiest())
+    await asked.wait()
+    await drain()
+    assert not compaction.done()
+    limits.append(math.inf)
+    cleaner.on_configs_changed()
+    assert await compaction
+    assert log.cleaned_offset == log.segments[-1].base_offset
+
+
+async def test_truncating_or_deleting_the_log_cancels_the_pass() -> None:
+    h = Harness()
+    manager = await h.manager(_compacted())
+    log = manager.create("t", 0, TOPIC_ID)
+    await _fill(log, _updates(6, 300, 5), Codec.NONE)
+    cleaner = Cleaner(h.world, manager)
+    cleaning = asyncio.ensure_future(cleaner.clean_dirtiest())
+    for _ in range(7):
+        await asyncio.sleep(0)
+    await log.truncate_to(250)
+    assert await cleaning
+    content = await _content(log)
+    assert content[-1][0] < 250
+    assert {k for _, k, _ in content} == {b"key-%d" % n for n in range(5)}
+    assert not [n for n in h.disk.list_directory(f"{PATH}/t-0") if n.endswith(("ed", "swap"))]
+    cleaning = asyncio.ensure_future(cleaner.clean_dirtiest())
+    for _ in range(7):
+        await asyncio.sleep(0)
+    await manager.delete("t", 0)
+    await cleaning
+    await drain()
+    assert manager.get("t", 0) is None
+    assert not [d for d in h.disk.list_directory(PATH) if d.startswith("t-0")]
+    assert manager.directories[0].offline is None
+
+
+async def test_a_crash_while_segments_are_replaced_loses_nothing() -> None:
     async def fill(h: Harness) -> tuple[list[Record], list[Record]]:
         manager = await h.manager(_compacted())
         log = manager.create("t", 0, TOPIC_ID)
@@ -421,16 +388,13 @@ def test_a_crash_while_segments_are_replaced_loses_nothing() -> None:
         assert not leftovers
         return crashed
 
-    async def main() -> None:
-        h = Harness()
-        before, after = await fill(h)
-        for power in (False, True):
-            step = 0
-            while await crash_at(h.disk, before, after, step, power=power):
-                step += 1
-            assert step > 20
-
-    asyncio.run(main())
+    h = Harness()
+    before, after = await fill(h)
+    for power in (False, True):
+        step = 0
+        while await crash_at(h.disk, before, after, step, power=power):
+            step += 1
+        assert step > 20
 
 
 class _CrashError(Exception):
@@ -499,44 +463,37 @@ def test_which_segments_are_merged() -> None:
 
 
 @pytest.mark.parametrize("codec", [Codec.NONE, Codec.GZIP])
-def test_unreadable_records_are_kept_as_they_are(codec: Codec) -> None:
+async def test_unreadable_records_are_kept_as_they_are(codec: Codec) -> None:
     """Old releases stored records without validating them."""
-
-    async def main() -> None:
-        h = Harness()
-        manager = await h.manager(_compacted())
-        log = manager.create("t", 0, TOPIC_ID)
-        await _fill(log, _updates(5, 60, 4), codec)
-        garbage = _batch([(b"key-1", b"unreadable")], codec=codec)
-        garbage[HEADER_SIZE:] = b"\xff" * (len(garbage) - HEADER_SIZE)
-        garbage[17:21] = compute_crc(garbage, 0, len(garbage)).to_bytes(4, "big")
-        set_base_offset(garbage, 0, log.log_end_offset)
-        log.append_as_follower(garbage)
-        await _fill(log, _updates(6, 60, 4), codec)
-        assert await Cleaner(h.world, manager).clean_dirtiest()
-        assert log.offline is None
-        assert log.cleaned_offset > 61
-        data = await read_all(log)
-        pieces = {b.base_offset: data[at : at + b.size] for at, b in iter_batches(data)}
-        assert pieces[60][HEADER_SIZE:] == garbage[HEADER_SIZE:]
-        assert sum(offset < 60 for offset in pieces) < 10, "the others were compacted"
-
-    asyncio.run(main())
+    h = Harness()
+    manager = await h.manager(_compacted())
+    log = manager.create("t", 0, TOPIC_ID)
+    await _fill(log, _updates(5, 60, 4), codec)
+    garbage = _batch([(b"key-1", b"unreadable")], codec=codec)
+    garbage[HEADER_SIZE:] = b"\xff" * (len(garbage) - HEADER_SIZE)
+    garbage[17:21] = compute_crc(garbage, 0, len(garbage)).to_bytes(4, "big")
+    set_base_offset(garbage, 0, log.log_end_offset)
+    log.append_as_follower(garbage)
+    await _fill(log, _updates(6, 60, 4), codec)
+    assert await Cleaner(h.world, manager).clean_dirtiest()
+    assert log.offline is None
+    assert log.cleaned_offset > 61
+    data = await read_all(log)
+    pieces = {b.base_offset: data[at : at + b.size] for at, b in iter_batches(data)}
+    assert pieces[60][HEADER_SIZE:] == garbage[HEADER_SIZE:]
+    assert sum(offset < 60 for offset in pieces) < 10, "the others were compacted"
 
 
-def test_a_corrupt_batch_does_not_get_a_new_valid_checksum() -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await h.manager(_compacted())
-        log = manager.create("t", 0, TOPIC_ID)
-        await _fill(log, _updates(7, 60, 4), Codec.NONE)
-        name = f"{PATH}/t-0/{0:020d}.log"
-        h.disk.files[name].data[HEADER_SIZE + 15] ^= 0x40
-        before = bytes(h.disk.files[name].data)
-        await Cleaner(h.world, manager).clean_dirtiest()
-        assert log.offline is not None
-        assert "checksum of the batch at offset 0 is wrong" in log.offline
-        assert name in log.offline
-        assert bytes(h.disk.files[name].data) == before
-
-    asyncio.run(main())
+async def test_a_corrupt_batch_does_not_get_a_new_valid_checksum() -> None:
+    h = Harness()
+    manager = await h.manager(_compacted())
+    log = manager.create("t", 0, TOPIC_ID)
+    await _fill(log, _updates(7, 60, 4), Codec.NONE)
+    name = f"{PATH}/t-0/{0:020d}.log"
+    h.disk.files[name].data[HEADER_SIZE + 15] ^= 0x40
+    before = bytes(h.disk.files[name].data)
+    await Cleaner(h.world, manager).clean_dirtiest()
+    assert log.offline is not None
+    assert "checksum of the batch at offset 0 is wrong" in log.offline
+    assert name in log.offline
+    assert bytes(h.disk.files[name].data) == before

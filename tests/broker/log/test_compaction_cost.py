@@ -99,90 +99,78 @@ def test_ten_times_the_keys_cost_ten_times_as_much(cost: Counter[str]) -> None:
         assert 0 < many[name] <= 12 * few[name], name
 
 
-def test_segments_that_lose_nothing_are_not_written_in_any_pass(cost: Counter[str]) -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await _manager(h, segment_bytes=10_000)
-        log = manager.create("t", 0, TOPIC_ID)
-        await _put(log, range(2_000))
-        segments = list(log.segments)
-        cost.clear()
-        assert await _clean_all(Cleaner(h.world, manager, table_bytes=lambda: 10_000)) > 4
-        assert log.cleaned_offset == 2_000
-        assert (cost["written"], log.segments) == (0, segments)
-
-    asyncio.run(main())
+async def test_segments_that_lose_nothing_are_not_written_in_any_pass(cost: Counter[str]) -> None:
+    h = Harness()
+    manager = await _manager(h, segment_bytes=10_000)
+    log = manager.create("t", 0, TOPIC_ID)
+    await _put(log, range(2_000))
+    segments = list(log.segments)
+    cost.clear()
+    assert await _clean_all(Cleaner(h.world, manager, table_bytes=lambda: 10_000)) > 4
+    assert log.cleaned_offset == 2_000
+    assert (cost["written"], log.segments) == (0, segments)
 
 
 @pytest.mark.parametrize("updated", [0, 499, 999])
-def test_a_segment_is_complete_wherever_its_first_change_is(
+async def test_a_segment_is_complete_wherever_its_first_change_is(
     cost: Counter[str], updated: int
 ) -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await _manager(h)
-        log = manager.create("t", 0, TOPIC_ID)
-        await _put(log, range(1_000))
-        await _put(log, [updated])
-        before, open_files = records_of(await read_all(log)), h.disk.open_files
+    h = Harness()
+    manager = await _manager(h)
+    log = manager.create("t", 0, TOPIC_ID)
+    await _put(log, range(1_000))
+    await _put(log, [updated])
+    before, open_files = records_of(await read_all(log)), h.disk.open_files
+    cost.clear()
+    assert await Cleaner(h.world, manager).clean_dirtiest()
+    assert cost["written"] == log.segments[0].size
+    assert h.disk.open_files <= open_files
+    h.lose_power()
+    log = (await _manager(h)).get("t", 0)
+    assert records_of(await read_all(log)) == [r for r in before if r.offset != updated]
+
+
+async def test_small_segments_are_merged_without_copying_a_large_one(cost: Counter[str]) -> None:
+    h = Harness()
+    manager = await _manager(h)
+    log = manager.create("t", 0, TOPIC_ID)
+    cleaner = Cleaner(h.world, manager)
+    await _put(log, range(300))
+    large, written = log.segments[0], 0
+    for number in range(1_000, 1_032):
+        await _put(log, [number])
         cost.clear()
-        assert await Cleaner(h.world, manager).clean_dirtiest()
-        assert cost["written"] == log.segments[0].size
-        assert h.disk.open_files <= open_files
-        h.lose_power()
-        log = (await _manager(h)).get("t", 0)
-        assert records_of(await read_all(log)) == [r for r in before if r.offset != updated]
-
-    asyncio.run(main())
+        assert await cleaner.clean_dirtiest()
+        written += cost["written"]
+        assert len(log.segments) <= 7
+    assert log.segments[0] is large
+    assert written <= 5 * (log.size_bytes - large.size), "once for each doubling"
 
 
-def test_small_segments_are_merged_without_copying_a_large_one(cost: Counter[str]) -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await _manager(h)
-        log = manager.create("t", 0, TOPIC_ID)
-        cleaner = Cleaner(h.world, manager)
-        await _put(log, range(300))
-        large, written = log.segments[0], 0
-        for number in range(1_000, 1_032):
-            await _put(log, [number])
-            cost.clear()
-            assert await cleaner.clean_dirtiest()
-            written += cost["written"]
-            assert len(log.segments) <= 7
-        assert log.segments[0] is large
-        assert written <= 5 * (log.size_bytes - large.size), "once for each doubling"
-
-    asyncio.run(main())
-
-
-def test_only_the_producers_of_a_chunk_are_looked_up(
+async def test_only_the_producers_of_a_chunk_are_looked_up(
     cost: Counter[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await _manager(h)
-        log = manager.create("t", 0, TOPIC_ID)
-        for producer_id in range(500):
-            of = {"producer_id": producer_id, "producer_epoch": 0, "base_sequence": 0}
-            log.append_as_leader(encode_batch([b"v"], keys=[b"k"], timestamps=NOW, **of), 0, NOW)
-        await _put(log, [0])
-        known = []
-        real = decisions.compact
+    h = Harness()
+    manager = await _manager(h)
+    log = manager.create("t", 0, TOPIC_ID)
+    for producer_id in range(500):
+        of = {"producer_id": producer_id, "producer_epoch": 0, "base_sequence": 0}
+        log.append_as_leader(encode_batch([b"v"], keys=[b"k"], timestamps=NOW, **of), 0, NOW)
+    await _put(log, [0])
+    known = []
+    real = decisions.compact
 
-        def compact(chunk: bytes, keys: Any, rules: decisions.Rules, **more: bool) -> Any:
-            known.append(len(rules.producer_ends))
-            return real(chunk, keys, rules, **more)
+    def compact(chunk: bytes, keys: Any, rules: decisions.Rules, **more: bool) -> Any:
+        known.append(len(rules.producer_ends))
+        return real(chunk, keys, rules, **more)
 
-        monkeypatch.setattr(decisions, "compact", compact)
-        assert await Cleaner(h.world, manager).clean_dirtiest()
-        assert sum(known) == 500
-        assert max(known) < 50
-
-    asyncio.run(main())
+    monkeypatch.setattr(decisions, "compact", compact)
+    assert await Cleaner(h.world, manager).clean_dirtiest()
+    assert sum(known) == 500
+    assert max(known) < 50
 
 
-def test_the_cleaner_pauses_for_the_processor_time_of_its_steps(
+async def test_the_cleaner_pauses_for_the_processor_time_of_its_steps(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Not for their duration, which is mostly waiting on a busy machine."""
@@ -193,21 +181,18 @@ def test_the_cleaner_pauses_for_the_processor_time_of_its_steps(
         pauses.append(seconds)
         await real_sleep(0)
 
-    async def main() -> None:
-        h = Harness()
-        manager = await _manager(h)
-        log = manager.create("t", 0, TOPIC_ID)
-        await _put(log, [1, 1], per_batch=1)
-        world = replace(h.world, thread_time=itertools.count(0, 0.25).__next__)
-        monkeypatch.setattr(asyncio, "sleep", sleep)
-        await Cleaner(world, manager).clean(log)
-        assert log.cleaned_offset == 2
-        assert set(pauses) == {0.25}
-
-    asyncio.run(main())
+    h = Harness()
+    manager = await _manager(h)
+    log = manager.create("t", 0, TOPIC_ID)
+    await _put(log, [1, 1], per_batch=1)
+    world = replace(h.world, thread_time=itertools.count(0, 0.25).__next__)
+    monkeypatch.setattr(asyncio, "sleep", sleep)
+    await Cleaner(world, manager).clean(log)
+    assert log.cleaned_offset == 2
+    assert set(pauses) == {0.25}
 
 
-def test_compaction_that_is_behind_takes_the_time_that_the_event_loop_leaves(
+async def test_compaction_that_is_behind_takes_the_time_that_the_event_loop_leaves(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     pauses: list[float] = []
@@ -217,98 +202,87 @@ def test_compaction_that_is_behind_takes_the_time_that_the_event_loop_leaves(
         pauses.append(seconds)
         await real_sleep(0)
 
-    async def main() -> None:
-        h = Harness()
-        manager = await _manager(h)
-        log = manager.create("t", 0, TOPIC_ID)
-        await _put(log, [*range(500)] * 2)
-        # Each step takes half a second, while the event loop uses 1/64 of one.
-        times = (time for n in itertools.count() for time in (0, 0.5, n / 64))
-        monkeypatch.setattr(asyncio, "sleep", sleep)
-        await Cleaner(replace(h.world, thread_time=times.__next__), manager).clean(log)
-        assert pauses[:2] == [0.5, 0.5]
-        assert set(pauses[2:]) == {0.125}
-
-    asyncio.run(main())
+    h = Harness()
+    manager = await _manager(h)
+    log = manager.create("t", 0, TOPIC_ID)
+    await _put(log, [*range(500)] * 2)
+    # Each step takes half a second, while the event loop uses 1/64 of one.
+    times = (time for n in itertools.count() for time in (0, 0.5, n / 64))
+    monkeypatch.setattr(asyncio, "sleep", sleep)
+    await Cleaner(replace(h.world, thread_time=times.__next__), manager).clean(log)
+    assert pauses[:2] == [0.5, 0.5]
+    assert set(pauses[2:]) == {0.125}
 
 
-def test_every_log_gets_a_pass_before_any_gets_another() -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await _manager(h)
-        large, other = (manager.create(topic, 0, TOPIC_ID) for topic in ("large", "other"))
-        cleaner = Cleaner(h.world, manager, table_bytes=lambda: 2_000)
-        await _put(other, range(50))
-        await _clean_all(cleaner)
-        await _put(other, [0])
-        await _put(large, range(1_000))
-        assert await cleaner.clean_dirtiest()
-        assert 0 < large.cleaned_offset < 500, "it is still the dirtiest"
-        assert await cleaner.clean_dirtiest()
-        assert other.cleaned_offset == 51
-
-    asyncio.run(main())
+async def test_every_log_gets_a_pass_before_any_gets_another() -> None:
+    h = Harness()
+    manager = await _manager(h)
+    large, other = (manager.create(topic, 0, TOPIC_ID) for topic in ("large", "other"))
+    cleaner = Cleaner(h.world, manager, table_bytes=lambda: 2_000)
+    await _put(other, range(50))
+    await _clean_all(cleaner)
+    await _put(other, [0])
+    await _put(large, range(1_000))
+    assert await cleaner.clean_dirtiest()
+    assert 0 < large.cleaned_offset < 500, "it is still the dirtiest"
+    assert await cleaner.clean_dirtiest()
+    assert other.cleaned_offset == 51
 
 
-def test_a_small_log_is_compacted_during_the_pass_over_a_large_one(cost: Counter[str]) -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await _manager(h)
-        large, small = (manager.create(topic, 0, TOPIC_ID) for topic in ("large", "small"))
-        await _put(large, [*range(3_000), 0])
-        await _put(small, [0, 0, 0])
-        cleaner = Cleaner(h.world, manager, interval=lambda: 0.0)
-        cleaning = asyncio.create_task(cleaner.clean(large))
-        while not small.cleaned_offset and not cleaning.done():
-            await asyncio.sleep(0)
-        assert (small.cleaned_offset, large.cleaned_offset) == (3, 0)
-        assert await cleaning
-        assert len(records_of(await read_all(large))) == 3_000
-
-    asyncio.run(main())
-
-
-def test_a_log_whose_pass_failed_is_tried_again_later(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def main() -> None:
-        h = Harness()
-        manager = await _manager(h)
-        log = manager.create("t", 0, TOPIC_ID)
-        await _put(log, [0, 0])
-        cleaner = Cleaner(h.world, manager)
-        with monkeypatch.context() as broken:
-            broken.setattr(decisions, "compact", None)
-            assert await _clean_all(cleaner) == 1
-        assert (await _clean_all(cleaner), log.cleaned_offset) == (0, 0)
-        monkeypatch.setattr(cleaner_module, "RETRY_AFTER", 0.0)
-        assert (await _clean_all(cleaner), log.cleaned_offset) == (1, 2)
-
-    asyncio.run(main())
+async def test_a_small_log_is_compacted_during_the_pass_over_a_large_one(
+    cost: Counter[str],
+) -> None:
+    h = Harness()
+    manager = await _manager(h)
+    large, small = (manager.create(topic, 0, TOPIC_ID) for topic in ("large", "small"))
+    await _put(large, [*range(3_000), 0])
+    await _put(small, [0, 0, 0])
+    cleaner = Cleaner(h.world, manager, interval=lambda: 0.0)
+    cleaning = asyncio.create_task(cleaner.clean(large))
+    while not small.cleaned_offset and not cleaning.done():
+        await asyncio.sleep(0)
+    assert (small.cleaned_offset, large.cleaned_offset) == (3, 0)
+    assert await cleaning
+    assert len(records_of(await read_all(large))) == 3_000
 
 
-def test_a_segment_that_was_closed_just_before_a_crash_is_compacted(
+async def test_a_log_whose_pass_failed_is_tried_again_later(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    async def main() -> None:
-        h = Harness()
-        log = (await _manager(h)).create("t", 0, TOPIC_ID)
-        await _put(log, [0, 0])
-        await _put(log, [1])
-        h.kill()
-        h.disk.files.pop(f"{PATH}/{RECOVERY_POINT_FILE}", None)
-        monkeypatch.setattr(save_turns, "INTERVAL", 0)
-        manager = await _manager(h)
-        log = manager.get("t", 0)
-        log.high_watermark = log.log_end_offset
-        assert log.recovery_point == 0
-        async with asyncio.timeout(60):
-            while not await Cleaner(h.world, manager).clean_dirtiest():
-                await asyncio.sleep(0)
-        assert [record.offset for record in records_of(await read_all(log))] == [1, 2]
-
-    asyncio.run(main())
+    h = Harness()
+    manager = await _manager(h)
+    log = manager.create("t", 0, TOPIC_ID)
+    await _put(log, [0, 0])
+    cleaner = Cleaner(h.world, manager)
+    with monkeypatch.context() as broken:
+        broken.setattr(decisions, "compact", None)
+        assert await _clean_all(cleaner) == 1
+    assert (await _clean_all(cleaner), log.cleaned_offset) == (0, 0)
+    monkeypatch.setattr(cleaner_module, "RETRY_AFTER", 0.0)
+    assert (await _clean_all(cleaner), log.cleaned_offset) == (1, 2)
 
 
-def test_memory_is_held_only_during_a_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_segment_that_was_closed_just_before_a_crash_is_compacted(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    h = Harness()
+    log = (await _manager(h)).create("t", 0, TOPIC_ID)
+    await _put(log, [0, 0])
+    await _put(log, [1])
+    h.kill()
+    h.disk.files.pop(f"{PATH}/{RECOVERY_POINT_FILE}", None)
+    monkeypatch.setattr(save_turns, "INTERVAL", 0)
+    manager = await _manager(h)
+    log = manager.get("t", 0)
+    log.high_watermark = log.log_end_offset
+    assert log.recovery_point == 0
+    async with asyncio.timeout(60):
+        while not await Cleaner(h.world, manager).clean_dirtiest():
+            await asyncio.sleep(0)
+    assert [record.offset for record in records_of(await read_all(log))] == [1, 2]
+
+
+async def test_memory_is_held_only_during_a_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     mapped = []
     real = key_table.mmap.mmap
 
@@ -317,16 +291,13 @@ def test_memory_is_held_only_during_a_pass(monkeypatch: pytest.MonkeyPatch) -> N
         mapped.append((len(memory), weakref.ref(memory)))
         return memory
 
-    async def main() -> None:
-        h = Harness()
-        manager = await _manager(h)
-        cleaner = Cleaner(h.world, manager, table_bytes=lambda: 8_000)
-        await _put(manager.create("t", 0, TOPIC_ID), range(100))
-        monkeypatch.setattr(key_table.mmap, "mmap", remember)
-        assert await _clean_all(cleaner) == 1
-        assert [(size, memory()) for size, memory in mapped] == [(7_000, None)]
-
-    asyncio.run(main())
+    h = Harness()
+    manager = await _manager(h)
+    cleaner = Cleaner(h.world, manager, table_bytes=lambda: 8_000)
+    await _put(manager.create("t", 0, TOPIC_ID), range(100))
+    monkeypatch.setattr(key_table.mmap, "mmap", remember)
+    assert await _clean_all(cleaner) == 1
+    assert [(size, memory()) for size, memory in mapped] == [(7_000, None)]
 
 
 @pytest.mark.parametrize("collides", [False, True])

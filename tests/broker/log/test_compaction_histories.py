@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-
 import pytest
 
 from dev.support.compaction_history import History
@@ -11,5 +9,5 @@ from dev.support.seeds import quick_first
 
 
 @pytest.mark.parametrize("seed", quick_first(range(48), 16))
-def test_the_newest_values_survive_any_history(seed: int) -> None:
-    asyncio.run(History(seed).run(150))
+async def test_the_newest_values_survive_any_history(seed: int) -> None:
+    await History(seed).run(150)

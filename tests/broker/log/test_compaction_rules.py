@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable, Sequence
 
 from dev.support.compaction_history import marker, records_of
@@ -222,263 +221,223 @@ async def _put(log: PartitionLog, count: int, timestamp: int = NOW) -> None:
     await drain()
 
 
-def test_gaps_between_segments_are_skipped_and_become_clean() -> None:
+async def test_gaps_between_segments_are_skipped_and_become_clean() -> None:
     """Apache Kafka leaves them: its segments begin with the first batch written to them."""
+    h = Harness()
+    log, cleaner = await _log(h, _compacted())
+    await _put(log, 9)
+    second, third = log.segments[1].base_offset, log.segments[2].base_offset
+    await log.checkpoints.directory.writes.submit(lambda: None)
+    name = f"{PATH}/t-0/{second:020d}.log"
+    data = h.disk.files[name].data
+    *_, (last, _) = iter_batches(data)
+    del data[last:]
+    log.segments[1].size = log.segments[1].written = last
+    log._tail.clear()
+    offsets = [header.base_offset for _, header in iter_batches(await read_all(log))]
+    assert third - 1 not in offsets
+    assert offsets[-1] == 8
+    assert log.offline is None
+    assert await cleaner.clean_dirtiest()
+    assert log.cleaned_offset == log.segments[-1].base_offset
+    assert not await cleaner.clean_dirtiest()
 
-    async def main() -> None:
+
+async def test_records_that_replace_truncated_ones_are_dirty() -> None:
+    h = Harness()
+    log, cleaner = await _log(h, _compacted())
+    await _put(log, 12)
+    assert await cleaner.clean_dirtiest()
+    clean = log.cleaned_offset
+    assert clean > 6
+    log.checkpoints.write_checkpoints()
+    await drain()
+    await log.truncate_to(5)
+    # The checkpoint is written before the truncation: a crash must not leave the old one.
+    (offset,) = decode_offsets(h.disk.read_file(f"{PATH}/{CLEANER_FILE}")).values() or [0]
+    assert offset <= log.cleaned_offset <= log.log_end_offset <= 5
+
+
+async def test_max_compaction_lag_rolls_the_active_segment() -> None:
+    h = Harness()
+    log, cleaner = await _log(
+        h,
+        _compacted(
+            **{
+                "max.compaction.lag.ms": 1_000,
+                "min.cleanable.dirty.ratio": 1,
+                "segment.bytes": 10_000,
+            }
+        ),
+    )
+    await _put(log, 3)
+    await _put(log, 1, NOW + 3_000_000)  # a clock that is ahead makes no difference
+    h.clock.now_ms += 1_000
+    cleaner.roll_overdue()
+    assert len(log.segments) == 1
+    h.clock.now_ms += 1
+    cleaner.roll_overdue()
+    await drain()
+    assert len(log.segments) == 2
+    assert await cleaner.clean_dirtiest()
+    assert [r.offset for r in records_of(await read_all(log))] == [3]
+    cleaner.roll_overdue()
+    assert len(log.segments) == 2, "an empty segment is not closed"
+
+
+async def test_copying_old_records_does_not_roll_a_segment_each_time() -> None:
+    h = Harness()
+    log, cleaner = await _log(
+        h, _compacted(**{"max.compaction.lag.ms": 1_000, "segment.bytes": 10_000})
+    )
+    h.clock.now_ms += 10
+    log.segments[0].created_ms = h.clock.now_ms
+    await _put(log, 3, NOW - DAY_MS)
+    cleaner.roll_overdue()
+    assert len(log.segments) == 1
+    h.clock.now_ms += 1_001
+    cleaner.roll_overdue()
+    assert len(log.segments) == 2
+
+
+async def test_a_clock_that_is_ahead_delays_nothing() -> None:
+    for lag in (0, 1_000):
         h = Harness()
-        log, cleaner = await _log(h, _compacted())
+        log, cleaner = await _log(h, _compacted(**{"min.compaction.lag.ms": lag}))
+        await _put(log, 1, NOW + 3_000_000)
         await _put(log, 9)
-        second, third = log.segments[1].base_offset, log.segments[2].base_offset
-        await log.checkpoints.directory.writes.submit(lambda: None)
-        name = f"{PATH}/t-0/{second:020d}.log"
-        data = h.disk.files[name].data
-        *_, (last, _) = iter_batches(data)
-        del data[last:]
-        log.segments[1].size = log.segments[1].written = last
-        log._tail.clear()
-        offsets = [header.base_offset for _, header in iter_batches(await read_all(log))]
-        assert third - 1 not in offsets
-        assert offsets[-1] == 8
-        assert log.offline is None
+        h.clock.now_ms += lag
         assert await cleaner.clean_dirtiest()
         assert log.cleaned_offset == log.segments[-1].base_offset
-        assert not await cleaner.clean_dirtiest()
-
-    asyncio.run(main())
 
 
-def test_records_that_replace_truncated_ones_are_dirty() -> None:
-    async def main() -> None:
-        h = Harness()
-        log, cleaner = await _log(h, _compacted())
-        await _put(log, 12)
-        assert await cleaner.clean_dirtiest()
-        clean = log.cleaned_offset
-        assert clean > 6
-        log.checkpoints.write_checkpoints()
-        await drain()
-        await log.truncate_to(5)
-        # The checkpoint is written before the truncation: a crash must not leave the old one.
-        (offset,) = decode_offsets(h.disk.read_file(f"{PATH}/{CLEANER_FILE}")).values() or [0]
-        assert offset <= log.cleaned_offset <= log.log_end_offset <= 5
-
-    asyncio.run(main())
-
-
-def test_max_compaction_lag_rolls_the_active_segment() -> None:
-    async def main() -> None:
-        h = Harness()
-        log, cleaner = await _log(
-            h,
-            _compacted(
-                **{
-                    "max.compaction.lag.ms": 1_000,
-                    "min.cleanable.dirty.ratio": 1,
-                    "segment.bytes": 10_000,
-                }
-            ),
-        )
-        await _put(log, 3)
-        await _put(log, 1, NOW + 3_000_000)  # a clock that is ahead makes no difference
-        h.clock.now_ms += 1_000
-        cleaner.roll_overdue()
-        assert len(log.segments) == 1
-        h.clock.now_ms += 1
-        cleaner.roll_overdue()
-        await drain()
-        assert len(log.segments) == 2
-        assert await cleaner.clean_dirtiest()
-        assert [r.offset for r in records_of(await read_all(log))] == [3]
-        cleaner.roll_overdue()
-        assert len(log.segments) == 2, "an empty segment is not closed"
-
-    asyncio.run(main())
-
-
-def test_copying_old_records_does_not_roll_a_segment_each_time() -> None:
-    async def main() -> None:
-        h = Harness()
-        log, cleaner = await _log(
-            h, _compacted(**{"max.compaction.lag.ms": 1_000, "segment.bytes": 10_000})
-        )
-        h.clock.now_ms += 10
-        log.segments[0].created_ms = h.clock.now_ms
-        await _put(log, 3, NOW - DAY_MS)
-        cleaner.roll_overdue()
-        assert len(log.segments) == 1
-        h.clock.now_ms += 1_001
-        cleaner.roll_overdue()
-        assert len(log.segments) == 2
-
-    asyncio.run(main())
-
-
-def test_a_clock_that_is_ahead_delays_nothing() -> None:
-    async def main() -> None:
-        for lag in (0, 1_000):
-            h = Harness()
-            log, cleaner = await _log(h, _compacted(**{"min.compaction.lag.ms": lag}))
-            await _put(log, 1, NOW + 3_000_000)
-            await _put(log, 9)
-            h.clock.now_ms += lag
-            assert await cleaner.clean_dirtiest()
-            assert log.cleaned_offset == log.segments[-1].base_offset
-
-    asyncio.run(main())
-
-
-def test_compact_and_delete_together() -> None:
+async def test_compact_and_delete_together() -> None:
     """Old segments are deleted whatever they contain; in the others the newest record of each
     key stays."""
-
-    async def main() -> None:
-        h = Harness()
-        settings = _compacted(**{"cleanup.policy": "compact,delete", "retention.ms": 1_000})
-        log, cleaner = await _log(h, settings)
-        log.append_as_leader(_batch(0, (b"old", b"x" * 40)), 0, NOW)
-        await _put(log, 9)
-        assert await cleaner.clean_dirtiest()
-        assert records_of(await read_all(log))[0].offset == 0
-        h.clock.now_ms += 1_001
-        await _put(log, 9, h.clock.now_ms)
-        assert log.retention(h.clock.now_ms) > 0
-        await drain()
-        assert log.log_start_offset > 0
-        assert await cleaner.clean_dirtiest()
-        left = records_of(await read_all(log))
-        active = log.segments[-1].base_offset
-        assert {r.key for r in left} == {b"k"}
-        assert len([r for r in left if r.offset < active]) == 1
-        assert log.offline is None
-
-    asyncio.run(main())
+    h = Harness()
+    settings = _compacted(**{"cleanup.policy": "compact,delete", "retention.ms": 1_000})
+    log, cleaner = await _log(h, settings)
+    log.append_as_leader(_batch(0, (b"old", b"x" * 40)), 0, NOW)
+    await _put(log, 9)
+    assert await cleaner.clean_dirtiest()
+    assert records_of(await read_all(log))[0].offset == 0
+    h.clock.now_ms += 1_001
+    await _put(log, 9, h.clock.now_ms)
+    assert log.retention(h.clock.now_ms) > 0
+    await drain()
+    assert log.log_start_offset > 0
+    assert await cleaner.clean_dirtiest()
+    left = records_of(await read_all(log))
+    active = log.segments[-1].base_offset
+    assert {r.key for r in left} == {b"k"}
+    assert len([r for r in left if r.offset < active]) == 1
+    assert log.offline is None
 
 
-def test_a_copy_of_a_compacted_log_knows_where_each_epoch_starts() -> None:
+async def test_a_copy_of_a_compacted_log_knows_where_each_epoch_starts() -> None:
     """With a later start it would keep records that only an older leader had."""
-
-    async def main() -> None:
-        h = Harness()
-        log, cleaner = await _log(h, _compacted())
-        for epoch in range(3):
-            log.assign_epoch(epoch)
-            for _ in range(5):
-                log.append_as_leader(_batch(0, (b"k", b"x" * 40)), epoch, NOW)
-        log.high_watermark = log.log_end_offset
-        await settle(log)
-        await drain()
-        assert await cleaner.clean_dirtiest()
-        copy, _ = await _log(Harness(), _compacted())
-        copy.append_as_follower(await read_all(log))
-        assert copy.epochs.entries() == log.epochs.entries() == [(0, 0), (1, 5), (2, 10)]
-
-    asyncio.run(main())
+    h = Harness()
+    log, cleaner = await _log(h, _compacted())
+    for epoch in range(3):
+        log.assign_epoch(epoch)
+        for _ in range(5):
+            log.append_as_leader(_batch(0, (b"k", b"x" * 40)), epoch, NOW)
+    log.high_watermark = log.log_end_offset
+    await settle(log)
+    await drain()
+    assert await cleaner.clean_dirtiest()
+    copy, _ = await _log(Harness(), _compacted())
+    copy.append_as_follower(await read_all(log))
+    assert copy.epochs.entries() == log.epochs.entries() == [(0, 0), (1, 5), (2, 10)]
 
 
-def test_snapshots_of_merged_segments_are_deleted() -> None:
-    async def main() -> None:
-        h = Harness()
-        log, cleaner = await _log(h, _compacted())
-        for _ in range(4):
-            await _put(log, 12)
-            assert await cleaner.clean_dirtiest()
-        names = [n for n in h.disk.list_directory(f"{PATH}/t-0") if n.endswith(".snapshot")]
-        assert len(names) == len(log.state.segments.snapshots) <= len(log.segments)
-        assert log.segments[-1].base_offset in log.state.segments.snapshots
-
-    asyncio.run(main())
-
-
-def test_aborted_transactions_of_merged_segments_are_merged() -> None:
-    async def main() -> None:
-        h = Harness()
-        log, cleaner = await _log(h, _compacted())
+async def test_snapshots_of_merged_segments_are_deleted() -> None:
+    h = Harness()
+    log, cleaner = await _log(h, _compacted())
+    for _ in range(4):
         await _put(log, 12)
         assert await cleaner.clean_dirtiest()
-        expected = b""
-        for segment in log.segments[:3]:
-            at = segment.base_offset
-            entry = AbortedTransaction(7, at, at, at + 1).encode()
-            h.disk.write_file(segment.path(".txnindex"), entry)
-            expected += entry
-        log.state.aborted += expected
-        await _put(log, 12)
-        assert await cleaner.clean_dirtiest()
-        found = [
-            h.disk.read_file(s.path(".txnindex"))
-            for s in log.segments
-            if h.disk.exists(s.path(".txnindex"))
-        ]
-        assert b"".join(found) == log.state.aborted == expected
-        assert len(found) < 3
-
-    asyncio.run(main())
+    names = [n for n in h.disk.list_directory(f"{PATH}/t-0") if n.endswith(".snapshot")]
+    assert len(names) == len(log.state.segments.snapshots) <= len(log.segments)
+    assert log.segments[-1].base_offset in log.state.segments.snapshots
 
 
-def test_a_log_that_cannot_be_compacted_does_not_delay_the_others() -> None:
-    async def main() -> None:
-        h = Harness()
-        log, cleaner = await _log(h, _compacted())
-        other = cleaner._logs.create("u", 0, TOPIC_ID)
-        await _put(log, 12)
-        await _put(other, 12)
-
-        def rules(one: PartitionLog) -> Rules:
-            if one is log:
-                raise ValueError("a fault of our own")
-            return RULES
-
-        cleaner._rules = rules
-        while await cleaner.clean_dirtiest():
-            pass
-        assert (log.cleaned_offset, log.offline) == (0, None)
-        assert other.cleaned_offset > 0
-
-    asyncio.run(main())
-
-
-def test_a_truncation_during_a_step_cancels_the_pass() -> None:
-    async def main() -> None:
-        h = Harness()
-        log, cleaner = await _log(h, _compacted())
-        await _put(log, 12)
-        real, steps = cleaner._step, 0
-
-        async def step(call: Callable[[], object], size: int = 0) -> object:
-            nonlocal steps
-            steps += 1
-            result = await real(call, size)
-            if steps == 12:
-                await log.truncate_to(6)
-                await _put(log, 8)
-            return result
-
-        cleaner._step = step
-        await cleaner.clean_dirtiest()
-        assert steps >= 12
-        assert log.cleaned_offset <= 6
-        assert log.offline is None
-        offsets = [r.offset for r in records_of(await read_all(log))]
-        assert offsets[-8:] == list(range(log.log_end_offset - 8, log.log_end_offset))
-
-    asyncio.run(main())
+async def test_aborted_transactions_of_merged_segments_are_merged() -> None:
+    h = Harness()
+    log, cleaner = await _log(h, _compacted())
+    await _put(log, 12)
+    assert await cleaner.clean_dirtiest()
+    expected = b""
+    for segment in log.segments[:3]:
+        at = segment.base_offset
+        entry = AbortedTransaction(7, at, at, at + 1).encode()
+        h.disk.write_file(segment.path(".txnindex"), entry)
+        expected += entry
+    log.state.aborted += expected
+    await _put(log, 12)
+    assert await cleaner.clean_dirtiest()
+    found = [
+        h.disk.read_file(s.path(".txnindex"))
+        for s in log.segments
+        if h.disk.exists(s.path(".txnindex"))
+    ]
+    assert b"".join(found) == log.state.aborted == expected
+    assert len(found) < 3
 
 
-def test_the_lost_end_of_a_segment_is_not_a_gap() -> None:
+async def test_a_log_that_cannot_be_compacted_does_not_delay_the_others() -> None:
+    h = Harness()
+    log, cleaner = await _log(h, _compacted())
+    other = cleaner._logs.create("u", 0, TOPIC_ID)
+    await _put(log, 12)
+    await _put(other, 12)
+
+    def rules(one: PartitionLog) -> Rules:
+        if one is log:
+            raise ValueError("a fault of our own")
+        return RULES
+
+    cleaner._rules = rules
+    while await cleaner.clean_dirtiest():
+        pass
+    assert (log.cleaned_offset, log.offline) == (0, None)
+    assert other.cleaned_offset > 0
+
+
+async def test_a_truncation_during_a_step_cancels_the_pass() -> None:
+    h = Harness()
+    log, cleaner = await _log(h, _compacted())
+    await _put(log, 12)
+    real, steps = cleaner._step, 0
+
+    async def step(call: Callable[[], object], size: int = 0) -> object:
+        nonlocal steps
+        steps += 1
+        result = await real(call, size)
+        if steps == 12:
+            await log.truncate_to(6)
+            await _put(log, 8)
+        return result
+
+    cleaner._step = step
+    await cleaner.clean_dirtiest()
+    assert steps >= 12
+    assert log.cleaned_offset <= 6
+    assert log.offline is None
+    offsets = [r.offset for r in records_of(await read_all(log))]
+    assert offsets[-8:] == list(range(log.log_end_offset - 8, log.log_end_offset))
+
+
+async def test_the_lost_end_of_a_segment_is_not_a_gap() -> None:
     """After a power failure the log ends there, and fetches the missing records from the leader."""
-
-    async def main() -> None:
-        h = Harness()
-        log, _ = await _log(h, _compacted())
-        await _put(log, 12)
-        second = log.segments[1].base_offset
-        h.kill()
-        data = h.disk.files[f"{PATH}/t-0/{second:020d}.log"].data
-        *_, (last, header) = iter_batches(data)
-        del data[last:]
-        manager = await h.manager(_compacted(), page_cache_lost=True)
-        found = manager.get("t", 0)
-        assert (found.offline, found.log_end_offset) == (None, header.base_offset)
-
-    asyncio.run(main())
+    h = Harness()
+    log, _ = await _log(h, _compacted())
+    await _put(log, 12)
+    second = log.segments[1].base_offset
+    h.kill()
+    data = h.disk.files[f"{PATH}/t-0/{second:020d}.log"].data
+    *_, (last, header) = iter_batches(data)
+    del data[last:]
+    manager = await h.manager(_compacted(), page_cache_lost=True)
+    found = manager.get("t", 0)
+    assert (found.offline, found.log_end_offset) == (None, header.base_offset)

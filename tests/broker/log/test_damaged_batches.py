@@ -18,7 +18,7 @@ from kio.serial.readers import (
     read_signed_varlong,
 )
 
-from dev.support.logs import NOW, Harness, config, read_all, run
+from dev.support.logs import NOW, Harness, config, read_all
 from dev.support.seeds import quick_first
 from dev.support.unreadable_batches import with_payload
 from pegel.protocol.errors import ErrorCode
@@ -134,29 +134,25 @@ def _sent(r, codec):
 
 @pytest.mark.parametrize("seed", quick_first(range(10), 1))
 @pytest.mark.parametrize("codec", Codec)
-def test_what_a_log_accepts_can_be_read(codec, seed):
+async def test_what_a_log_accepts_can_be_read(codec, seed):
     r, verdicts = Random(seed), Counter()
-
-    async def main():
-        manager = await Harness().manager()
-        log = manager.create("t", 0, UUID(int=1), config())
-        for _ in range(600):
-            batch, is_damaged = _sent(r, codec)
-            try:
-                appended = log.append_as_leader(batch, 0, NOW)
-            except LogError:
-                assert is_damaged
-                verdicts["refused"] += 1
-                continue
-            verdicts["harmless" if is_damaged else "valid"] += 1
-            stored = await read_all(log, appended.first_offset)
-            records, ours = _read_independently(stored), decode_batch(stored)
-            deltas, times, keys, values = map(list, zip(*records, strict=True))
-            assert deltas == list(range(len(records)))
-            assert ours.header.max_timestamp == max(times)
-            assert (ours.timestamps, ours.keys, ours.values) == (times, keys, values)
-
-    run(main)
+    manager = await Harness().manager()
+    log = manager.create("t", 0, UUID(int=1), config())
+    for _ in range(600):
+        batch, is_damaged = _sent(r, codec)
+        try:
+            appended = log.append_as_leader(batch, 0, NOW)
+        except LogError:
+            assert is_damaged
+            verdicts["refused"] += 1
+            continue
+        verdicts["harmless" if is_damaged else "valid"] += 1
+        stored = await read_all(log, appended.first_offset)
+        records, ours = _read_independently(stored), decode_batch(stored)
+        deltas, times, keys, values = map(list, zip(*records, strict=True))
+        assert deltas == list(range(len(records)))
+        assert ours.header.max_timestamp == max(times)
+        assert (ours.timestamps, ours.keys, ours.values) == (times, keys, values)
     assert min(verdicts[kind] for kind in ("refused", "harmless", "valid")) > 20
 
 

@@ -7,7 +7,7 @@ whether other replicas had it, and did not roll segments for ``max.compaction.la
 from __future__ import annotations
 
 from dev.support.compaction_history import records_of
-from dev.support.logs import NOW, PATH, Harness, config, drain, read_all, run
+from dev.support.logs import NOW, PATH, Harness, config, drain, read_all
 from pegel.protocol.record_batch import encode_batch, read_header
 from pegel.protocol.record_batch.retain import retain_records
 from pegel_broker.log import LogManager, PartitionLog
@@ -88,40 +88,34 @@ async def _offsets(log: PartitionLog) -> list[int]:
     return [record.offset for record in records_of(await read_all(log))]
 
 
-def test_tombstones_wait_for_all_replicas_and_a_new_delete_horizon() -> None:
-    async def main() -> None:
-        harness, manager = await _opened(NOW + 2 * DAY_MS, {"delete.retention.ms": DAY_MS})
-        log, in_sync = _log(manager), False
-        assert log.cleaned_offset == 8
-        cleaner = Cleaner(harness.world, manager, lambda _topic, _partition: in_sync)
-        assert await cleaner.clean_dirtiest()
-        assert await _offsets(log) == list(range(2, 13)), "what the tombstone at 9 deletes is gone"
-        in_sync = True
-        assert await cleaner.clean(log)
-        assert await _offsets(log) == list(range(3, 13)), "only the one at 2 had a horizon"
-        harness.clock.now_ms += DAY_MS - 1
-        assert await cleaner.clean(log)
-        assert {6, 9} < set(await _offsets(log))
-        harness.clock.now_ms += 1
-        assert await cleaner.clean(log)
-        assert await _offsets(log) == [3, 4, 5, 7, 8, 10, 11, 12]
-        await manager.close()
-
-    run(main)
+async def test_tombstones_wait_for_all_replicas_and_a_new_delete_horizon() -> None:
+    harness, manager = await _opened(NOW + 2 * DAY_MS, {"delete.retention.ms": DAY_MS})
+    log, in_sync = _log(manager), False
+    assert log.cleaned_offset == 8
+    cleaner = Cleaner(harness.world, manager, lambda _topic, _partition: in_sync)
+    assert await cleaner.clean_dirtiest()
+    assert await _offsets(log) == list(range(2, 13)), "what the tombstone at 9 deletes is gone"
+    in_sync = True
+    assert await cleaner.clean(log)
+    assert await _offsets(log) == list(range(3, 13)), "only the one at 2 had a horizon"
+    harness.clock.now_ms += DAY_MS - 1
+    assert await cleaner.clean(log)
+    assert {6, 9} < set(await _offsets(log))
+    harness.clock.now_ms += 1
+    assert await cleaner.clean(log)
+    assert await _offsets(log) == [3, 4, 5, 7, 8, 10, 11, 12]
+    await manager.close()
 
 
-def test_the_active_segment_is_rolled_when_it_has_been_dirty_for_too_long() -> None:
-    async def main() -> None:
-        harness, manager = await _opened(NOW + DAY_MS, {"max.compaction.lag.ms": DAY_MS})
-        log, cleaner = _log(manager), Cleaner(harness.world, manager)
-        cleaner.roll_overdue()
-        assert log.segments[-1].base_offset == 11
-        harness.clock.now_ms += 1
-        cleaner.roll_overdue()
-        await drain()
-        assert log.segments[-1].base_offset == 13
-        assert await cleaner.clean_dirtiest()
-        assert (await _offsets(log))[-2:] == [9, 12]
-        await manager.close()
-
-    run(main)
+async def test_the_active_segment_is_rolled_when_it_has_been_dirty_for_too_long() -> None:
+    harness, manager = await _opened(NOW + DAY_MS, {"max.compaction.lag.ms": DAY_MS})
+    log, cleaner = _log(manager), Cleaner(harness.world, manager)
+    cleaner.roll_overdue()
+    assert log.segments[-1].base_offset == 11
+    harness.clock.now_ms += 1
+    cleaner.roll_overdue()
+    await drain()
+    assert log.segments[-1].base_offset == 13
+    assert await cleaner.clean_dirtiest()
+    assert (await _offsets(log))[-2:] == [9, 12]
+    await manager.close()

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, run, settle
+from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, settle
 
 EPOCHS = f"{PATH}/t-0/leader-epoch-checkpoint"
 
@@ -26,76 +26,65 @@ async def _stopped(**settings: int | str) -> tuple[Harness, list[tuple[int, int]
 
 
 @pytest.mark.parametrize("settings", [{}, {"segment_bytes": 300, "index_interval_bytes": 50}])
-def test_a_flipped_bit_does_not_change_the_epochs(settings: dict[str, int]) -> None:
+async def test_a_flipped_bit_does_not_change_the_epochs(settings: dict[str, int]) -> None:
     """With wrong epochs, followers would truncate committed records that they need not."""
-
-    async def main() -> None:
-        harness, honest = await _stopped(**settings)
-        size = len(harness.disk.files[EPOCHS].data)
-        whole = 0
-        for at in range(size * 8):
-            disk = harness.disk.copy()
-            disk.files[EPOCHS].data[at // 8] ^= 1 << at % 8
-            manager = await Harness(disk=disk).manager()
-            log = manager.get("t", 0)
-            assert log is not None
-            if log.offline is not None:  # its format is invalid
-                assert EPOCHS in log.offline
-            else:
-                assert log.epochs.entries() == honest, disk.files[EPOCHS].data
-                whole += 1
-            await manager.close()
-        assert whole > size
-
-    run(main)
+    harness, honest = await _stopped(**settings)
+    size = len(harness.disk.files[EPOCHS].data)
+    whole = 0
+    for at in range(size * 8):
+        disk = harness.disk.copy()
+        disk.files[EPOCHS].data[at // 8] ^= 1 << at % 8
+        manager = await Harness(disk=disk).manager()
+        log = manager.get("t", 0)
+        assert log is not None
+        if log.offline is not None:  # its format is invalid
+            assert EPOCHS in log.offline
+        else:
+            assert log.epochs.entries() == honest, disk.files[EPOCHS].data
+            whole += 1
+        await manager.close()
+    assert whole > size
 
 
-def test_an_epoch_starts_at_a_log_start_offset_within_a_batch() -> None:
-    async def main() -> None:
-        harness, _ = await _stopped()
-        for start in (3, 10, 11, 13, 30):
-            manager = await harness.manager()
-            log = manager.get("t", 0)
-            assert log is not None
-            log.high_watermark = log.log_end_offset
-            log.delete_records_before(start)
-            await settle(log)
-            await manager.close()
-            manager = await harness.manager()
-            log = manager.get("t", 0)
-            assert log is not None
-            assert (log.offline, log.log_start_offset) == (None, start)
-            await manager.close()
-
-    run(main)
+async def test_an_epoch_starts_at_a_log_start_offset_within_a_batch() -> None:
+    harness, _ = await _stopped()
+    for start in (3, 10, 11, 13, 30):
+        manager = await harness.manager()
+        log = manager.get("t", 0)
+        assert log is not None
+        log.high_watermark = log.log_end_offset
+        log.delete_records_before(start)
+        await settle(log)
+        await manager.close()
+        manager = await harness.manager()
+        log = manager.get("t", 0)
+        assert log is not None
+        assert (log.offline, log.log_start_offset) == (None, start)
+        await manager.close()
 
 
-def test_an_epoch_without_records_is_dropped_when_older_records_are_copied() -> None:
+async def test_an_epoch_without_records_is_dropped_when_older_records_are_copied() -> None:
     """Otherwise its followers would truncate the copied records."""
-
-    async def main() -> None:
-        harness = Harness()
-        manager = await harness.manager()
-        log = manager.create("t", 0, TOPIC_ID)
-        log.append_as_leader(batch(2), 1, NOW)
-        await settle(log)
-        log.assign_epoch(2)
-        assert log.epochs.entries() == [(1, 0), (2, 2)]
-        log.checkpoints.write_files()
-        older = batch(3, base_offset=2)
-        older[12:16] = (1).to_bytes(4, "big")
-        log.append_as_follower(older)
-        await settle(log)
-        assert log.epochs.entries() == [(1, 0)]
-        # A crash before the file is updated, when the recovery point is already beyond it.
-        log.checkpoints.write_checkpoints()
-        stale = bytes(harness.disk.files[EPOCHS].data)
-        await manager.close()
-        harness.disk.files[EPOCHS].data[:] = stale
-        manager = await harness.manager()
-        again = manager.get("t", 0)
-        assert again is not None
-        assert (again.offline, again.epochs.entries()) == (None, [(1, 0)])
-        await manager.close()
-
-    run(main)
+    harness = Harness()
+    manager = await harness.manager()
+    log = manager.create("t", 0, TOPIC_ID)
+    log.append_as_leader(batch(2), 1, NOW)
+    await settle(log)
+    log.assign_epoch(2)
+    assert log.epochs.entries() == [(1, 0), (2, 2)]
+    log.checkpoints.write_files()
+    older = batch(3, base_offset=2)
+    older[12:16] = (1).to_bytes(4, "big")
+    log.append_as_follower(older)
+    await settle(log)
+    assert log.epochs.entries() == [(1, 0)]
+    # A crash before the file is updated, when the recovery point is already beyond it.
+    log.checkpoints.write_checkpoints()
+    stale = bytes(harness.disk.files[EPOCHS].data)
+    await manager.close()
+    harness.disk.files[EPOCHS].data[:] = stale
+    manager = await harness.manager()
+    again = manager.get("t", 0)
+    assert again is not None
+    assert (again.offline, again.epochs.entries()) == (None, [(1, 0)])
+    await manager.close()

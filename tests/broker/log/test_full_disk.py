@@ -17,7 +17,6 @@ from dev.support.logs import (
     config,
     drain,
     read_all,
-    run,
     settle,
 )
 from pegel.protocol.errors import ErrorCode
@@ -63,309 +62,269 @@ def use_up(harness: Harness) -> None:
 
 
 @pytest.mark.parametrize("room", ROOMS)
-def test_accepted_records_are_kept_and_writes_resume_with_free_space(room: int) -> None:
-    async def main() -> None:
-        harness = Harness()
-        manager = await harness.manager(config(segment_bytes=400))
-        log = manager.create("t", 0, TOPIC_ID)
-        log.append_as_leader(batch(2), 0, NOW)
-        await settle(log)
-        await drain()
-        await fill(harness, log, room)
-        await drain()
-        assert log.offline is None
-        assert manager.is_full
-        accepted = await read_all(log)
-        harness.disk.capacity = None
-        await until(lambda: not manager.is_full)
-        await settle(log)
-        assert await read_all(log) == accepted
-        log.append_as_leader(batch(2), 0, NOW)
-        await settle(log)
-        accepted = await read_all(log)
-        await manager.close()
-        manager = await harness.manager()
-        assert manager.was_clean
-        again = manager.get("t", 0)
-        assert again is not None
-        assert await read_all(again) == accepted
-        await manager.close()
-
-    run(main)
+async def test_accepted_records_are_kept_and_writes_resume_with_free_space(room: int) -> None:
+    harness = Harness()
+    manager = await harness.manager(config(segment_bytes=400))
+    log = manager.create("t", 0, TOPIC_ID)
+    log.append_as_leader(batch(2), 0, NOW)
+    await settle(log)
+    await drain()
+    await fill(harness, log, room)
+    await drain()
+    assert log.offline is None
+    assert manager.is_full
+    accepted = await read_all(log)
+    harness.disk.capacity = None
+    await until(lambda: not manager.is_full)
+    await settle(log)
+    assert await read_all(log) == accepted
+    log.append_as_leader(batch(2), 0, NOW)
+    await settle(log)
+    accepted = await read_all(log)
+    await manager.close()
+    manager = await harness.manager()
+    assert manager.was_clean
+    again = manager.get("t", 0)
+    assert again is not None
+    assert await read_all(again) == accepted
+    await manager.close()
 
 
-def test_writes_continue_where_space_cannot_be_reserved() -> None:
+async def test_writes_continue_where_space_cannot_be_reserved() -> None:
     """Not every file system supports it."""
+    harness = Harness()
+    manager = await harness.manager()
+    log = manager.create("t", 0, TOPIC_ID)
+    await drain()
+    use_up(harness)
 
-    async def main() -> None:
-        harness = Harness()
-        manager = await harness.manager()
-        log = manager.create("t", 0, TOPIC_ID)
-        await drain()
-        use_up(harness)
+    def fault(call: str, path: str) -> None:
+        if call == "allocate":
+            raise OSError(errno.EOPNOTSUPP, "Operation not supported", path)
 
-        def fault(call: str, path: str) -> None:
-            if call == "allocate":
-                raise OSError(errno.EOPNOTSUPP, "Operation not supported", path)
-
-        harness.disk.fault = fault
-        log.append_as_leader(batch(), 0, NOW)
-        await until(lambda: log.checkpoints.directory.room.exhausted)
-        harness.disk.capacity = None
-        await until(lambda: not manager.is_full)
-        log.append_as_leader(batch(), 0, NOW)
-        await settle(log)
-        assert log.stable_offset == 2
-        await manager.close()
-
-    run(main)
+    harness.disk.fault = fault
+    log.append_as_leader(batch(), 0, NOW)
+    await until(lambda: log.checkpoints.directory.room.exhausted)
+    harness.disk.capacity = None
+    await until(lambda: not manager.is_full)
+    log.append_as_leader(batch(), 0, NOW)
+    await settle(log)
+    assert log.stable_offset == 2
+    await manager.close()
 
 
 @pytest.mark.parametrize("killed", [True, False])
 @pytest.mark.parametrize("room", ROOMS)
-def test_a_node_starts_on_a_full_disk(room: int, *, killed: bool) -> None:
+async def test_a_node_starts_on_a_full_disk(room: int, *, killed: bool) -> None:
     """It writes its files into the reserved space."""
-
-    async def main() -> None:
-        harness = Harness()
-        manager = await harness.manager(config(segment_bytes=400))
-        log = manager.create("t", 0, TOPIC_ID)
-        for _ in range(7):
-            log.append_as_leader(batch(2), 0, NOW)
-        await settle(log)
-        await drain()
-        await fill(harness, log, room)
-        await drain()
-        stable = log.stable_offset
-        if killed:
-            harness.kill()
-        else:
-            await manager.close()
-        manager = await harness.manager()
-        again = manager.get("t", 0)
-        assert again is not None
-        assert again.offline is None
-        assert again.log_end_offset >= stable
-        await read_all(again)
-        harness.disk.capacity = None
-        await drain()
-        again.append_as_leader(batch(2), 1, NOW)
-        await settle(again)
-        await manager.close()
-
-    run(main)
-
-
-def test_deleting_a_topic_makes_room_for_a_waiting_write() -> None:
-    async def main() -> None:
-        harness = Harness()
-        manager = await harness.manager()
-        big, small = manager.create("big", 0, TOPIC_ID), manager.create("t", 0, TOPIC_ID)
-        for _ in range(10):
-            big.append_as_leader(batch(size=1000), 0, NOW)
-        await settle(big)
-        await drain()
-        use_up(harness)
-        small.append_as_leader(batch(size=500), 0, NOW)
-        big.append_as_leader(batch(size=500), 0, NOW)
-        await drain()
-        assert (small.stable_offset, big.stable_offset) == (0, 10)
-        with pytest.raises(NoRoomError):
-            small.append_as_leader(batch(), 0, NOW)
-        await manager.delete("big", 0)
-        await settle(small)
-        assert small.stable_offset == 1
-        await manager.close()
-
-    run(main)
-
-
-def test_retention_makes_room_for_a_waiting_write() -> None:
-    async def main() -> None:
-        harness = Harness()
-        manager = await harness.manager(config(segment_bytes=400, retention_bytes=400))
-        log = manager.create("t", 0, TOPIC_ID)
-        for _ in range(20):
-            log.append_as_leader(batch(2), 0, NOW)
-        await settle(log)
-        log.high_watermark = log.log_end_offset
-        await drain()
-        use_up(harness)
+    harness = Harness()
+    manager = await harness.manager(config(segment_bytes=400))
+    log = manager.create("t", 0, TOPIC_ID)
+    for _ in range(7):
         log.append_as_leader(batch(2), 0, NOW)
-        await drain()
-        waiting = log.log_end_offset
-        assert log.stable_offset < waiting
-        assert manager.retention(NOW) > 0
-        await until(lambda: log.stable_offset == waiting)
+    await settle(log)
+    await drain()
+    await fill(harness, log, room)
+    await drain()
+    stable = log.stable_offset
+    if killed:
+        harness.kill()
+    else:
         await manager.close()
+    manager = await harness.manager()
+    again = manager.get("t", 0)
+    assert again is not None
+    assert again.offline is None
+    assert again.log_end_offset >= stable
+    await read_all(again)
+    harness.disk.capacity = None
+    await drain()
+    again.append_as_leader(batch(2), 1, NOW)
+    await settle(again)
+    await manager.close()
 
-    run(main)
+
+async def test_deleting_a_topic_makes_room_for_a_waiting_write() -> None:
+    harness = Harness()
+    manager = await harness.manager()
+    big, small = manager.create("big", 0, TOPIC_ID), manager.create("t", 0, TOPIC_ID)
+    for _ in range(10):
+        big.append_as_leader(batch(size=1000), 0, NOW)
+    await settle(big)
+    await drain()
+    use_up(harness)
+    small.append_as_leader(batch(size=500), 0, NOW)
+    big.append_as_leader(batch(size=500), 0, NOW)
+    await drain()
+    assert (small.stable_offset, big.stable_offset) == (0, 10)
+    with pytest.raises(NoRoomError):
+        small.append_as_leader(batch(), 0, NOW)
+    await manager.delete("big", 0)
+    await settle(small)
+    assert small.stable_offset == 1
+    await manager.close()
 
 
-def test_followers_and_groups_can_write_when_clients_no_longer_can() -> None:
-    async def main() -> None:
-        harness = Harness()
-        manager = LogManager(harness.world, [PATH], reserve=100_000)
-        await manager.start("cluster-1", 1)
-        led, followed, offsets = (
-            manager.create(topic, 0, TOPIC_ID) for topic in ("led", "followed", OFFSETS)
-        )
-        harness.disk.capacity = 105_000
-        manager.directories[0].look()
-        await drain()
-        await fill(harness, led, harness.disk.capacity)
-        followed.append_as_follower(batch(size=30_000))
+async def test_retention_makes_room_for_a_waiting_write() -> None:
+    harness = Harness()
+    manager = await harness.manager(config(segment_bytes=400, retention_bytes=400))
+    log = manager.create("t", 0, TOPIC_ID)
+    for _ in range(20):
+        log.append_as_leader(batch(2), 0, NOW)
+    await settle(log)
+    log.high_watermark = log.log_end_offset
+    await drain()
+    use_up(harness)
+    log.append_as_leader(batch(2), 0, NOW)
+    await drain()
+    waiting = log.log_end_offset
+    assert log.stable_offset < waiting
+    assert manager.retention(NOW) > 0
+    await until(lambda: log.stable_offset == waiting)
+    await manager.close()
+
+
+async def test_followers_and_groups_can_write_when_clients_no_longer_can() -> None:
+    harness = Harness()
+    manager = LogManager(harness.world, [PATH], reserve=100_000)
+    await manager.start("cluster-1", 1)
+    led, followed, offsets = (
+        manager.create(topic, 0, TOPIC_ID) for topic in ("led", "followed", OFFSETS)
+    )
+    harness.disk.capacity = 105_000
+    manager.directories[0].look()
+    await drain()
+    await fill(harness, led, harness.disk.capacity)
+    followed.append_as_follower(batch(size=30_000))
+    offsets.append_as_leader(batch(size=500), 0, NOW)
+    for log in (led, followed, offsets):
+        await settle(log)
+    with pytest.raises(NoRoomError):
+        followed.append_as_follower(batch(size=30_000, base_offset=1))
+    with pytest.raises(NoRoomError):
         offsets.append_as_leader(batch(size=500), 0, NOW)
-        for log in (led, followed, offsets):
-            await settle(log)
-        with pytest.raises(NoRoomError):
-            followed.append_as_follower(batch(size=30_000, base_offset=1))
-        with pytest.raises(NoRoomError):
-            offsets.append_as_leader(batch(size=500), 0, NOW)
-        assert (harness.disk.capacity or 0) > 50_000
-        await manager.close()
-        assert f"{PATH}/.kafka_cleanshutdown" in harness.disk.files
-
-    run(main)
+    assert (harness.disk.capacity or 0) > 50_000
+    await manager.close()
+    assert f"{PATH}/.kafka_cleanshutdown" in harness.disk.files
 
 
 @pytest.mark.parametrize("lack", sorted(TEMPORARY - {errno.ENOSPC}))
-def test_temporary_errors_do_not_take_a_directory_offline(lack: int) -> None:
+async def test_temporary_errors_do_not_take_a_directory_offline(lack: int) -> None:
     """Segments, indexes, checkpoints, new and deleted logs: each call fails for a while."""
+    harness = Harness()
+    manager = await harness.manager(config(segment_bytes=400))
+    logs = [manager.create("t", n, TOPIC_ID) for n in range(3)]
+    logs[0].append_as_leader(batch(2), 0, NOW)
+    await settle(logs[0])
+    turn = 0
 
-    async def main() -> None:
-        harness = Harness()
-        manager = await harness.manager(config(segment_bytes=400))
-        logs = [manager.create("t", n, TOPIC_ID) for n in range(3)]
-        logs[0].append_as_leader(batch(2), 0, NOW)
-        await settle(logs[0])
-        turn = 0
+    def fault(call: str, path: str) -> None:
+        nonlocal turn
+        turn += 1
+        if turn % 3 and call in {"open", "append", "write_at", "write_file", "sync_directory"}:
+            raise OSError(lack, "lacking", path)
 
-        def fault(call: str, path: str) -> None:
-            nonlocal turn
-            turn += 1
-            if turn % 3 and call in {"open", "append", "write_at", "write_file", "sync_directory"}:
-                raise OSError(lack, "lacking", path)
-
-        harness.disk.fault = fault
-        accepted = [1, 0, 0]
-        for number in range(60):
-            try:
-                logs[number % 3].append_as_leader(batch(2), 0, NOW)
-                accepted[number % 3] += 1
-            except LogError:
-                await asyncio.sleep(0.01)
-            await drain(5)
-            if number == 30:
-                deleted = manager.delete("t", 2)
-                logs[2] = manager.create("t", 2, TOPIC_ID)
-                accepted[2] = 0
-        harness.disk.fault = None
-        await deleted
-        for log, count in zip(logs, accepted, strict=True):
-            await settle(log)
-            assert log.offline is None
-            assert log.log_end_offset == 2 * count
-        await drain()
-        await manager.close()
-        manager = await harness.manager()
-        assert manager.was_clean
-        assert [log.log_end_offset for log in manager.logs()] == [2 * count for count in accepted]
-        await manager.close()
-
-    run(main)
-
-
-def test_a_sync_that_fails_for_lack_of_space_is_a_failed_disk() -> None:
-    """The kernel may have dropped data that it could not write (thin volumes, network disks)."""
-
-    async def main() -> None:
-        harness = Harness()
-        manager = await harness.manager(config(flush_messages=1))
-        log = manager.create("t", 0, TOPIC_ID)
-        await drain()
-
-        def fault(call: str, path: str) -> None:
-            if call == "sync" and path.endswith(".log"):
-                raise SyncError(errno.ENOSPC, "No space left on device")
-
-        harness.disk.fault = fault
-        log.append_as_leader(batch(), 0, NOW)
-        await until(lambda: log.offline is not None)
-        await manager.close()
-
-    run(main)
-
-
-def test_there_can_be_more_logs_than_open_files() -> None:
-    async def main() -> None:
-        harness = Harness()
-        files = OpenFiles.within(64)
-        manager = LogManager(harness.world, [PATH], files=files)
-        await manager.start("cluster-1", 1)
-        logs = [manager.create("t", n, TOPIC_ID) for n in range(200)]
-        for _ in range(3):
-            for log in logs:
-                log.append_as_leader(batch(), 0, NOW)
-            for log in logs:
-                await settle(log)
-        for log in logs:
-            log._writer.drop_cached(0)
-            assert len(await read_all(log)) == 3 * len(batch())
-        assert harness.disk.open_files <= files.writers + files.readers <= 32
-        await manager.close()
-        assert harness.disk.open_files == 0
-
-    run(main)
-
-
-def test_compaction_without_space_leaves_nothing_behind_and_is_retried() -> None:
-    async def main() -> None:
-        harness = Harness()
-        settings = config(
-            {"cleanup.policy": "compact", "segment.bytes": 900, "min.cleanable.dirty.ratio": 0}
-        )
-        manager = await harness.manager(settings)
-        log = manager.create("t", 0, TOPIC_ID)
-        for number in range(30):
-            records = encode_batch(
-                [b"%d" % number], keys=[b"key-%d" % (number % 3)], timestamps=NOW
-            )
-            log.append_as_leader(records, 0, NOW)
-            log.high_watermark = log.log_end_offset
-            await settle(log)
-        await drain()
-        before = log.size_bytes
-        cleaner = Cleaner(harness.world, manager)
-        harness.disk.capacity = 100
-        assert not await cleaner.clean_dirtiest()
+    harness.disk.fault = fault
+    accepted = [1, 0, 0]
+    for number in range(60):
+        try:
+            logs[number % 3].append_as_leader(batch(2), 0, NOW)
+            accepted[number % 3] += 1
+        except LogError:
+            await asyncio.sleep(0.01)
+        await drain(5)
+        if number == 30:
+            deleted = manager.delete("t", 2)
+            logs[2] = manager.create("t", 2, TOPIC_ID)
+            accepted[2] = 0
+    harness.disk.fault = None
+    await deleted
+    for log, count in zip(logs, accepted, strict=True):
+        await settle(log)
         assert log.offline is None
-        assert not [path for path in harness.disk.files if path.endswith(CLEANED_SUFFIX)]
-        assert (harness.disk.capacity, log.size_bytes) == (100, before)
-        harness.disk.capacity = None
-        assert await cleaner.clean_dirtiest()
-        assert log.size_bytes < before / 2
-        cleaner.close()
-        await manager.close()
-
-    run(main)
+        assert log.log_end_offset == 2 * count
+    await drain()
+    await manager.close()
+    manager = await harness.manager()
+    assert manager.was_clean
+    assert [log.log_end_offset for log in manager.logs()] == [2 * count for count in accepted]
+    await manager.close()
 
 
-def test_segments_never_exceed_the_file_size_limit_of_the_process() -> None:
+async def test_a_sync_that_fails_for_lack_of_space_is_a_failed_disk() -> None:
+    """The kernel may have dropped data that it could not write (thin volumes, network disks)."""
+    harness = Harness()
+    manager = await harness.manager(config(flush_messages=1))
+    log = manager.create("t", 0, TOPIC_ID)
+    await drain()
+
+    def fault(call: str, path: str) -> None:
+        if call == "sync" and path.endswith(".log"):
+            raise SyncError(errno.ENOSPC, "No space left on device")
+
+    harness.disk.fault = fault
+    log.append_as_leader(batch(), 0, NOW)
+    await until(lambda: log.offline is not None)
+    await manager.close()
+
+
+async def test_there_can_be_more_logs_than_open_files() -> None:
+    harness = Harness()
+    files = OpenFiles.within(64)
+    manager = LogManager(harness.world, [PATH], files=files)
+    await manager.start("cluster-1", 1)
+    logs = [manager.create("t", n, TOPIC_ID) for n in range(200)]
+    for _ in range(3):
+        for log in logs:
+            log.append_as_leader(batch(), 0, NOW)
+        for log in logs:
+            await settle(log)
+    for log in logs:
+        log._writer.drop_cached(0)
+        assert len(await read_all(log)) == 3 * len(batch())
+    assert harness.disk.open_files <= files.writers + files.readers <= 32
+    await manager.close()
+    assert harness.disk.open_files == 0
+
+
+async def test_compaction_without_space_leaves_nothing_behind_and_is_retried() -> None:
+    harness = Harness()
+    settings = config(
+        {"cleanup.policy": "compact", "segment.bytes": 900, "min.cleanable.dirty.ratio": 0}
+    )
+    manager = await harness.manager(settings)
+    log = manager.create("t", 0, TOPIC_ID)
+    for number in range(30):
+        records = encode_batch([b"%d" % number], keys=[b"key-%d" % (number % 3)], timestamps=NOW)
+        log.append_as_leader(records, 0, NOW)
+        log.high_watermark = log.log_end_offset
+        await settle(log)
+    await drain()
+    before = log.size_bytes
+    cleaner = Cleaner(harness.world, manager)
+    harness.disk.capacity = 100
+    assert not await cleaner.clean_dirtiest()
+    assert log.offline is None
+    assert not [path for path in harness.disk.files if path.endswith(CLEANED_SUFFIX)]
+    assert (harness.disk.capacity, log.size_bytes) == (100, before)
+    harness.disk.capacity = None
+    assert await cleaner.clean_dirtiest()
+    assert log.size_bytes < before / 2
+    cleaner.close()
+    await manager.close()
+
+
+async def test_segments_never_exceed_the_file_size_limit_of_the_process() -> None:
     """Otherwise the first log to reach it would wait for ever, and all others on its disk with
     it."""
-
-    async def main() -> None:
-        harness = Harness()
-        files = OpenFiles.within(1024, size_max=500)
-        manager = LogManager(harness.world, [PATH], files=files)
-        await manager.start("cluster-1", 1)
-        log = manager.create("t", 0, TOPIC_ID)
-        for _ in range(20):
-            log.append_as_leader(batch(2), 0, NOW)
-        await settle(log)
-        assert len(log.segments) > 3
-        assert max(len(node.data) for node in harness.disk.files.values()) <= 500
-        await manager.close()
-
-    run(main)
+    harness = Harness()
+    files = OpenFiles.within(1024, size_max=500)
+    manager = LogManager(harness.world, [PATH], files=files)
+    await manager.start("cluster-1", 1)
+    log = manager.create("t", 0, TOPIC_ID)
+    for _ in range(20):
+        log.append_as_leader(batch(2), 0, NOW)
+    await settle(log)
+    assert len(log.segments) > 3
+    assert max(len(node.data) for node in harness.disk.files.values()) <= 500
+    await manager.close()

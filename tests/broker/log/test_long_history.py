@@ -156,24 +156,21 @@ def test_a_truncation_reads_only_the_tail(append):
     assert_flat(*at_n_and_ten_n(measure))
 
 
-def test_a_truncation_opens_no_older_segment_and_leaves_the_write_queue_free():
-    async def main():
-        harness, log = await aged(plain, N, segment_bytes=2000)
-        touched = set()
-        harness.disk.fault = lambda _call, path: touched.add(path)
-        writes = log.checkpoints.directory.writes
+async def test_a_truncation_opens_no_older_segment_and_leaves_the_write_queue_free():
+    harness, log = await aged(plain, N, segment_bytes=2000)
+    touched = set()
+    harness.disk.fault = lambda _call, path: touched.add(path)
+    writes = log.checkpoints.directory.writes
 
-        def in_write_queue(call, done, **options):
-            before = harness.disk.calls.total()
-            call()
-            assert harness.disk.calls.total() == before
-            real(lambda: None, done, **options)
+    def in_write_queue(call, done, **options):
+        before = harness.disk.calls.total()
+        call()
+        assert harness.disk.calls.total() == before
+        real(lambda: None, done, **options)
 
-        real, writes.insist = writes.insist, in_write_queue
-        await log.truncate_to(N - 1)
-        assert {path for path in touched if path.endswith(".log")} == {log.segments[-1].path()}
-
-    asyncio.run(main())
+    real, writes.insist = writes.insist, in_write_queue
+    await log.truncate_to(N - 1)
+    assert {path for path in touched if path.endswith(".log")} == {log.segments[-1].path()}
 
 
 def test_a_log_without_saves_is_read_once_in_linear_time_and_then_saved():
@@ -193,23 +190,20 @@ def test_a_log_without_saves_is_read_once_in_linear_time_and_then_saved():
     assert large.calls < 11 * small.calls
 
 
-def test_a_long_recovery_is_not_repeated_after_another_crash_at_once(monkeypatch):
-    async def main():
-        with patch.object(saving, "TAIL_COST", 2**60):
-            harness, log = await aged(plain, 10 * N)
-        harness.kill()
-        monkeypatch.setattr(save_turns, "INTERVAL", 3600)
-        monkeypatch.setattr(checkpointing, "CHECKPOINT_INTERVAL", 3600)
-        second = Harness(disk=harness.disk)
-        await second.manager()
-        await drain()
-        second.kill()
-        with counted() as cost:
-            _, again = await reopen(harness.disk)
-        assert again.log_end_offset == log.log_end_offset
-        assert cost.bytes < log.size_bytes / 10
-
-    asyncio.run(main())
+async def test_a_long_recovery_is_not_repeated_after_another_crash_at_once(monkeypatch):
+    with patch.object(saving, "TAIL_COST", 2**60):
+        harness, log = await aged(plain, 10 * N)
+    harness.kill()
+    monkeypatch.setattr(save_turns, "INTERVAL", 3600)
+    monkeypatch.setattr(checkpointing, "CHECKPOINT_INTERVAL", 3600)
+    second = Harness(disk=harness.disk)
+    await second.manager()
+    await drain()
+    second.kill()
+    with counted() as cost:
+        _, again = await reopen(harness.disk)
+    assert again.log_end_offset == log.log_end_offset
+    assert cost.bytes < log.size_bytes / 10
 
 
 def test_batches_are_not_read_again_if_the_snapshot_has_them(monkeypatch):
@@ -228,14 +222,10 @@ def test_batches_are_not_read_again_if_the_snapshot_has_them(monkeypatch):
     assert asyncio.run(read_by_recovery(1 << 20)) == asyncio.run(read_by_recovery(0))
 
 
-def test_small_batches_in_memory_count_with_their_objects(monkeypatch):
+async def test_small_batches_in_memory_count_with_their_objects(monkeypatch):
     monkeypatch.setattr(log_directory, "TAIL_CACHE_BYTES", 10 * log_directory.CACHED_BATCH_BYTES)
-
-    async def main():
-        _, log = await aged(plain, N)
-        assert 0 < len(log._tail) < 10
-
-    asyncio.run(main())
+    _, log = await aged(plain, N)
+    assert 0 < len(log._tail) < 10
 
 
 @pytest.mark.parametrize("operation", ["roll", "retention"])
@@ -265,15 +255,12 @@ def test_a_read_committed_fetch_finds_only_the_aborted_transactions_in_its_recor
     assert_flat(*at_n_and_ten_n(measure))
 
 
-def test_a_read_keeps_the_aborted_transactions_that_retention_removes_meanwhile():
-    async def main():
-        _, log = await aged(aborted_transaction, N, segment_bytes=2000)
-        find_aborted = log.aborted_from(0)
-        log.delete_records_before(100)
-        assert find_aborted(4) == [(7, 0), (7, 2)]
-        assert log.aborted_from(0)(4) == []
-
-    asyncio.run(main())
+async def test_a_read_keeps_the_aborted_transactions_that_retention_removes_meanwhile():
+    _, log = await aged(aborted_transaction, N, segment_bytes=2000)
+    find_aborted = log.aborted_from(0)
+    log.delete_records_before(100)
+    assert find_aborted(4) == [(7, 0), (7, 2)]
+    assert log.aborted_from(0)(4) == []
 
 
 def test_a_lookup_by_time_skips_deleted_records():
@@ -287,16 +274,10 @@ def test_a_lookup_by_time_skips_deleted_records():
     assert_flat(*at_n_and_ten_n(measure))
 
 
-def test_a_search_that_no_index_helps_lets_other_reads_in_between(monkeypatch):
+async def test_a_search_that_no_index_helps_lets_other_reads_in_between(monkeypatch):
     def out_of_order(log, number):
         timestamp = {0: NOW + 100, N - 5: NOW + 50}.get(number, NOW)
         log.append_as_leader(batch(size=100, timestamp=timestamp), 1, NOW)
-
-    async def main():
-        _, log = await aged(out_of_order, N)
-        log.delete_records_before(1)
-        for search in (log.offset_for_timestamp(NOW + 1), log.max_timestamp()):
-            assert (await search).offset == N - 5
 
     monkeypatch.setattr(timestamp_lookup, "STEP_BYTES", 1000)
     monkeypatch.setattr(timestamp_lookup, "STEP_BATCHES", 6)
@@ -304,7 +285,10 @@ def test_a_search_that_no_index_helps_lets_other_reads_in_between(monkeypatch):
         name: Mock(wraps=getattr(reading, name)) for name in ("find_timestamp", "newest_in_file")
     }
     with patch.multiple(timestamp_lookup, **steps):
-        asyncio.run(main())
+        _, log = await aged(out_of_order, N)
+        log.delete_records_before(1)
+        for search in (log.offset_for_timestamp(NOW + 1), log.max_timestamp()):
+            assert (await search).offset == N - 5
     assert all(step.call_count > N // 10 for step in steps.values())
 
 
@@ -323,43 +307,34 @@ def test_snapshots_of_many_producers_stay_in_proportion_to_the_log(monkeypatch):
     assert 0 < large < 15 * small
 
 
-def test_few_snapshots_are_kept_within_a_segment():
-    async def main():
-        harness, log = await aged(plain, 10 * N)
-        names = [path for path in harness.disk.files if path.endswith(".snapshot")]
-        assert len(names) == len(log.state.segments.snapshots) == 2
-
-    asyncio.run(main())
+async def test_few_snapshots_are_kept_within_a_segment():
+    harness, log = await aged(plain, 10 * N)
+    names = [path for path in harness.disk.files if path.endswith(".snapshot")]
+    assert len(names) == len(log.state.segments.snapshots) == 2
 
 
-def test_the_longest_tail_is_saved_first_and_short_ones_not_at_all():
-    async def main():
-        harness = Harness()
-        manager = await harness.manager()
-        logs = [manager.create("t", partition, TOPIC_ID) for partition in range(3)]
-        await drain()
-        saved = []
-        harness.disk.fault = lambda _call, path: path.endswith(".snapshot") and saved.append(path)
-        for log, count in zip(logs, (TAIL, TAIL // 2, 3 * TAIL), strict=True):
-            for number in range(count):
-                plain(log, number)
-        await drain()
-        assert [path.split("/")[2] for path in saved] == ["t-2", "t-0"]
-
-    asyncio.run(main())
+async def test_the_longest_tail_is_saved_first_and_short_ones_not_at_all():
+    harness = Harness()
+    manager = await harness.manager()
+    logs = [manager.create("t", partition, TOPIC_ID) for partition in range(3)]
+    await drain()
+    saved = []
+    harness.disk.fault = lambda _call, path: path.endswith(".snapshot") and saved.append(path)
+    for log, count in zip(logs, (TAIL, TAIL // 2, 3 * TAIL), strict=True):
+        for number in range(count):
+            plain(log, number)
+    await drain()
+    assert [path.split("/")[2] for path in saved] == ["t-2", "t-0"]
 
 
-def test_retries_of_five_large_batches_are_recognized_after_a_save_and_a_kill():
+async def test_retries_of_five_large_batches_are_recognized_after_a_save_and_a_kill():
     def in_sequence(log, number):
         log.append_as_leader(batch(size=5000, producer=(7, 0, number)), 1, NOW)
 
-    async def main():
-        harness, log = await aged(in_sequence, 47)
-        assert log.recovery_point == log.log_end_offset
-        harness.kill()
-        _, log = await reopen(harness.disk)
-        for number in range(42, 47):
-            in_sequence(log, number)
-        assert log.log_end_offset == 47
-
-    asyncio.run(main())
+    harness, log = await aged(in_sequence, 47)
+    assert log.recovery_point == log.log_end_offset
+    harness.kill()
+    _, log = await reopen(harness.disk)
+    for number in range(42, 47):
+        in_sequence(log, number)
+    assert log.log_end_offset == 47

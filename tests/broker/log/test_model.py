@@ -15,7 +15,6 @@ from dev.support.logs import (
     drain,
     read,
     read_all,
-    run,
     settle,
 )
 from dev.support.seeds import quick_first
@@ -118,24 +117,21 @@ async def _step(
 
 
 @pytest.mark.parametrize("seed", quick_first(range(60), 30))
-def test_the_log_matches_the_model(seed: int) -> None:
-    async def main() -> None:
-        rng = random.Random(seed)
-        harness = Harness(seed=seed)
-        settings = config(
-            segment_bytes=rng.choice([600, 1000, 5000]),
-            index_interval_bytes=rng.choice([0, 200, 4096]),
-        )
-        manager = await harness.manager(settings)
-        log = manager.create("t", 0, TOPIC_ID)
-        model = Model()
-        for step in range(120):
-            harness.disk.cached = rng.random() < 0.5
-            manager, log = await _step(harness, manager, log, model, rng)
-            if step % 6 == 0:
-                await _check(log, model, rng)
-        await _check(log, model, rng)
-        await manager.close()
-        assert harness.disk.open_files == 0 or seed >= 0
-
-    run(main)
+async def test_the_log_matches_the_model(seed: int) -> None:
+    rng = random.Random(seed)
+    harness = Harness(seed=seed)
+    settings = config(
+        segment_bytes=rng.choice([600, 1000, 5000]),
+        index_interval_bytes=rng.choice([0, 200, 4096]),
+    )
+    manager = await harness.manager(settings)
+    log = manager.create("t", 0, TOPIC_ID)
+    model = Model()
+    for step in range(120):
+        harness.disk.cached = rng.random() < 0.5
+        manager, log = await _step(harness, manager, log, model, rng)
+        if step % 6 == 0:
+            await _check(log, model, rng)
+    await _check(log, model, rng)
+    await manager.close()
+    assert harness.disk.open_files == 0 or seed >= 0

@@ -7,7 +7,7 @@ import uuid
 
 import pytest
 
-from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, drain, run, settle
+from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, drain, settle
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel_broker.log import LogManager, PartitionLog
@@ -58,92 +58,79 @@ async def _commit_to_another(manager: LogManager) -> None:
 
 @pytest.mark.parametrize("number", [2, 5])
 @pytest.mark.parametrize("other_boot", [False, True])
-def test_corruption_is_detected_after_a_clean_shutdown_too(number: int, other_boot: bool) -> None:
+async def test_corruption_is_detected_after_a_clean_shutdown_too(
+    number: int, other_boot: bool
+) -> None:
     """The marker of a clean shutdown does not cover it, and a lost page cache does not excuse
     it: the cluster relies on a broker that was shut down."""
-
-    async def main() -> None:
-        harness = Harness()
-        manager = await _damaged(harness, number)
-        why = _log(manager).offline
-        for _ in range(2):
-            await manager.close()
-            manager = await harness.manager(page_cache_lost=other_boot)
-            assert manager.was_clean
-            assert _log(manager).offline == why
-        _flip(harness, number)  # somebody repairs it
+    harness = Harness()
+    manager = await _damaged(harness, number)
+    why = _log(manager).offline
+    for _ in range(2):
         await manager.close()
-        manager = await harness.manager()
-        assert (_log(manager).offline, _log(manager).log_end_offset) == (None, 12)
-        assert _log(manager).high_watermark == 12
-        await manager.close()
-
-    run(main)
+        manager = await harness.manager(page_cache_lost=other_boot)
+        assert manager.was_clean
+        assert _log(manager).offline == why
+    _flip(harness, number)  # somebody repairs it
+    await manager.close()
+    manager = await harness.manager()
+    assert (_log(manager).offline, _log(manager).log_end_offset) == (None, 12)
+    assert _log(manager).high_watermark == 12
+    await manager.close()
 
 
 @pytest.mark.parametrize("number", [2, 5])
-def test_corruption_is_detected_after_a_second_kill_too(number: int) -> None:
+async def test_corruption_is_detected_after_a_second_kill_too(number: int) -> None:
     """Its checkpoints are kept: with a high watermark of 0 its end would count as torn."""
-
-    async def main() -> None:
-        harness = Harness()
-        manager = await _damaged(harness, number)
-        why = _log(manager).offline
-        for _ in range(2):
-            await _commit_to_another(manager)
-            assert b"t 0 12" in harness.disk.read_file(HIGH_WATERMARKS)
-            harness.kill()
-            manager = await harness.manager()
-            assert _log(manager).offline == why
-
-    run(main)
-
-
-def test_nothing_is_written_to_a_corrupt_log() -> None:
-    async def main() -> None:
-        harness = Harness()
-        manager = await _damaged(harness, 2)
-        log = _log(manager)
-
-        def files() -> dict[str, bytes]:
-            named = harness.disk.files.items()
-            return {p: bytes(f.data) for p, f in named if p.startswith(f"{PATH}/t-0/")}
-
-        before = files()
-        assert manager.create("t", 0, TOPIC_ID, config(cleanup_policy="compact")) is log
-        log.assign_epoch(7)
-        log.high_watermark = 5
-        for write in (log.append_as_follower, lambda b: log.append_as_leader(b, 7, NOW)):
-            with pytest.raises(LogError, match="damaged"):
-                write(batch(1))
-        with pytest.raises(LogError, match="damaged"):
-            await log.truncate_to(0)
+    harness = Harness()
+    manager = await _damaged(harness, number)
+    why = _log(manager).offline
+    for _ in range(2):
         await _commit_to_another(manager)
-        await manager.close()
-        assert files() == before
-
-    run(main)
-
-
-def test_a_corrupt_log_is_not_reused_for_a_new_topic_with_its_name() -> None:
-    """It would take the new topic's id, and return the records of the old one."""
-
-    async def main() -> None:
-        harness = Harness()
-        manager = await _damaged(harness, 2)
-        new_id = uuid.UUID(int=77)
-        with pytest.raises(LogError) as caught:
-            manager.create("t", 0, new_id)
-        assert caught.value.code is ErrorCode.INCONSISTENT_TOPIC_ID
-        manager.delete("t", 0)
-        log = manager.create("t", 0, new_id)
-        log.append_as_leader(batch(1), 0, NOW)
-        await settle(log)
-        await drain()
+        assert b"t 0 12" in harness.disk.read_file(HIGH_WATERMARKS)
         harness.kill()
         manager = await harness.manager()
-        log = _log(manager)
-        assert (log.offline, log.topic_id, log.log_end_offset) == (None, new_id, 1)
-        await manager.close()
+        assert _log(manager).offline == why
 
-    run(main)
+
+async def test_nothing_is_written_to_a_corrupt_log() -> None:
+    harness = Harness()
+    manager = await _damaged(harness, 2)
+    log = _log(manager)
+
+    def files() -> dict[str, bytes]:
+        named = harness.disk.files.items()
+        return {p: bytes(f.data) for p, f in named if p.startswith(f"{PATH}/t-0/")}
+
+    before = files()
+    assert manager.create("t", 0, TOPIC_ID, config(cleanup_policy="compact")) is log
+    log.assign_epoch(7)
+    log.high_watermark = 5
+    for write in (log.append_as_follower, lambda b: log.append_as_leader(b, 7, NOW)):
+        with pytest.raises(LogError, match="damaged"):
+            write(batch(1))
+    with pytest.raises(LogError, match="damaged"):
+        await log.truncate_to(0)
+    await _commit_to_another(manager)
+    await manager.close()
+    assert files() == before
+
+
+async def test_a_corrupt_log_is_not_reused_for_a_new_topic_with_its_name() -> None:
+    """It would take the new topic's id, and return the records of the old one."""
+    harness = Harness()
+    manager = await _damaged(harness, 2)
+    new_id = uuid.UUID(int=77)
+    with pytest.raises(LogError) as caught:
+        manager.create("t", 0, new_id)
+    assert caught.value.code is ErrorCode.INCONSISTENT_TOPIC_ID
+    manager.delete("t", 0)
+    log = manager.create("t", 0, new_id)
+    log.append_as_leader(batch(1), 0, NOW)
+    await settle(log)
+    await drain()
+    harness.kill()
+    manager = await harness.manager()
+    log = _log(manager)
+    assert (log.offline, log.topic_id, log.log_end_offset) == (None, new_id, 1)
+    await manager.close()

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from dev.support.logs import NOW, TOPIC_ID, Harness, admit, config, drain, run, settle
+from dev.support.logs import NOW, TOPIC_ID, Harness, admit, config, drain, settle
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.record_batch.control import EndMarker
 from pegel_broker.log import LogManager, PartitionLog
@@ -177,5 +177,5 @@ class Life:
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_the_log_knows_open_and_aborted_transactions(seed: int) -> None:
-    run(lambda: Life(seed).run(100))
+async def test_the_log_knows_open_and_aborted_transactions(seed: int) -> None:
+    await Life(seed).run(100)

@@ -20,7 +20,6 @@ from dev.support.logs import (
     read,
     read_all,
     reopen,
-    run,
     settle,
 )
 from pegel.protocol.errors import ErrorCode
@@ -37,215 +36,186 @@ async def _log(harness: Harness, count: int = 10, **settings: int | str) -> Part
     return log
 
 
-def test_a_sync_that_is_due_during_a_truncation_waits_for_it() -> None:
-    async def main() -> None:
-        harness = Harness()
-        log = await _log(harness, flush_ms=3_600_000)
-        queue = harness.queues.named("log-write")
-        queue.hold()
-        cut = log.truncate_to(4)
-        await drain()
-        log._writer._sync_soon()
-        flushed = log.flush()
-        await drain()
-        queue.release()
-        await asyncio.wait_for(cut, 5)
-        await asyncio.wait_for(flushed, 5)
-        assert log.log_end_offset == log.stable_offset == log.recovery_point == 4
-        log.append_as_leader(batch(), 0, NOW)
-        await settle(log)
-        assert (log.stable_offset, log.offline) == (5, None)
-
-    run(main)
+async def test_a_sync_that_is_due_during_a_truncation_waits_for_it() -> None:
+    harness = Harness()
+    log = await _log(harness, flush_ms=3_600_000)
+    queue = harness.queues.named("log-write")
+    queue.hold()
+    cut = log.truncate_to(4)
+    await drain()
+    log._writer._sync_soon()
+    flushed = log.flush()
+    await drain()
+    queue.release()
+    await asyncio.wait_for(cut, 5)
+    await asyncio.wait_for(flushed, 5)
+    assert log.log_end_offset == log.stable_offset == log.recovery_point == 4
+    log.append_as_leader(batch(), 0, NOW)
+    await settle(log)
+    assert (log.stable_offset, log.offline) == (5, None)
 
 
-def test_records_are_not_deleted_during_a_truncation() -> None:
+async def test_records_are_not_deleted_during_a_truncation() -> None:
     """They would return when the files are loaded again."""
-
-    async def main() -> None:
-        harness = Harness()
-        log = await _log(harness)
-        cut = log.truncate_to(8)
-        with pytest.raises(LogError) as caught:
-            log.delete_records_before(5)
-        assert caught.value.code == ErrorCode.KAFKA_STORAGE_ERROR
-        await cut
+    harness = Harness()
+    log = await _log(harness)
+    cut = log.truncate_to(8)
+    with pytest.raises(LogError) as caught:
         log.delete_records_before(5)
-        assert log.log_start_offset == 5
-
-    run(main)
+    assert caught.value.code == ErrorCode.KAFKA_STORAGE_ERROR
+    await cut
+    log.delete_records_before(5)
+    assert log.log_start_offset == 5
 
 
 @pytest.mark.parametrize("to_send", [False, True])
-def test_a_read_that_finds_its_file_truncated_does_not_report_corruption(to_send: bool) -> None:
-    async def main() -> None:
-        harness = Harness()
-        log = await _log(harness)
-        log._tail.clear()
-        harness.disk.cached = False
-        queue = harness.queues.named("log-read")
-        queue.hold()
-        memory = 0 if to_send else None
-        found = [
-            log.read(7, 1 << 20, limit_offset=10, memory_bytes=memory),
-            log.offset_for_timestamp(NOW + 9),
-            log.max_timestamp(),
-        ]
-        await drain()
-        await log.truncate_to(4)
-        queue.release()
-        for future in found:
-            assert isinstance(future, asyncio.Future)
-            with pytest.raises(LogError) as caught:
-                await future
-            assert caught.value.code == ErrorCode.KAFKA_STORAGE_ERROR
-        assert (log.offline, log.checkpoints.directory.offline) == (None, None)
-        assert len(await read_all(log)) == 4 * len(batch())
-
-    run(main)
-
-
-def test_a_read_during_a_truncation_is_postponed_and_leaves_no_file_open() -> None:
-    async def main() -> None:
-        harness = Harness()
-        log = await _log(harness)
-        log._tail.clear()
-        await read(log, 0)
-        before = harness.disk.open_files
-        queue = harness.queues.named("log-write")
-        queue.hold()
-        cut = log.truncate_to(4)
-        await drain()
-        assert (await read(log, 0)).size == 0
-        queue.release()
-        await cut
-        assert len(await read_all(log)) == 4 * len(batch())
-        await drain()
-        assert harness.disk.open_files <= before
-        assert log.offline is None
-
-    run(main)
+async def test_a_read_that_finds_its_file_truncated_does_not_report_corruption(
+    to_send: bool,
+) -> None:
+    harness = Harness()
+    log = await _log(harness)
+    log._tail.clear()
+    harness.disk.cached = False
+    queue = harness.queues.named("log-read")
+    queue.hold()
+    memory = 0 if to_send else None
+    found = [
+        log.read(7, 1 << 20, limit_offset=10, memory_bytes=memory),
+        log.offset_for_timestamp(NOW + 9),
+        log.max_timestamp(),
+    ]
+    await drain()
+    await log.truncate_to(4)
+    queue.release()
+    for future in found:
+        assert isinstance(future, asyncio.Future)
+        with pytest.raises(LogError) as caught:
+            await future
+        assert caught.value.code == ErrorCode.KAFKA_STORAGE_ERROR
+    assert (log.offline, log.checkpoints.directory.offline) == (None, None)
+    assert len(await read_all(log)) == 4 * len(batch())
 
 
-def test_corruption_found_during_a_truncation_affects_one_log() -> None:
-    async def main() -> None:
-        harness = Harness()
-        log = await _log(harness)
-        path = log.segments[0].path()
-        length = 3 * len(batch()) + 8
-        harness.disk.files[path].data[length : length + 4] = b"\xff" * 4
-        with pytest.raises(LogError, match=f"{path}: damaged at byte {length - 8}: length -1"):
-            await log.truncate_to(6)
-        assert log.offline is not None
-        assert log.checkpoints.directory.offline is None
+async def test_a_read_during_a_truncation_is_postponed_and_leaves_no_file_open() -> None:
+    harness = Harness()
+    log = await _log(harness)
+    log._tail.clear()
+    await read(log, 0)
+    before = harness.disk.open_files
+    queue = harness.queues.named("log-write")
+    queue.hold()
+    cut = log.truncate_to(4)
+    await drain()
+    assert (await read(log, 0)).size == 0
+    queue.release()
+    await cut
+    assert len(await read_all(log)) == 4 * len(batch())
+    await drain()
+    assert harness.disk.open_files <= before
+    assert log.offline is None
 
-    run(main)
+
+async def test_corruption_found_during_a_truncation_affects_one_log() -> None:
+    harness = Harness()
+    log = await _log(harness)
+    path = log.segments[0].path()
+    length = 3 * len(batch()) + 8
+    harness.disk.files[path].data[length : length + 4] = b"\xff" * 4
+    with pytest.raises(LogError, match=f"{path}: damaged at byte {length - 8}: length -1"):
+        await log.truncate_to(6)
+    assert log.offline is not None
+    assert log.checkpoints.directory.offline is None
 
 
-def test_indexes_are_truncated_with_their_segment() -> None:
+async def test_indexes_are_truncated_with_their_segment() -> None:
     """Otherwise the maximum timestamp is that of a truncated record, and everything is scanned
     again."""
-
-    async def main() -> None:
-        harness = Harness()
-        log = await _log(harness, 200, index_interval_bytes=200)
-        log.append_as_leader(batch(timestamp=NOW + 10**6), 0, NOW)
-        await settle(log)
-        log.roll(NOW)
-        await drain()
-        log.append_as_leader(batch(), 0, NOW)
-        await settle(log)
-        log.high_watermark = 100
-        path = log.segments[0].path(".index")
-        await log.truncate_to(200)
-        assert log.log_end_offset == 200
-        assert log.segments[-1].max_timestamp == NOW + 199
-        assert log.segments[-1].index.saved_offsets == len(harness.disk.files[path].data) > 0
-        await log.truncate_to(150)
-        assert log.segments[-1].max_timestamp == NOW + 149
-        assert log.segments[-1].index.saved_offsets == len(harness.disk.files[path].data) > 0
-        found = await log.max_timestamp()
-        assert found is not None
-        assert found.offset == 149
-
-    run(main)
+    harness = Harness()
+    log = await _log(harness, 200, index_interval_bytes=200)
+    log.append_as_leader(batch(timestamp=NOW + 10**6), 0, NOW)
+    await settle(log)
+    log.roll(NOW)
+    await drain()
+    log.append_as_leader(batch(), 0, NOW)
+    await settle(log)
+    log.high_watermark = 100
+    path = log.segments[0].path(".index")
+    await log.truncate_to(200)
+    assert log.log_end_offset == 200
+    assert log.segments[-1].max_timestamp == NOW + 199
+    assert log.segments[-1].index.saved_offsets == len(harness.disk.files[path].data) > 0
+    await log.truncate_to(150)
+    assert log.segments[-1].max_timestamp == NOW + 149
+    assert log.segments[-1].index.saved_offsets == len(harness.disk.files[path].data) > 0
+    found = await log.max_timestamp()
+    assert found is not None
+    assert found.offset == 149
 
 
-def test_a_log_that_ends_within_deleted_records_can_be_reopened() -> None:
-    async def main() -> None:
-        harness = Harness()
-        manager = await harness.manager()
-        log = manager.create("t", 0, TOPIC_ID)
-        log.append_as_leader(batch(10), 0, NOW)
-        await settle(log)
-        log.high_watermark = 10
-        log.delete_records_before(5)
-        await log.truncate_to(7)
-        assert (log.log_start_offset, log.log_end_offset) == (5, 5)
-        for _ in range(2):
-            await manager.close()
-            manager, log = await reopen(harness.disk)
-            assert log.offline is None
-            assert (log.log_start_offset, log.log_end_offset) == (5, 5)
-        log.append_as_leader(batch(), 0, NOW)
-        await settle(log)
+async def test_a_log_that_ends_within_deleted_records_can_be_reopened() -> None:
+    harness = Harness()
+    manager = await harness.manager()
+    log = manager.create("t", 0, TOPIC_ID)
+    log.append_as_leader(batch(10), 0, NOW)
+    await settle(log)
+    log.high_watermark = 10
+    log.delete_records_before(5)
+    await log.truncate_to(7)
+    assert (log.log_start_offset, log.log_end_offset) == (5, 5)
+    for _ in range(2):
         await manager.close()
-
-    run(main)
-
-
-def test_unverified_timestamps_remain_unverified_after_a_truncation() -> None:
-    async def main() -> None:
-        log = await _log(Harness(), segment_bytes=300)
-        assert len(log.segments) > 3
-        for segment in log.segments[:2]:
-            segment.doubtful = True
-        await log.truncate_to(9)
-        assert [s.doubtful for s in log.segments[:3]] == [True, True, False]
-
-    run(main)
+        manager, log = await reopen(harness.disk)
+        assert log.offline is None
+        assert (log.log_start_offset, log.log_end_offset) == (5, 5)
+    log.append_as_leader(batch(), 0, NOW)
+    await settle(log)
+    await manager.close()
 
 
-def test_missing_offsets_are_skipped_in_memory_as_on_disk() -> None:
+async def test_unverified_timestamps_remain_unverified_after_a_truncation() -> None:
+    log = await _log(Harness(), segment_bytes=300)
+    assert len(log.segments) > 3
+    for segment in log.segments[:2]:
+        segment.doubtful = True
+    await log.truncate_to(9)
+    assert [s.doubtful for s in log.segments[:3]] == [True, True, False]
+
+
+async def test_missing_offsets_are_skipped_in_memory_as_on_disk() -> None:
     """Otherwise a fetch of a missing offset returns the previous batch, again and again."""
+    log = (await Harness().manager()).create("t", 0, TOPIC_ID)
+    first, second = batch(5), batch(5, base_offset=20)
+    log.append_as_follower(first + second)
+    await settle(log)
+    for _ in range(2):
+        for offset in (5, 12, 20, 24):
+            found = await read(log, offset, len(first))
+            assert (found.first_offset, found.next_offset) == (20, 25)
+        found = await read(log, 0, limit_offset=5)
+        assert (found.first_offset, found.size) == (0, len(first))
+        assert found.next_offset == 5
+        assert not (await read(log, 5, limit_offset=12)).size
+        log._tail.clear()
 
-    async def main() -> None:
-        log = (await Harness().manager()).create("t", 0, TOPIC_ID)
-        first, second = batch(5), batch(5, base_offset=20)
-        log.append_as_follower(first + second)
+
+async def test_an_emptied_log_keeps_few_snapshots() -> None:
+    harness = Harness()
+    log = await _log(harness, 1, retention_ms=1000)
+    for number in range(1, 5):
+        harness.clock.now_ms += 10_000
+        assert log.retention(harness.clock.now_ms) == 1
+        await drain()
+        log.append_as_leader(batch(timestamp=harness.clock.now_ms), 0, harness.clock.now_ms)
         await settle(log)
-        for _ in range(2):
-            for offset in (5, 12, 20, 24):
-                found = await read(log, offset, len(first))
-                assert (found.first_offset, found.next_offset) == (20, 25)
-            found = await read(log, 0, limit_offset=5)
-            assert (found.first_offset, found.size) == (0, len(first))
-            assert found.next_offset == 5
-            assert not (await read(log, 5, limit_offset=12)).size
-            log._tail.clear()
-
-    run(main)
-
-
-def test_an_emptied_log_keeps_few_snapshots() -> None:
-    async def main() -> None:
-        harness = Harness()
-        log = await _log(harness, 1, retention_ms=1000)
-        for number in range(1, 5):
-            harness.clock.now_ms += 10_000
-            assert log.retention(harness.clock.now_ms) == 1
-            await drain()
-            log.append_as_leader(batch(timestamp=harness.clock.now_ms), 0, harness.clock.now_ms)
-            await settle(log)
-            log.high_watermark = number + 1
-        names = [name for name in harness.disk.files if name.endswith(".snapshot")]
-        assert names == [f"{PATH}/t-0/{4:020d}.snapshot"]
-
-    run(main)
+        log.high_watermark = number + 1
+    names = [name for name in harness.disk.files if name.endswith(".snapshot")]
+    assert names == [f"{PATH}/t-0/{4:020d}.snapshot"]
 
 
 @pytest.mark.parametrize("lose_power", [False, True])
-def test_a_crash_at_any_disk_call_keeps_the_records_before_the_truncation(lose_power: bool) -> None:
+async def test_a_crash_at_any_disk_call_keeps_the_records_before_the_truncation(
+    lose_power: bool,
+) -> None:
     offset = 6
 
     async def crash_at(number: int) -> bool:
@@ -280,96 +250,82 @@ def test_a_crash_at_any_disk_call_keeps_the_records_before_the_truncation(lose_p
             assert len(left) == kept
         return reached
 
-    async def main() -> None:
-        number = 0
-        while await crash_at(number):
-            number += 1
-        assert number > 10
-
-    run(main)
+    number = 0
+    while await crash_at(number):
+        number += 1
+    assert number > 10
 
 
-def test_truncations_in_the_same_iteration_share_one_write(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_truncations_in_the_same_iteration_share_one_write(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """Each checkpoint lists every log, and a failed broker may cause a thousand truncations."""
     writes: list[str] = []
 
-    async def main() -> None:
-        harness = Harness()
-        log = await _log(harness)
-        await log.flush()
-        write = harness.disk.write_file
+    harness = Harness()
+    log = await _log(harness)
+    await log.flush()
+    write = harness.disk.write_file
 
-        def note(path: str, data: bytes) -> None:
-            writes.append(path)
-            write(path, data)
+    def note(path: str, data: bytes) -> None:
+        writes.append(path)
+        write(path, data)
 
-        monkeypatch.setattr(harness.disk, "write_file", note)
-        called: list[int] = []
-        for number in range(5):
-            log.checkpoints.mark("recovery-point-offset-checkpoint")
-            log.checkpoints.when_written(partial(called.append, number))
-        assert called == []
-        await drain()
-        assert called == [0, 1, 2, 3, 4]
-
-    run(main)
+    monkeypatch.setattr(harness.disk, "write_file", note)
+    called: list[int] = []
+    for number in range(5):
+        log.checkpoints.mark("recovery-point-offset-checkpoint")
+        log.checkpoints.when_written(partial(called.append, number))
+    assert called == []
+    await drain()
+    assert called == [0, 1, 2, 3, 4]
     assert len(writes) == len(set(writes)) > 0
 
 
-def test_deleted_records_stay_deleted_though_a_crash_leaves_their_files() -> None:
-    async def main() -> None:
-        harness = Harness()
-        log = await _log(harness, segment_bytes=300)
-        await drain()
-        start = log.segments[2].base_offset
-        harness.queues.named("log-write").hold()
-        log.delete_records_before(start)
-        log.checkpoints.write_checkpoints()
-        await drain()
-        harness.kill()
-        _, log = await reopen(harness.disk)
-        assert (log.offline, log.log_start_offset, log.log_end_offset) == (None, start, 10)
-
-    run(main)
+async def test_deleted_records_stay_deleted_though_a_crash_leaves_their_files() -> None:
+    harness = Harness()
+    log = await _log(harness, segment_bytes=300)
+    await drain()
+    start = log.segments[2].base_offset
+    harness.queues.named("log-write").hold()
+    log.delete_records_before(start)
+    log.checkpoints.write_checkpoints()
+    await drain()
+    harness.kill()
+    _, log = await reopen(harness.disk)
+    assert (log.offline, log.log_start_offset, log.log_end_offset) == (None, start, 10)
 
 
-def test_a_truncation_waits_until_the_files_of_deleted_records_are_gone() -> None:
+async def test_a_truncation_waits_until_the_files_of_deleted_records_are_gone() -> None:
     """Otherwise it would load them, and they would then be deleted while the log uses them."""
-
-    async def main() -> None:
-        harness = Harness()
-        log = await _log(harness, segment_bytes=300)
-        await drain()
-        start = log.segments[2].base_offset
-        queue = harness.queues.named("log-background")
-        log.delete_records_before(start)
-        queue.hold()
-        cut = log.truncate_to(9)
-        await drain()
-        queue.release()
-        await cut
-        assert log.segments[0].base_offset == start
-        assert len(await read_all(log)) == (9 - start) * len(batch())
-
-    run(main)
+    harness = Harness()
+    log = await _log(harness, segment_bytes=300)
+    await drain()
+    start = log.segments[2].base_offset
+    queue = harness.queues.named("log-background")
+    log.delete_records_before(start)
+    queue.hold()
+    cut = log.truncate_to(9)
+    await drain()
+    queue.release()
+    await cut
+    assert log.segments[0].base_offset == start
+    assert len(await read_all(log)) == (9 - start) * len(batch())
 
 
 @pytest.mark.parametrize("offset", [0, 1, 14, 29])
-def test_a_truncation_can_set_aside_exactly_what_it_removes(offset: int) -> None:
-    async def main() -> None:
-        harness = Harness()
-        log = await _log(harness, 30, segment_bytes=1024)
-        assert len(log.segments) > 1
+async def test_a_truncation_can_set_aside_exactly_what_it_removes(offset: int) -> None:
+    harness = Harness()
+    log = await _log(harness, 30, segment_bytes=1024)
+    assert len(log.segments) > 1
 
-        def batches_in(folder: str) -> bytes:
-            paths = sorted(p for p in harness.disk.files if p.startswith(f"{folder}/"))
-            return b"".join(harness.disk.read_file(p) for p in paths if p.endswith(".log"))
+    def batches_in(folder: str) -> bytes:
+        paths = sorted(p for p in harness.disk.files if p.startswith(f"{folder}/"))
+        return b"".join(harness.disk.read_file(p) for p in paths if p.endswith(".log"))
 
-        before = batches_in(log.folder)
-        await log.truncate_to(offset, keeps_copy=True)
-        (folder,) = log.checkpoints.set_aside.paths()
-        assert log.log_end_offset == offset
-        assert batches_in(log.folder) + batches_in(folder) == before
-        assert harness.disk.exists(f"{folder}/partition.metadata")
-
-    run(main)
+    before = batches_in(log.folder)
+    await log.truncate_to(offset, keeps_copy=True)
+    (folder,) = log.checkpoints.set_aside.paths()
+    assert log.log_end_offset == offset
+    assert batches_in(log.folder) + batches_in(folder) == before
+    assert harness.disk.exists(f"{folder}/partition.metadata")

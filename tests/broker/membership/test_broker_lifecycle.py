@@ -7,7 +7,7 @@ from uuid import UUID
 
 import pytest
 
-from dev.support.broker_session import ME, TOPIC_ID, Session, run
+from dev.support.broker_session import ME, TOPIC_ID, Session, running_session
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.membership import broker_lifecycle
 from pegel_broker.membership.broker_lifecycle import DISK_STALL_MAX
@@ -27,21 +27,18 @@ def _registered(incarnation: UUID = ME, epoch: int = 11) -> r.Record:
     return r.BrokerRegisteredRecord(1, epoch, incarnation, "localhost", 9092, None, "boot")
 
 
-def test_it_registers_before_it_sends_heartbeats() -> None:
-    async def main(s: Session) -> None:
+async def test_it_registers_before_it_sends_heartbeats() -> None:
+    async with running_session() as s:
         s.session.start()
         await s.beats(1)
         names = [name for name, _ in s.controller.calls if name != "metadata_fetch"]
         assert names[:2] == ["register_broker", "heartbeat"]
         assert s.controller.named("heartbeat")[0].broker_epoch == 11
 
-    run(main)
 
-
-def test_a_lease_starts_when_the_heartbeat_is_sent() -> None:
+async def test_a_lease_starts_when_the_heartbeat_is_sent() -> None:
     """Not when the response arrives: the controller may have started to count much earlier."""
-
-    async def main(s: Session) -> None:
+    async with running_session() as s:
         s.controller.takes = 0.25
         s.controller.heartbeats = [m.HeartbeatResponse(fenced=False, lease_ms=1_200)]
         s.session.start()
@@ -50,11 +47,9 @@ def test_a_lease_starts_when_the_heartbeat_is_sent() -> None:
         sent_at = 100.25  # after the registration, which took as long
         assert s.leases[0] == sent_at + 1.2
 
-    run(main)
 
-
-def test_a_fenced_broker_sends_heartbeats_quickly_and_has_no_lease() -> None:
-    async def main(s: Session) -> None:
+async def test_a_fenced_broker_sends_heartbeats_quickly_and_has_no_lease() -> None:
+    async with running_session() as s:
         s.controller.heartbeats = [
             m.HeartbeatResponse(fenced=True),
             m.HeartbeatResponse(fenced=True),
@@ -66,11 +61,9 @@ def test_a_fenced_broker_sends_heartbeats_quickly_and_has_no_lease() -> None:
         assert len(s.leases) == 1
         assert s.lost == 2
 
-    run(main)
 
-
-def test_fencing_and_unfencing_are_noticed_at_once() -> None:
-    async def main(s: Session) -> None:
+async def test_fencing_and_unfencing_are_noticed_at_once() -> None:
+    async with running_session() as s:
         good = m.HeartbeatResponse(fenced=False, lease_ms=1_000)
         s.controller.heartbeats = [good, m.HeartbeatResponse(fenced=True), good]
         s.session.start()
@@ -82,11 +75,9 @@ def test_fencing_and_unfencing_are_noticed_at_once() -> None:
         assert s.lost == 1
         assert s.session.unfenced.is_set()
 
-    run(main)
 
-
-def test_a_lost_registration_is_renewed() -> None:
-    async def main(s: Session) -> None:
+async def test_a_lost_registration_is_renewed() -> None:
+    async with running_session() as s:
         for error in (ErrorCode.STALE_BROKER_EPOCH, ErrorCode.BROKER_ID_NOT_REGISTERED):
             s.controller.heartbeats = [
                 m.HeartbeatResponse(error=error),
@@ -105,11 +96,9 @@ def test_a_lost_registration_is_renewed() -> None:
         assert s.lost >= 2
         assert not any(lease > s.clock.now + 1 for lease in s.leases)
 
-    run(main)
 
-
-def test_a_broker_leaves_a_controller_that_hangs() -> None:
-    async def main(s: Session) -> None:
+async def test_a_broker_leaves_a_controller_that_hangs() -> None:
+    async with running_session() as s:
         s.controller.heartbeats = [
             ControllerUnavailableError("no answer"),
             m.HeartbeatResponse(fenced=False),
@@ -119,39 +108,32 @@ def test_a_broker_leaves_a_controller_that_hangs() -> None:
         assert s.controller.drops == 1
         assert s.leases == []
 
-    run(main)
 
-
-def test_a_broker_waits_longer_after_each_heartbeat_without_a_response() -> None:
+async def test_a_broker_waits_longer_after_each_heartbeat_without_a_response() -> None:
     """On a busy machine, a new connection is no faster than the old one."""
-
-    async def main(s: Session) -> None:
+    async with running_session() as s:
         lost = ControllerUnavailableError("no answer")
         s.controller.heartbeats = [*[lost] * 5, m.HeartbeatResponse(), lost, m.HeartbeatResponse()]
         s.session.start()
         await s.until(lambda: len(s.controller.timeouts) >= 8)
         assert s.controller.timeouts[:8] == [0.6, 1.2, 2.4, 4.8, 4.8, 4.8, 0.6, 1.2]
 
-    run(main)
 
-
-def test_a_broker_waits_longer_for_a_controller_that_is_slow() -> None:
-    async def main(s: Session) -> None:
+async def test_a_broker_waits_longer_for_a_controller_that_is_slow() -> None:
+    async with running_session() as s:
         s.controller.takes = 0.5
         s.session.start()
         await s.until(lambda: len(s.controller.timeouts) >= 3)
         assert s.controller.timeouts[:3] == [0.6, 1.0, 1.0]
 
-    run(main)
 
-
-def test_a_broker_learns_of_the_silence_while_a_heartbeat_waits(
+async def test_a_broker_learns_of_the_silence_while_a_heartbeat_waits(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """It must send producers away in time, however long it waits for a busy controller."""
     monkeypatch.setattr(broker_lifecycle, "HEARTBEAT_TIMEOUT", 0.01)
 
-    async def main(s: Session) -> None:
+    async with running_session() as s:
         s.controller.heartbeats = [m.HeartbeatResponse(fenced=False)]
         answer = s.controller.answer_to_heartbeats = asyncio.Event()
         silences = s.silences
@@ -164,11 +146,9 @@ def test_a_broker_learns_of_the_silence_while_a_heartbeat_waits(
         await asyncio.sleep(0.05)
         assert len(silences) == known
 
-    run(main)
 
-
-def test_a_broker_hands_over_leadership_before_it_stops() -> None:
-    async def main(s: Session) -> None:
+async def test_a_broker_hands_over_leadership_before_it_stops() -> None:
+    async with running_session() as s:
         good = m.HeartbeatResponse(fenced=False, lease_ms=1_000)
         s.controller.heartbeats = [good]
         s.session.start()
@@ -182,11 +162,9 @@ def test_a_broker_hands_over_leadership_before_it_stops() -> None:
         assert not await other.session.shut_down(0.01)
         await other.session.close()
 
-    run(main)
 
-
-def test_a_handover_is_repeated_until_it_is_confirmed() -> None:
-    async def main(s: Session) -> None:
+async def test_a_handover_is_repeated_until_it_is_confirmed() -> None:
+    async with running_session() as s:
         partition = (TOPIC_ID, 0, 7)
         s.controller.heartbeats = [
             m.HeartbeatResponse(fenced=False, hand_over=(partition,)),
@@ -203,13 +181,10 @@ def test_a_handover_is_repeated_until_it_is_confirmed() -> None:
             for x in s.controller.named("resign")
         )
 
-    run(main)
 
-
-def test_requested_log_end_offsets_are_sent_and_followed_by_a_quick_heartbeat() -> None:
+async def test_requested_log_end_offsets_are_sent_and_followed_by_a_quick_heartbeat() -> None:
     """Partitions wait for a leader, and the controller may request more."""
-
-    async def main(s: Session) -> None:
+    async with running_session() as s:
         wanted = ((TOPIC_ID, 0, 7), (TOPIC_ID, 1, 3))
         s.controller.heartbeats = [
             m.HeartbeatResponse(fenced=False, ends_wanted=wanted),
@@ -222,11 +197,9 @@ def test_requested_log_end_offsets_are_sent_and_followed_by_a_quick_heartbeat() 
         (told,) = s.controller.named("report_log_ends")
         assert (told.broker_id, told.broker_epoch, told.ends) == (1, 11, s.ends)
 
-    run(main)
 
-
-def test_log_end_offsets_are_requested_again_while_logs_still_change() -> None:
-    async def main(s: Session) -> None:
+async def test_log_end_offsets_are_requested_again_while_logs_still_change() -> None:
+    async with running_session() as s:
         s.controller.heartbeats = [
             m.HeartbeatResponse(fenced=False, ends_wanted=((TOPIC_ID, 0, 7),))
         ]
@@ -236,11 +209,9 @@ def test_log_end_offsets_are_requested_again_while_logs_still_change() -> None:
         s.ends = (LogEnd(TOPIC_ID, 0, 7, 2, 41),)
         await s.until(lambda: len(s.controller.named("report_log_ends")) > 0)
 
-    run(main)
 
-
-def test_log_end_offsets_are_sent_again_after_a_lost_report() -> None:
-    async def main(s: Session) -> None:
+async def test_log_end_offsets_are_sent_again_after_a_lost_report() -> None:
+    async with running_session() as s:
         s.controller.heartbeats = [
             m.HeartbeatResponse(fenced=False, ends_wanted=((TOPIC_ID, 0, 7),))
         ]
@@ -250,11 +221,9 @@ def test_log_end_offsets_are_sent_again_after_a_lost_report() -> None:
         await s.until(lambda: len(s.controller.named("report_log_ends")) == 2)
         assert len(s.controller.named("register_broker")) == 1
 
-    run(main)
 
-
-def test_existing_metadata_is_applied_at_once_and_then_change_by_change() -> None:
-    async def main(s: Session) -> None:
+async def test_existing_metadata_is_applied_at_once_and_then_change_by_change() -> None:
+    async with running_session() as s:
         s.session.start()
         topic = r.TopicRecord("t", TOPIC_ID)
         await s.controller.metadata.put(
@@ -279,11 +248,9 @@ def test_existing_metadata_is_applied_at_once_and_then_change_by_change() -> Non
         assert list(s.changes[1].topics_deleted) == [TOPIC_ID]
         assert [x.from_index for x in s.controller.named("metadata_fetch")] == [0, 1, 2, 3]
 
-    run(main)
 
-
-def test_roles_of_an_earlier_incarnation_are_ignored() -> None:
-    async def main(s: Session) -> None:
+async def test_roles_of_an_earlier_incarnation_are_ignored() -> None:
+    async with running_session() as s:
         s.session.start()
         earlier = _registered(UUID(int=77), 5)
         await s.controller.metadata.put(
@@ -298,11 +265,9 @@ def test_roles_of_an_earlier_incarnation_are_ignored() -> None:
         await s.until(lambda: len(s.changes) == 1)
         assert s.changes[0].brokers_changed[1].new is not None
 
-    run(main)
 
-
-def test_each_heartbeat_reports_the_applied_metadata_offset() -> None:
-    async def main(s: Session) -> None:
+async def test_each_heartbeat_reports_the_applied_metadata_offset() -> None:
+    async with running_session() as s:
         s.session.start()
         await s.controller.metadata.put(
             m.MetadataFetchResponse(entries=(_entry(4, _registered()),), commit_index=4)
@@ -315,12 +280,10 @@ def test_each_heartbeat_reports_the_applied_metadata_offset() -> None:
         )
         assert isinstance(s.session.image, MetadataImage)
 
-    run(main)
-
 
 @pytest.mark.parametrize("others", [True, False])
-def test_a_broker_with_a_hung_disk_asks_to_be_fenced_if_others_can_lead(others: bool) -> None:
-    async def main(s: Session) -> None:
+async def test_a_broker_with_a_hung_disk_asks_to_be_fenced_if_others_can_lead(others: bool) -> None:
+    async with running_session(interval=0.001) as s:
         other = r.BrokerRegisteredRecord(2, 12, UUID(int=2), "localhost", 9093, None, "boot")
         records = [_registered(), r.BrokerUnfencedRecord(1, 11)]
         records += [other, r.BrokerUnfencedRecord(2, 12)] if others else []
@@ -339,8 +302,6 @@ def test_a_broker_with_a_hung_disk_asks_to_be_fenced_if_others_can_lead(others: 
         assert await asked() is others
         s.stalled = 0.0
         assert not await asked()
-
-    run(main, interval=0.001)
 
 
 class HungDisk(Session):
@@ -369,55 +330,46 @@ class HungDisk(Session):
         await self.until(lambda: len(self.lost_when_asked) >= before + times)
 
 
-def test_a_broker_rejects_writes_before_it_asks_to_be_fenced() -> None:
+async def test_a_broker_rejects_writes_before_it_asks_to_be_fenced() -> None:
     """As for SIGTERM and for a handover: the controller elects other leaders at once."""
-
-    async def main() -> None:
-        s = HungDisk(interval=0.001)
-        s.session.start()
-        await s.until(lambda: bool(s.leases) and not s.session.fenced)
-        s.stalled = DISK_STALL_MAX
-        await s.asks(3)
-        assert s.lost_when_asked[0] == 1, "it holds its lease while another is elected"
-        leases = len(s.leases)
-        await s.asks(3)
-        assert len(s.leases) == leases, "it takes a lease from an answer to its wish"
-        await s.session.close()
-
-    asyncio.run(main())
+    s = HungDisk(interval=0.001)
+    s.session.start()
+    await s.until(lambda: bool(s.leases) and not s.session.fenced)
+    s.stalled = DISK_STALL_MAX
+    await s.asks(3)
+    assert s.lost_when_asked[0] == 1, "it holds its lease while another is elected"
+    leases = len(s.leases)
+    await s.asks(3)
+    assert len(s.leases) == leases, "it takes a lease from an answer to its wish"
+    await s.session.close()
 
 
-def test_a_broker_asks_to_be_fenced_until_it_gets_a_response() -> None:
+async def test_a_broker_asks_to_be_fenced_until_it_gets_a_response() -> None:
     """Without a response, the controller may have read the request, or may do so when the disk
     works again."""
-
-    async def main() -> None:
-        s = HungDisk(interval=0.001)
-        s.session.start()
-        await s.until(lambda: bool(s.leases) and not s.session.fenced)
-        s.controller.heartbeats = [ControllerUnavailableError("no answer")]
-        s.stalled = DISK_STALL_MAX
-        await s.asks(1)
-        s.stalled = 0.0
-        s.controller.heartbeats = [m.HeartbeatResponse(fenced=False, lease_ms=1_200)]
-        leases = len(s.leases)
-        await s.asks(3)
-        assert len(s.leases) == leases
-        s.controller.heartbeats = [
-            m.HeartbeatResponse(fenced=True),
-            m.HeartbeatResponse(fenced=False, lease_ms=1_200),
-        ]
-        await s.until(lambda: len(s.leases) > leases)
-        assert not s.controller.named("heartbeat")[-1].wants_fence
-        await s.session.close()
-
-    asyncio.run(main())
+    s = HungDisk(interval=0.001)
+    s.session.start()
+    await s.until(lambda: bool(s.leases) and not s.session.fenced)
+    s.controller.heartbeats = [ControllerUnavailableError("no answer")]
+    s.stalled = DISK_STALL_MAX
+    await s.asks(1)
+    s.stalled = 0.0
+    s.controller.heartbeats = [m.HeartbeatResponse(fenced=False, lease_ms=1_200)]
+    leases = len(s.leases)
+    await s.asks(3)
+    assert len(s.leases) == leases
+    s.controller.heartbeats = [
+        m.HeartbeatResponse(fenced=True),
+        m.HeartbeatResponse(fenced=False, lease_ms=1_200),
+    ]
+    await s.until(lambda: len(s.leases) > leases)
+    assert not s.controller.named("heartbeat")[-1].wants_fence
+    await s.session.close()
 
 
-def test_a_broker_reports_corrupt_logs_before_it_can_be_elected() -> None:
+async def test_a_broker_reports_corrupt_logs_before_it_can_be_elected() -> None:
     """It stays fenced until the controller knows which of its logs are corrupt."""
-
-    async def main(s: Session) -> None:
+    async with running_session() as s:
         s.untold = True
         s.controller.heartbeats = [m.HeartbeatResponse(fenced=True)]
         s.session.start()
@@ -433,26 +385,20 @@ def test_a_broker_reports_corrupt_logs_before_it_can_be_elected() -> None:
         await s.beats(3)
         assert not s.controller.named("heartbeat")[-1].wants_fence
 
-    run(main)
 
-
-def test_a_broker_leaves_a_controller_that_hangs_during_registration() -> None:
+async def test_a_broker_leaves_a_controller_that_hangs_during_registration() -> None:
     """Otherwise it would never try another controller."""
-
-    async def main(s: Session) -> None:
+    async with running_session() as s:
         s.controller.hangs = True
         s.session.start()
         await s.beats(1)
         assert s.controller.drops == 1
         assert len(s.controller.named("register_broker")) == 2
 
-    run(main)
 
-
-def test_an_image_already_computed_in_this_process_is_reused() -> None:
+async def test_an_image_already_computed_in_this_process_is_reused() -> None:
     """Its controller has applied the same entry, and the result is the same on every node."""
-
-    async def main(s: Session) -> None:
+    async with running_session() as s:
         image = MetadataImage().apply([_registered()], 7)
         s.images[7, 1] = image
         unread = m.MetadataEntry(7, 1, b"nobody decodes this")
@@ -464,16 +410,12 @@ def test_an_image_already_computed_in_this_process_is_reused() -> None:
         await s.until(lambda: s.session.image.cluster_id == "c")
         assert s.session.image.brokers is image.brokers
 
-    run(main)
 
-
-def test_only_the_entries_that_its_controller_lacks_are_decoded() -> None:
-    async def main(s: Session) -> None:
+async def test_only_the_entries_that_its_controller_lacks_are_decoded() -> None:
+    async with running_session() as s:
         image = s.images[7, 1] = MetadataImage().apply([_registered()], 7)
         entries = m.MetadataEntry(7, 1, b"nobody decodes this"), _entry(8, r.ClusterIdRecord("c"))
         s.controller.metadata.put_nowait(m.MetadataFetchResponse(entries=entries, commit_index=8))
         s.session.start()
         await s.until(lambda: s.session.image.cluster_id == "c")
         assert s.session.image.brokers is image.brokers
-
-    run(main)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from dataclasses import replace
 from pathlib import Path
 
@@ -10,7 +9,7 @@ import pytest
 
 import pegel
 from dev.support.identity import AUDIENCE, SigningKey, identity_server, key_set
-from dev.support.node import NodeUnderTest, RawClient, run
+from dev.support.node import NodeUnderTest, RawClient, running_node
 from dev.support.world import real_world
 from pegel.protocol.messages.api_versions import ApiVersionsRequest
 from pegel.protocol.messages.metadata import MetadataRequest
@@ -51,11 +50,11 @@ async def log_in(client: RawClient, token: str) -> SaslAuthenticateResponse:
     )
 
 
-def test_our_client_authenticates_with_a_token_and_shows_why_one_is_rejected() -> None:
+async def test_our_client_authenticates_with_a_token_and_shows_why_one_is_rejected() -> None:
     async def soon() -> str:
         return KEY.token()
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**SETTINGS) as node:
         for source in (KEY.token, soon, KEY.token("bob")):
             credentials = pegel.OAuthBearer(source)
             async with pegel.AsyncClient(address(node), credentials=credentials) as client:
@@ -76,11 +75,9 @@ def test_our_client_authenticates_with_a_token_and_shows_why_one_is_rejected() -
             with pytest.raises(pegel.AuthenticationError, match=r"use pegel\.OAuthBearer"):
                 await client.admin.list_topics()
 
-    run(main, **SETTINGS)
 
-
-def test_a_session_expires_with_its_token_unless_it_is_renewed() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_session_expires_with_its_token_unless_it_is_renewed() -> None:
+    async with running_node(**SETTINGS, sasl_oauthbearer_clock_skew_seconds=0) as node:
         listener = node.node.listener
         assert listener is not None
         assert listener.sasl_server is not None
@@ -105,33 +102,28 @@ def test_a_session_expires_with_its_token_unless_it_is_renewed() -> None:
             "Cannot change principals during re-authentication"
         )
 
-    run(main, **SETTINGS, sasl_oauthbearer_clock_skew_seconds=0)
 
-
-def test_an_identity_provider_supplies_keys_and_tokens() -> None:
-    async def main(node: NodeUnderTest) -> None:
-        grant = pegel.ClientCredentials(identity.token_url, "billing", "s3cret", "kafka")
-        credentials = pegel.OAuthBearer(grant)
-        for _ in range(3):
-            async with pegel.AsyncClient(address(node), credentials=credentials) as client:
-                assert await client.admin.list_topics() == []
-        assert sorted(identity.asked) == ["/keys", "/token"]
-        assert await status(node, "/metrics") == 401
-        assert await status(node, "/metrics", f"Bearer {KEY.token()}") == 401
-        assert await status(node, "/metrics", f"Bearer {grant()}") == 200
-        identity.is_away = True
-        async with pegel.AsyncClient(address(node), credentials=credentials) as client:
-            assert await client.admin.list_topics() == []
-
+async def test_an_identity_provider_supplies_keys_and_tokens() -> None:
     with identity_server() as identity:
-        run(
-            main,
+        async with running_node(
             **{**SETTINGS, "sasl_oauthbearer_jwks_endpoint_url": identity.keys_url},
             http_authentication="bearer",
-        )
+        ) as node:
+            grant = pegel.ClientCredentials(identity.token_url, "billing", "s3cret", "kafka")
+            credentials = pegel.OAuthBearer(grant)
+            for _ in range(3):
+                async with pegel.AsyncClient(address(node), credentials=credentials) as client:
+                    assert await client.admin.list_topics() == []
+            assert sorted(identity.asked) == ["/keys", "/token"]
+            assert await status(node, "/metrics") == 401
+            assert await status(node, "/metrics", f"Bearer {KEY.token()}") == 401
+            assert await status(node, "/metrics", f"Bearer {grant()}") == 200
+            identity.is_away = True
+            async with pegel.AsyncClient(address(node), credentials=credentials) as client:
+                assert await client.admin.list_topics() == []
 
 
-def test_token_settings(tmp_path: Path) -> None:
+async def test_token_settings(tmp_path: Path) -> None:
     (tmp_path / "keys").write_bytes(key_set(KEY))
     settings = {
         "sasl.oauthbearer.jwks.endpoint.url": f"file://{tmp_path}/keys",
@@ -151,7 +143,7 @@ def test_token_settings(tmp_path: Path) -> None:
     assert made is not None
     assert made.rules == TokenRules(("a", "b"), "me", "azp", "scp", 7, any_audience=True)
     assert (made.refresh, made.retry, made.retry_max) == (60.0, 0.2, 3.0)
-    proven = asyncio.run(made.prove(KEY.token(iss="me", aud="b", azp="billing", scp=["x"])))
+    proven = await made.prove(KEY.token(iss="me", aud="b", azp="billing", scp=["x"]))
     assert proven.user == "billing"
 
 

@@ -8,14 +8,12 @@ import struct
 import pytest
 
 from dev.support.node import (
-    NodeUnderTest,
     RawClient,
     fetch,
     fetch_request,
     produce,
     produce_request,
     records,
-    run,
     running_node,
     size_of,
 )
@@ -46,10 +44,9 @@ def _framed(body: bytes) -> bytes:
     return struct.pack(">i", len(body)) + body
 
 
-def test_responses_are_sent_in_request_order() -> None:
+async def test_responses_are_sent_in_request_order() -> None:
     """A waiting fetch delays the responses behind it, but not the requests."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("t")
         client, other = await node.connect(), await node.connect()
         waiting = await client.send(fetch_request("t", 0, max_wait_ms=10_000), 12)
@@ -64,11 +61,9 @@ def test_responses_are_sent_in_request_order() -> None:
         assert (await client.receive(ProduceResponse, 9))[0] == produced
         await _still_serves(other)
 
-    run(main)
 
-
-def test_reading_stops_at_the_limit_of_requests_in_flight() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_reading_stops_at_the_limit_of_requests_in_flight() -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         listener = node.node.listener
@@ -90,17 +85,15 @@ def test_reading_stops_at_the_limit_of_requests_in_flight() -> None:
         for _ in range(count - connection_module.MAX_IN_FLIGHT):
             await client.receive(FetchResponse, 12)  # they find the record at once
 
-    run(main)
 
-
-def test_the_pipelined_requests_of_all_connections_are_limited(
+async def test_the_pipelined_requests_of_all_connections_are_limited(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Answering thousands in one iteration would delay the broker's heartbeats."""
     monkeypatch.setattr(connection_module, "MAX_AHEAD", 40)
     clients, each = 5, 30
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("t")
         assert node.node.listener is not None
         accounting = node.node.listener.accounting
@@ -122,14 +115,13 @@ def test_the_pipelined_requests_of_all_connections_are_limited(
                 await client.receive(FetchResponse, 12)
         assert (accounting.in_flight, accounting.ahead) == (0, 0)
 
-    run(main)
-
 
 @pytest.mark.parametrize("version", [6, 99, 32_767, -1])
-def test_an_unsupported_version_of_api_versions_gets_the_supported_range(version: int) -> None:
+async def test_an_unsupported_version_of_api_versions_gets_the_supported_range(
+    version: int,
+) -> None:
     """KIP-511: the response has version 0, error 35 and the range."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await node.connect()
         await client.write(_framed(_header(ApiKey.API_VERSIONS, version)))
         number, response = await client.receive(ApiVersionsResponse, 0)
@@ -138,8 +130,6 @@ def test_an_unsupported_version_of_api_versions_gets_the_supported_range(version
         ranges = {a.api_key: (a.min_version, a.max_version) for a in response.api_keys}
         assert ranges[ApiKey.API_VERSIONS] == (0, 5)
         await _still_serves(client)
-
-    run(main)
 
 
 @pytest.mark.parametrize(
@@ -154,17 +144,15 @@ def test_an_unsupported_version_of_api_versions_gets_the_supported_range(version
         (-5, 0),
     ],
 )
-def test_any_other_unsupported_version_closes_only_that_connection(
+async def test_any_other_unsupported_version_closes_only_that_connection(
     api_key: int, version: int
 ) -> None:
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client, other = await node.connect(), await node.connect()
         await _still_serves(client)
         await client.write(_framed(_header(api_key, version) + b"\0" * 20))
         assert await client.is_closed()
         await _still_serves(other)
-
-    run(main)
 
 
 @pytest.mark.parametrize(
@@ -184,8 +172,8 @@ def test_any_other_unsupported_version_closes_only_that_connection(
     ids=["empty", "one byte", "half a header", "client id", "negative", "too long", "huge array",
          "cut string", "many tags", "garbage"],
 )  # fmt: skip
-def test_a_malformed_request_closes_only_that_connection(body: bytes) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_malformed_request_closes_only_that_connection(body: bytes) -> None:
+    async with running_node() as node:
         client, other = await node.connect(), await node.connect()
         await client.write(_framed(body))
         assert await client.is_closed()
@@ -193,33 +181,27 @@ def test_a_malformed_request_closes_only_that_connection(body: bytes) -> None:
         assert node.node.listener is not None
         assert node.node.listener.counters.protocol_errors == 1
 
-    run(main)
-
 
 @pytest.mark.parametrize("size", [-1, 1_025, 2**31 - 1])
-def test_a_frame_beyond_the_limit_closes_the_connection_before_it_is_read(size: int) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_frame_beyond_the_limit_closes_the_connection_before_it_is_read(size: int) -> None:
+    async with running_node(socket_request_max_bytes=1_024) as node:
         client, other = await node.connect(), await node.connect()
         await client.write(struct.pack(">i", size))
         assert await client.is_closed()
         await _still_serves(other)
 
-    run(main, socket_request_max_bytes=1_024)
 
-
-def test_a_frame_of_exactly_the_limit_is_accepted() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_frame_of_exactly_the_limit_is_accepted() -> None:
+    async with running_node(socket_request_max_bytes=1_024) as node:
         client = await node.connect()
         head = _header(ApiKey.API_VERSIONS, 0)
         await client.write(_framed(head + b"\0" * (1_024 - len(head))))
         _, response = await client.receive(ApiVersionsResponse, 0)
         assert response.error_code == 0
 
-    run(main, socket_request_max_bytes=1_024)
 
-
-def test_requests_can_arrive_byte_by_byte_and_many_at_once() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_requests_can_arrive_byte_by_byte_and_many_at_once() -> None:
+    async with running_node() as node:
         client = await node.connect()
         frame = b"".join(encode_request(ApiVersionsRequest(), 0, 5, None))
         for position in range(len(frame)):
@@ -229,13 +211,10 @@ def test_requests_can_arrive_byte_by_byte_and_many_at_once() -> None:
         for _ in range(51):
             assert (await client.receive(ApiVersionsResponse, 0))[0] == 5
 
-    run(main)
 
-
-def test_no_more_requests_are_read_from_a_client_that_reads_no_responses() -> None:
+async def test_no_more_requests_are_read_from_a_client_that_reads_no_responses() -> None:
     """Its responses are limited by the write buffer, and other clients are served."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("t")
         big, other = await node.connect(), await node.connect()
         for _ in range(8):
@@ -251,11 +230,9 @@ def test_no_more_requests_are_read_from_a_client_that_reads_no_responses() -> No
             _, response = await big.receive(FetchResponse, 12)
             assert size_of(response.responses[0].partitions[0]) > 1_500_000
 
-    run(main)
 
-
-def test_disconnecting_cancels_waiting_requests() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_disconnecting_cancels_waiting_requests() -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         replicas = node.node.replicas
@@ -271,11 +248,9 @@ def test_disconnecting_cancels_waiting_requests() -> None:
         assert replica is not None
         assert not replica.watchers
 
-    run(main)
 
-
-def test_api_versions_lists_every_api_with_a_handler() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_api_versions_lists_every_api_with_a_handler() -> None:
+    async with running_node() as node:
         client = await node.connect()
         for version in range(5):
             request = ApiVersionsRequest(
@@ -290,12 +265,10 @@ def test_api_versions_lists_every_api_with_a_handler() -> None:
                 # Old librdkafka disables compression if the range of Produce does not begin at 0.
                 assert low == (0 if key == ApiKey.PRODUCE else APIS[key].min_version)
 
-    run(main)
-
 
 @pytest.mark.parametrize("name", ["", "-x", "a b", "x\n", "ü"])
-def test_client_software_names_are_validated(name: str) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_client_software_names_are_validated(name: str) -> None:
+    async with running_node() as node:
         client = await node.connect()
         for request in (
             ApiVersionsRequest(client_software_name=name, client_software_version="1"),
@@ -305,30 +278,25 @@ def test_client_software_names_are_validated(name: str) -> None:
             assert response.error_code == ErrorCode.INVALID_REQUEST
         await _still_serves(client)
 
-    run(main)
+
+async def test_connections_beyond_the_limit_are_closed_at_once() -> None:
+    async with running_node(max_connections=2) as node:
+        assert node.node.listener is not None
+        first, second = await node.connect(), await node.connect()
+        await _still_serves(first)
+        await _still_serves(second)
+        third = await node.connect()
+        assert await third.is_closed()
+        assert node.node.listener.counters.refused == 1
+        second.close()
+        async with asyncio.timeout(120):
+            while node.node.listener.connections > 1:
+                await asyncio.sleep(0.001)
+        await _still_serves(await node.connect())
 
 
-def test_connections_beyond_the_limit_are_closed_at_once() -> None:
-    async def body() -> None:
-        async with running_node(max_connections=2) as node:
-            assert node.node.listener is not None
-            first, second = await node.connect(), await node.connect()
-            await _still_serves(first)
-            await _still_serves(second)
-            third = await node.connect()
-            assert await third.is_closed()
-            assert node.node.listener.counters.refused == 1
-            second.close()
-            async with asyncio.timeout(120):
-                while node.node.listener.connections > 1:
-                    await asyncio.sleep(0.001)
-            await _still_serves(await node.connect())
-
-    asyncio.run(body())
-
-
-def test_acks_0_gets_no_response_and_errors_close_the_connection() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_acks_0_gets_no_response_and_errors_close_the_connection() -> None:
+    async with running_node(auto_create_topics_enable=False) as node:
         await node.create("t")
         client = await node.connect()
         for _ in range(3):
@@ -339,10 +307,10 @@ def test_acks_0_gets_no_response_and_errors_close_the_connection() -> None:
         await client.send(produce_request("no-such-topic", records(b"a"), acks=0), 9)
         assert await client.is_closed()
 
-    run(main, auto_create_topics_enable=False)
 
-
-def test_an_error_in_a_response_closes_only_its_connection(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_error_in_a_response_closes_only_its_connection(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """Responses are sent while an acknowledgement is processed, and others wait for the same
     one."""
     encode, failed = connection_module.encode_response, []
@@ -353,7 +321,7 @@ def test_an_error_in_a_response_closes_only_its_connection(monkeypatch: pytest.M
             raise RuntimeError("broken")
         return encode(message, version, correlation_id)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("t")
         monkeypatch.setattr(connection_module, "encode_response", failing)
         first, second = await node.connect(), await node.connect()
@@ -364,17 +332,15 @@ def test_an_error_in_a_response_closes_only_its_connection(monkeypatch: pytest.M
         assert failed
         assert await first.is_closed()
 
-    run(main)
 
-
-def test_writes_with_acks_0_are_slowed_down_to_the_speed_of_the_disk(
+async def test_writes_with_acks_0_are_slowed_down_to_the_speed_of_the_disk(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Only its connection can slow such a client down; no record is lost."""
     monkeypatch.setattr(log_directory, "MAX_UNWRITTEN_BYTES", 4_000)
     monkeypatch.setattr(log_directory, "CROWDED_BYTES", 1_000)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         for _ in range(500):
@@ -384,30 +350,26 @@ def test_writes_with_acks_0_are_slowed_down_to_the_speed_of_the_disk(
         answer = produced.responses[0].partition_responses[0]
         assert (answer.error_code, answer.base_offset) == (0, 500)
 
-    run(main)
-
 
 @pytest.mark.parametrize("size", [100, 2_000_000])
-def test_an_incomplete_request_times_out(monkeypatch: pytest.MonkeyPatch, size: int) -> None:
+async def test_an_incomplete_request_times_out(monkeypatch: pytest.MonkeyPatch, size: int) -> None:
     monkeypatch.setattr(listener_module, "SWEEP_INTERVAL", 0.01)
     monkeypatch.setattr(listener_module, "PARTIAL_FRAME_TIMEOUT", 0.2)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         slow, other = await node.connect(), await node.connect()
         await slow.write(struct.pack(">i", size) + bytes(size // 2))
         assert await slow.is_closed()
         await _still_serves(other)  # has requested nothing until now, which is allowed
 
-    run(main)
 
-
-def test_a_large_request_that_keeps_arriving_gets_more_time(
+async def test_a_large_request_that_keeps_arriving_gets_more_time(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(listener_module, "SWEEP_INTERVAL", 0.01)
     monkeypatch.setattr(listener_module, "PARTIAL_FRAME_TIMEOUT", 1.0)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("t")
         large, small = await node.connect(), await node.connect()
         await _still_serves(large)
@@ -423,23 +385,18 @@ def test_a_large_request_that_keeps_arriving_gets_more_time(
         _, response = await large.receive(ProduceResponse, 9)
         assert response.responses[0].partition_responses[0].error_code == 0
 
-    run(main)
 
-
-def test_an_idle_connection_is_closed(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_idle_connection_is_closed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(listener_module, "SWEEP_INTERVAL", 0.01)
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(connections_max_idle_ms=200) as node:
         assert await (await node.connect()).is_closed()
 
-    run(main, connections_max_idle_ms=200)
 
-
-def test_incomplete_requests_share_a_memory_limit_and_the_oldest_continues() -> None:
+async def test_incomplete_requests_share_a_memory_limit_and_the_oldest_continues() -> None:
     """Otherwise eight clients that have sent 90 of 100 MB each make a node hold 720 MB."""
     limit, size, clients = 1 << 20, 700_000, 6
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(queued_max_request_bytes=limit) as node:
         await node.create("t")
         assert node.node.listener is not None
         receiving = node.node.listener.receiving
@@ -461,11 +418,9 @@ def test_incomplete_requests_share_a_memory_limit_and_the_oldest_continues() -> 
         assert receiving.bytes == 0
         await _still_serves(bystander)
 
-    run(main, queued_max_request_bytes=limit)
 
-
-def test_disconnecting_in_the_middle_of_a_request_frees_its_memory() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_disconnecting_in_the_middle_of_a_request_frees_its_memory() -> None:
+    async with running_node(queued_max_request_bytes=300_000) as node:
         assert node.node.listener is not None
         receiving = node.node.listener.receiving
         first, second = await node.connect(), await node.connect()
@@ -480,16 +435,14 @@ def test_disconnecting_in_the_middle_of_a_request_frees_its_memory() -> None:
         while receiving.bytes:
             await asyncio.sleep(0)
 
-    run(main, queued_max_request_bytes=300_000)
 
-
-def test_a_slow_request_gets_no_more_time_while_it_holds_up_others(
+async def test_a_slow_request_gets_no_more_time_while_it_holds_up_others(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(listener_module, "SWEEP_INTERVAL", 0.01)
     monkeypatch.setattr(listener_module, "PARTIAL_FRAME_TIMEOUT", 0.5)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(queued_max_request_bytes=300_000) as node:
         slow, other = await node.connect(), await node.connect()
         await slow.write(struct.pack(">i", 900_000) + bytes(800_000))
         assert node.node.listener is not None
@@ -501,32 +454,26 @@ def test_a_slow_request_gets_no_more_time_while_it_holds_up_others(
             slow._writer.write(bytes(1))
         assert closing.result(), "it was read to its end, and refused"
 
-    run(main, queued_max_request_bytes=300_000)
 
-
-def test_idle_connections_are_closed_to_make_room_for_active_ones() -> None:
+async def test_idle_connections_are_closed_to_make_room_for_active_ones() -> None:
     """Thousands of unused connections keep nobody out, with or without authentication."""
-
-    async def body() -> None:
-        async with running_node(max_connections=4) as node:
-            listener = node.node.listener
-            assert listener is not None
-            used = await node.connect()
-            await _still_serves(used)
-            silent = [await node.connect() for _ in range(20)]
-            for client in silent[:-3]:
-                assert await client.is_closed()
-            newcomer = await node.connect()
-            await _still_serves(newcomer)
-            await _still_serves(used)
-            assert listener.counters.refused == 0
-            assert listener.connections == 4
-
-    asyncio.run(body())
+    async with running_node(max_connections=4) as node:
+        listener = node.node.listener
+        assert listener is not None
+        used = await node.connect()
+        await _still_serves(used)
+        silent = [await node.connect() for _ in range(20)]
+        for client in silent[:-3]:
+            assert await client.is_closed()
+        newcomer = await node.connect()
+        await _still_serves(newcomer)
+        await _still_serves(used)
+        assert listener.counters.refused == 0
+        assert listener.connections == 4
 
 
-def test_only_refused_producers_are_disconnected() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_only_refused_producers_are_disconnected() -> None:
+    async with running_node() as node:
         await node.create("t")
         writer, reader, served = await node.connect(), await node.connect(), await node.connect()
         await produce(served, "t", records(b"a"))
@@ -542,5 +489,3 @@ def test_only_refused_producers_are_disconnected() -> None:
         await _still_serves(served)
         with pytest.raises((asyncio.IncompleteReadError, ConnectionError)):
             await _still_serves(writer)
-
-    run(main)

@@ -12,7 +12,7 @@ import pytest
 
 import pegel
 from dev.support.certificates import ALICE, AUTHORITY, NODE
-from dev.support.node import NodeUnderTest, RawClient, run
+from dev.support.node import NodeUnderTest, RawClient, running_node
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
 from pegel.config import ClientOptions
 from pegel.protocol.messages.describe_cluster import DescribeClusterRequest, DescribeClusterResponse
@@ -35,8 +35,10 @@ def _connections(node: NodeUnderTest) -> list[ClientConnection]:
     return list(node.node.listener._connections)
 
 
-def test_each_listener_has_its_own_protocol_and_advertises_itself() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_each_listener_has_its_own_protocol_and_advertises_itself() -> None:
+    async with running_node(
+        further=(OUT, GUARDED), users="alice:secret", certificate=NODE, only_tls=False
+    ) as node:
         first, (out, guarded) = node.node.addresses.client, node.node.addresses.further
         assert first is not None
         async with pegel.AsyncClient(f"{first[0]}:{first[1]}") as client:
@@ -64,8 +66,6 @@ def test_each_listener_has_its_own_protocol_and_advertises_itself() -> None:
         assert await stranger.is_closed()
         stranger.close()
 
-    run(main, further=(OUT, GUARDED), users="alice:secret", certificate=NODE, only_tls=False)
-
 
 def _state(node_id: int, *listeners: tuple[str, str, int]) -> BrokerState:
     return BrokerState(node_id, "inside", node_id, None, 1, UUID(int=1), "", listeners=listeners)
@@ -83,20 +83,18 @@ def _state(node_id: int, *listeners: tuple[str, str, int]) -> BrokerState:
         ("", _state(2, ("IN", "inside", 2)), ("inside", 2)),
     ],
 )
-def test_which_address_a_client_gets(
+async def test_which_address_a_client_gets(
     came_by: str, other: BrokerState, told: tuple[str, int] | None
 ) -> None:
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         assert node.node.broker is not None
         node.node.broker.listener = "IN"
         request = Request(node.node.broker, MetadataRequest(), 9, None, "?", listener=came_by)
         assert request.address_of(other) == told
 
-    run(main)
 
-
-def test_a_leader_without_the_clients_listener_is_omitted() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_leader_without_the_clients_listener_is_omitted() -> None:
+    async with running_node() as node:
         await node.create("t")
         broker = node.node.broker
         assert broker is not None
@@ -112,8 +110,6 @@ def test_a_leader_without_the_clients_listener_is_omitted() -> None:
             [partition] = answer.topics[0].partitions
             assert (partition.error_code, partition.leader_id) == (error, -1)
 
-    run(main)
-
 
 # -- who shows a certificate
 
@@ -122,8 +118,10 @@ def test_a_leader_without_the_clients_listener_is_omitted() -> None:
     ("rules", "name"),
     [("DEFAULT", "User:CN=alice"), ("RULE:^CN=(.*?)$/$1/U", "User:ALICE")],
 )
-def test_a_client_certificate_determines_the_principal(rules: str, name: str) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_client_certificate_determines_the_principal(rules: str, name: str) -> None:
+    async with running_node(
+        certificate=NODE, ssl_client_auth="requested", ssl_principal_mapping_rules=rules
+    ) as node:
         host, port = node.node.addresses.client or ("", 0)
         for certificate, called in ((ALICE, name), (None, "User:ANONYMOUS")):
             tls = pegel.Tls(ca=AUTHORITY, certificate=certificate)
@@ -133,12 +131,12 @@ def test_a_client_certificate_determines_the_principal(rules: str, name: str) ->
             while _connections(node):
                 await asyncio.sleep(0)
 
-    run(main, certificate=NODE, ssl_client_auth="requested", ssl_principal_mapping_rules=rules)
-
 
 @pytest.mark.parametrize("rules", ["RULE:^CN=bob$/bob/", "RULE:.*(alice)/__pegel_broker/"])
-def test_a_certificate_without_a_valid_principal_is_rejected(rules: str) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_certificate_without_a_valid_principal_is_rejected(rules: str) -> None:
+    async with running_node(
+        certificate=NODE, ssl_client_auth="required", ssl_principal_mapping_rules=rules
+    ) as node:
         host, port = node.node.addresses.client or ("", 0)
         context = ssl.create_default_context(cafile=AUTHORITY)
         context.load_cert_chain(ALICE)
@@ -146,11 +144,9 @@ def test_a_certificate_without_a_valid_principal_is_rejected(rules: str) -> None
         assert await client.is_closed()
         client.close()
 
-    run(main, certificate=NODE, ssl_client_auth="required", ssl_principal_mapping_rules=rules)
 
-
-def test_brokers_are_authenticated_even_if_clients_are_not() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_brokers_are_authenticated_even_if_clients_are_not() -> None:
+    async with running_node(certificate=NODE, ssl_client_auth="required") as node:
         assert node.node.broker is not None
         own = BrokerCredentials.of(node.node.broker.image)
         assert own is not None
@@ -165,11 +161,10 @@ def test_brokers_are_authenticated_even_if_clients_are_not() -> None:
             with pytest.raises(pegel.AuthenticationError):
                 await client.admin.list_topics()
 
-    run(main, certificate=NODE, ssl_client_auth="required")
 
-
-def test_brokers_replace_clients_at_the_connection_limit() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_brokers_replace_clients_at_the_connection_limit() -> None:
+    listener = ListenerConfig("OUT", "PLAINTEXT", ("127.0.0.1", 0))
+    async with running_node(further=(listener,), max_connections=2) as node:
         (outside,) = node.node.addresses.further
         asked = MetadataRequest(topics=[])
         clients = [RawClient(*await asyncio.open_connection(*outside)) for _ in range(2)]
@@ -184,6 +179,3 @@ def test_brokers_replace_clients_at_the_connection_limit() -> None:
         late = RawClient(*await asyncio.open_connection(*outside))
         assert await late.is_closed()
         late.close()
-
-    outside = ListenerConfig("OUT", "PLAINTEXT", ("127.0.0.1", 0))
-    run(main, further=(outside,), max_connections=2)

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
 from pegel_broker.config.principal import ANONYMOUS, BROKER, principal_of_user
@@ -32,25 +32,21 @@ def seen(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, str]]:
     return found
 
 
-def test_unauthenticated_clients_are_anonymous(seen: list[tuple[str, str]]) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_unauthenticated_clients_are_anonymous(seen: list[tuple[str, str]]) -> None:
+    async with running_node() as node:
         await (await node.connect()).ask(ListGroupsRequest(), 4, ListGroupsResponse)
-
-    run(main)
     assert seen == [(ANONYMOUS, "127.0.0.1")]
 
 
-def test_authenticated_clients_have_their_user_name_and_brokers_their_own(
+async def test_authenticated_clients_have_their_user_name_and_brokers_their_own(
     seen: list[tuple[str, str]],
 ) -> None:
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**SETTINGS) as node:
         client = await node.connect()
         await log_in(client, "PLAIN")
         await client.ask(ListGroupsRequest(), 4, ListGroupsResponse)
         assert node.node.broker is not None
         await answer_here(node.node.broker, ListGroupsRequest())
-
-    run(main, **SETTINGS)
     assert [who for who, _ in seen] == ["User:alice", BROKER]
 
 

@@ -7,7 +7,6 @@ import asyncio
 import logging
 
 import pytest
-import uvloop
 
 from dev.support.node import (
     NodeUnderTest,
@@ -15,7 +14,7 @@ from dev.support.node import (
     fetch_request,
     produce_request,
     records,
-    run,
+    running_node,
     size_of,
     unhurried_node,
 )
@@ -86,10 +85,10 @@ async def ask_in_vain(node: NodeUnderTest, muted: RawClient, *others: RawClient)
     answer.cancel()
 
 
-def test_a_producer_beyond_its_quota_gets_a_response_and_is_muted(
+async def test_a_producer_beyond_its_quota_gets_a_response_and_is_muted(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("t")
         greedy, modest = await connect(node, "greedy"), await connect(node, "modest")
         await limit(node, "producer_byte_rate", DAYS, client_id="greedy")
@@ -106,11 +105,9 @@ def test_a_producer_beyond_its_quota_gets_a_response_and_is_muted(
         (waits,) = broker.quotas.throttled(broker.world.clock.monotonic())
         assert (waits.kind, waits.client_id) == ("producer_byte_rate", "greedy")
 
-    run(main)
 
-
-def test_pipelined_requests_wait_as_well() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_pipelined_requests_wait_as_well() -> None:
+    async with running_node() as node:
         await node.create("t")
         greedy, modest = await connect(node, "greedy"), await connect(node, "modest")
         await limit(node, "producer_byte_rate", DAYS, client_id="greedy")
@@ -119,13 +116,11 @@ def test_pipelined_requests_wait_as_well() -> None:
         assert (await greedy.receive(ProduceResponse, 12))[1].throttle_time_ms > 60_000
         await ask_in_vain(node, greedy, modest)
 
-    run(main)
 
-
-def test_time_muted_by_a_quota_does_not_count_as_event_loop_delay(
+async def test_time_muted_by_a_quota_does_not_count_as_event_loop_delay(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await connect(node, "greedy")
         await limit(node, "request_percentage", 1e9, client_id="greedy")
         broker, listener = node.node.broker, node.node.listener
@@ -143,22 +138,18 @@ def test_time_muted_by_a_quota_does_not_count_as_event_loop_delay(
         assert first.throttled == 0
         assert 0.045 < second.throttled <= second.started - second.arrived
 
-    run(main)
 
-
-def test_quotas_apply_to_acks_0() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_quotas_apply_to_acks_0() -> None:
+    async with running_node() as node:
         await node.create("t")
         greedy, modest = await connect(node, "greedy"), await connect(node, "modest")
         await limit(node, "producer_byte_rate", DAYS, user="ANONYMOUS", client_id="greedy")
         await greedy.send(produce_request("t", records(b"x" * 1000), acks=0), 12)
         await ask_in_vain(node, greedy, modest)
 
-    run(main)
 
-
-def test_a_consumer_gets_at_most_the_bytes_of_its_quota_windows_at_once() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_consumer_gets_at_most_the_bytes_of_its_quota_windows_at_once() -> None:
+    async with running_node() as node:
         await node.create("t")
         reader, writer = await connect(node, "reader"), await connect(node, "writer")
         for _ in range(10):
@@ -175,11 +166,9 @@ def test_a_consumer_gets_at_most_the_bytes_of_its_quota_windows_at_once() -> Non
         assert answer.throttle_time_ms > 0
         assert size_of(answer.responses[0].partitions[0]) > 0
 
-    run(main)
 
-
-def test_a_client_is_unmuted_after_the_throttle_time() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_client_is_unmuted_after_the_throttle_time() -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await connect(node, "c")
         await limit(node, "producer_byte_rate", 20_000, client_id=None)
@@ -190,12 +179,10 @@ def test_a_client_is_unmuted_after_the_throttle_time() -> None:
             pytest.fail("it was never told to wait")
         assert (await write(client, 1)).responses
 
-    run(main)
-
 
 @pytest.mark.parametrize("api", ["Metadata", "Produce"])
-def test_request_time_quotas(api: str) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_request_time_quotas(api: str) -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await connect(node, "busy")
         await limit(node, "request_percentage", 1e-9, client_id="busy")
@@ -206,24 +193,19 @@ def test_request_time_quotas(api: str) -> None:
             answer = await write(client)
         assert 0 < answer.throttle_time_ms <= 1000  # type: ignore[attr-defined]
 
-    run(main)
-
 
 @pytest.mark.parametrize("name", ["broker-1", "broker-1-fetcher", "broker-1-lag", "broker-x"])
-def test_a_client_that_claims_to_be_a_broker_has_a_quota(name: str) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_client_that_claims_to_be_a_broker_has_a_quota(name: str) -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await connect(node, name)
         await limit(node, "request_percentage", 1e-9, user=None)
         assert (await client.ask(MetadataRequest(), 12, MetadataResponse)).throttle_time_ms > 0
 
-    run(main)
 
-
-def test_brokers_are_exempt() -> None:
+async def test_brokers_are_exempt() -> None:
     """By their kinds of requests, and by an id that no client knows."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         broker = node.node.broker
         assert broker is not None
         follower = fetch_request("t", 0)
@@ -246,11 +228,9 @@ def test_brokers_are_exempt() -> None:
         for stranger in (f"{watcher}x", "broker-2-lag", "broker-٣", "broker-" + "9" * 5_000, None):
             assert not is_exempt(Request(broker, watching, 7, stranger, "?"))
 
-    run(main)
 
-
-def test_long_client_ids_take_little_memory() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_long_client_ids_take_little_memory() -> None:
+    async with running_node() as node:
         await node.create("t")
         await limit(node, "producer_byte_rate", DAYS, client_id=None)
         await write(await connect(node, "c" * 30_000))
@@ -259,11 +239,10 @@ def test_long_client_ids_take_little_memory() -> None:
         (waits,) = broker.quotas.throttled(broker.world.clock.monotonic())
         assert waits.client_id == "c" * 1025
 
-    run(main)
 
-
-def test_many_connections_to_one_listener_do_not_delay_brokers_at_theirs() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_many_connections_to_one_listener_do_not_delay_brokers_at_theirs() -> None:
+    listener = ListenerConfig("OUT", "PLAINTEXT", ("127.0.0.1", 0))
+    async with running_node(further=(listener,), max_connection_creation_rate=1) as node:
         (outside,) = node.node.addresses.further
         for _ in range(40):  # after half of them, the rest would wait more than ten seconds
             _, writer = await asyncio.open_connection(*outside)
@@ -271,23 +250,20 @@ def test_many_connections_to_one_listener_do_not_delay_brokers_at_theirs() -> No
         inside = await node.connect()
         assert (await inside.ask(MetadataRequest(topics=[]), 12, MetadataResponse)).brokers
 
-    outside = ListenerConfig("OUT", "PLAINTEXT", ("127.0.0.1", 0))
-    run(main, further=(outside,), max_connection_creation_rate=1)
 
-
-def test_the_quota_windows_can_be_configured() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_quota_windows_can_be_configured() -> None:
+    async with running_node(quota_window_num=2, quota_window_size_seconds=3600) as node:
         await node.create("t")
         client = await connect(node, "c")
         await limit(node, "producer_byte_rate", 1, client_id="c")
         assert (await write(client, 3000)).throttle_time_ms == 0
         assert (await write(client, 3000)).throttle_time_ms > 0
 
-    run(main, quota_window_num=2, quota_window_size_seconds=3600)
 
-
-def test_a_client_that_creates_too_many_partitions_is_rejected() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_client_that_creates_too_many_partitions_is_rejected() -> None:
+    async with running_node(
+        controller_quota_window_num=2, controller_quota_window_size_seconds=3600
+    ) as node:
         client = await connect(node, "c")
         await limit(node, "controller_mutation_rate", 0.001, user=None)
 
@@ -306,8 +282,6 @@ def test_a_client_that_creates_too_many_partitions_is_rejected() -> None:
         assert (error, throttle_ms > 60_000) == (0, True)  # its version has no such error
         await ask_in_vain(node, client, await connect(node, "d"))
 
-    run(main, controller_quota_window_num=2, controller_quota_window_size_seconds=3600)
-
 
 async def is_served(client: RawClient) -> bool:
     try:
@@ -316,10 +290,10 @@ async def is_served(client: RawClient) -> bool:
         return False
 
 
-def test_an_address_that_connects_too_often_is_disconnected(
+async def test_an_address_that_connects_too_often_is_disconnected(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         first = await node.connect()
         await limit(node, "connection_creation_rate", 1, ip="127.0.0.1")
         with caplog.at_level(logging.WARNING):
@@ -329,11 +303,9 @@ def test_an_address_that_connects_too_often_is_disconnected(
         assert "connection_creation_rate" in caplog.text
         assert await is_served(first)
 
-    run(main)
 
-
-def test_connections_wait_if_there_are_too_many_from_all_addresses() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_connections_wait_if_there_are_too_many_from_all_addresses() -> None:
+    async with running_node(max_connection_creation_rate=2) as node:
         listener = node.node.listener
         assert listener is not None
         for _ in range(200):
@@ -344,21 +316,15 @@ def test_connections_wait_if_there_are_too_many_from_all_addresses() -> None:
         assert listener.delayed > 0
         assert listener.counters.refused == 0
 
-    run(main, max_connection_creation_rate=2)
 
-
-def test_a_client_slightly_above_its_quota_continues() -> None:
+@pytest.mark.uvloop
+async def test_a_client_slightly_above_its_quota_continues() -> None:
     """Both throttle times are too short for a timer of uvloop."""
-
-    async def main() -> None:
-        async with unhurried_node() as node:
-            client = await connect(node, "modest")
-            assert (await client.ask(MetadataRequest(topics=[]), 12, MetadataResponse)).brokers
-            assert node.node.listener is not None
-            for connection in node.node.listener._connections:
-                connection.mute(0.0001)
-                connection.mute(0.0002)
-            assert (await client.ask(MetadataRequest(topics=[]), 12, MetadataResponse)).brokers
-
-    with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
-        runner.run(main())
+    async with unhurried_node() as node:
+        client = await connect(node, "modest")
+        assert (await client.ask(MetadataRequest(topics=[]), 12, MetadataResponse)).brokers
+        assert node.node.listener is not None
+        for connection in node.node.listener._connections:
+            connection.mute(0.0001)
+            connection.mute(0.0002)
+        assert (await client.ask(MetadataRequest(topics=[]), 12, MetadataResponse)).brokers

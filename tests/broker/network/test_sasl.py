@@ -11,7 +11,7 @@ import pytest
 from scramp import ScramClient
 
 import pegel
-from dev.support.node import NodeUnderTest, RawClient, fetch_request, run
+from dev.support.node import NodeUnderTest, RawClient, fetch_request, running_node
 from pegel.cluster.network.connection import Connection
 from pegel.errors import AuthenticationError
 from pegel.protocol.api_keys import APIS, ApiKey
@@ -95,8 +95,8 @@ async def is_served(client: RawClient) -> bool:
 
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)
-def test_an_authenticated_user_is_served(mechanism: str) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_an_authenticated_user_is_served(mechanism: str) -> None:
+    async with running_node(**SETTINGS) as node:
         client = await node.connect()
         spoken = await client.ask(ApiVersionsRequest(), 0, ApiVersionsResponse)
         assert {ApiKey.SASL_HANDSHAKE, ApiKey.SASL_AUTHENTICATE} <= {
@@ -110,8 +110,6 @@ def test_an_authenticated_user_is_served(mechanism: str) -> None:
         sasl_server = node.node.listener.sasl_server  # type: ignore[union-attr]
         assert sasl_server is not None
         assert (sasl_server.counters.successful, sasl_server.counters.failed) == (2, 0)
-
-    run(main, **SETTINGS)
 
 
 @pytest.mark.parametrize("mechanism", list(Mechanism))
@@ -132,10 +130,10 @@ def test_a_salt_can_be_as_short_as_in_kafka(mechanism: Mechanism, salt: bytes) -
     ("user", "password"),
     [("alice", "wr0ng"), ("nobody", "a secret"), (BROKER_USER, "a secret"), ("alice", "A secret")],
 )
-def test_a_failed_authentication_gets_an_error_and_is_disconnected(
+async def test_a_failed_authentication_gets_an_error_and_is_disconnected(
     mechanism: str, user: str, password: str, caplog: pytest.LogCaptureFixture
 ) -> None:
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**SETTINGS) as node:
         client = await node.connect()
         caplog.set_level(logging.WARNING)
         answer = await log_in(client, mechanism, user, password)
@@ -151,11 +149,9 @@ def test_a_failed_authentication_gets_an_error_and_is_disconnected(
         assert f"mechanism={mechanism!r}" in lines[0]
         assert password not in caplog.text
 
-    run(main, **SETTINGS)
-
 
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-256", "SCRAM-SHA-512"])
-def test_responses_do_not_reveal_which_users_exist(mechanism: str) -> None:
+async def test_responses_do_not_reveal_which_users_exist(mechanism: str) -> None:
     """SCRAM: an unknown user gets a salt too, the same one each time."""
 
     async def first_answer(node: NodeUnderTest, user: str) -> tuple[str, ...]:
@@ -166,7 +162,7 @@ def test_responses_do_not_reveal_which_users_exist(mechanism: str) -> None:
         assert answer.error_code == 0
         return tuple(bytes(answer.auth_bytes).decode().split(",")[1:])
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**SETTINGS) as node:
         unknown = await first_answer(node, "nobody")
         assert unknown == await first_answer(node, "nobody")
         assert unknown != await first_answer(node, "somebody")
@@ -181,11 +177,9 @@ def test_responses_do_not_reveal_which_users_exist(mechanism: str) -> None:
         for part in ("salt", "stored_key", "server_key"):
             assert len(getattr(alice, part)) == len(getattr(nobody, part))
 
-    run(main, **SETTINGS)
 
-
-def test_an_unsupported_mechanism_is_rejected_with_a_list_of_the_others() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_an_unsupported_mechanism_is_rejected_with_a_list_of_the_others() -> None:
+    async with running_node(**SETTINGS, sasl_enabled_mechanisms="PLAIN,SCRAM-SHA-256") as node:
         for mechanism in ("GSSAPI", "", "SCRAM-SHA-512", "x" * 10_000):
             client = await node.connect()
             answer = await shake(client, mechanism)
@@ -193,12 +187,11 @@ def test_an_unsupported_mechanism_is_rejected_with_a_list_of_the_others() -> Non
             assert answer.mechanisms == ["PLAIN", "SCRAM-SHA-256"]
             assert await client.is_closed()
 
-    run(main, **SETTINGS, sasl_enabled_mechanisms="PLAIN,SCRAM-SHA-256")
-
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)
-def test_a_version_0_handshake_is_followed_by_tokens_without_headers(mechanism: str) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_version_0_handshake_is_followed_by_tokens_without_headers(mechanism: str) -> None:
+    async with running_node(**SETTINGS) as node:
+
         async def token(client: RawClient, data: bytes) -> bytes:
             await client.write(struct.pack(">i", len(data)) + data)
             return bytes(await client.frame())
@@ -221,16 +214,11 @@ def test_a_version_0_handshake_is_followed_by_tokens_without_headers(mechanism: 
         await wrong.write(struct.pack(">i", 8) + b"\0alice\0x")
         assert await wrong.is_closed()
 
-    run(main, **SETTINGS)
 
-
-def test_no_other_api_is_served_before_authentication() -> None:
+async def test_no_other_api_is_served_before_authentication() -> None:
     """Every API of this broker, with a valid body and with an empty one."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**SETTINGS) as node:
         await _forbidden(node)
-
-    run(main, **SETTINGS)
 
 
 async def _forbidden(node: NodeUnderTest) -> None:
@@ -246,19 +234,17 @@ async def _forbidden(node: NodeUnderTest) -> None:
         assert await client.is_closed(), body
 
 
-def test_requests_pipelined_behind_a_failed_authentication_are_not_served() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_requests_pipelined_behind_a_failed_authentication_are_not_served() -> None:
+    async with running_node(**SETTINGS) as node:
         client = await node.connect()
         await shake(client, "PLAIN")
         await client.send(SaslAuthenticateRequest(auth_bytes=b"\0alice\0wrong"), 2)
         await client.send(MetadataRequest(topics=[]), 9)
         assert await client.is_closed()
 
-    run(main, **SETTINGS)
 
-
-def test_tokens_out_of_order_are_rejected() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_tokens_out_of_order_are_rejected() -> None:
+    async with running_node(**SETTINGS) as node:
         early = await node.connect()
         answer = await exchange(early, PLAIN_TOKEN)
         assert answer.error_code == ErrorCode.ILLEGAL_SASL_STATE
@@ -276,8 +262,6 @@ def test_tokens_out_of_order_are_rejected() -> None:
         assert answer.error_code == ErrorCode.ILLEGAL_SASL_STATE
         assert await is_served(late)
 
-    run(main, **SETTINGS)
-
 
 HOSTILE_TOKENS = [
     b"", b"\0", b"\0\0", b"\0\0\0", b"\xff\xfe", b"mallory\0alice\0a secret", b"alice", b"n,,",
@@ -288,8 +272,8 @@ HOSTILE_TOKENS = [
 
 
 @pytest.mark.parametrize("mechanism", [*MECHANISMS, BROKER_MECHANISM])
-def test_invalid_tokens_are_rejected_at_once(mechanism: str) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_invalid_tokens_are_rejected_at_once(mechanism: str) -> None:
+    async with running_node(**SETTINGS) as node:
         for token in HOSTILE_TOKENS:
             client = await node.connect()
             await shake(client, mechanism)
@@ -299,13 +283,10 @@ def test_invalid_tokens_are_rejected_at_once(mechanism: str) -> None:
             assert answer.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED, token
             assert await client.is_closed()
 
-    run(main, **SETTINGS)
 
-
-def test_a_session_expires_and_can_be_renewed_on_its_connection() -> None:
+async def test_a_session_expires_and_can_be_renewed_on_its_connection() -> None:
     """KIP-368, with a clock that the test controls."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**SETTINGS, connections_max_reauth_ms=60_000) as node:
         listener = node.node.listener
         assert listener is not None
         sasl_server = listener.sasl_server
@@ -330,34 +311,32 @@ def test_a_session_expires_and_can_be_renewed_on_its_connection() -> None:
         assert (await log_in(client, "SCRAM-SHA-256", "bob", "another:one")).error_code == 58
         assert await client.is_closed()
 
-    run(main, **SETTINGS, connections_max_reauth_ms=60_000)
-
 
 def test_a_client_outlives_its_sessions(caplog: pytest.LogCaptureFixture) -> None:
     """KIP-368: connections are replaced before their session expires, without any errors."""
 
-    async def main(node: NodeUnderTest) -> None:
-        assert node.node.addresses.client is not None
-        assert node.node.listener is not None
-        assert node.node.listener.sasl_server is not None
-        logins = node.node.listener.sasl_server.counters
-        address = write_address(*node.node.addresses.client)
-        alice = pegel.Plain("alice", "a secret")
-        async with pegel.AsyncClient(address, credentials=alice) as client:
-            await client.create_topic("t", replication=1)
-            async with client.consumer("t", offset_reset="earliest") as consumer:
-                while logins.successful < 12:  # it has three connections
-                    await client.send("t", b"x")
-                    assert await consumer.next_batch(timeout=60.0) is not None
+    async def main() -> None:
+        async with running_node(**SETTINGS, connections_max_reauth_ms=700) as node:
+            assert node.node.addresses.client is not None
+            assert node.node.listener is not None
+            assert node.node.listener.sasl_server is not None
+            logins = node.node.listener.sasl_server.counters
+            address = write_address(*node.node.addresses.client)
+            alice = pegel.Plain("alice", "a secret")
+            async with pegel.AsyncClient(address, credentials=alice) as client:
+                await client.create_topic("t", replication=1)
+                async with client.consumer("t", offset_reset="earliest") as consumer:
+                    while logins.successful < 12:  # it has three connections
+                        await client.send("t", b"x")
+                        assert await consumer.next_batch(timeout=60.0) is not None
 
-    run(main, **SETTINGS, connections_max_reauth_ms=700)
+    asyncio.run(main())
     assert "after its session ended" not in caplog.text
 
 
-def test_sessions_of_brokers_do_not_expire() -> None:
+async def test_sessions_of_brokers_do_not_expire() -> None:
     """That would interrupt replication."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**SETTINGS, connections_max_reauth_ms=60_000) as node:
         assert node.node.broker is not None
         assert node.node.addresses.client is not None
         listener = node.node.listener
@@ -376,11 +355,9 @@ def test_sessions_of_brokers_do_not_expire() -> None:
         assert await connection.request(MetadataRequest(topics=[]))
         connection.close()
 
-    run(main, **SETTINGS, connections_max_reauth_ms=60_000)
 
-
-def test_only_brokers_can_fetch_as_followers() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_only_brokers_can_fetch_as_followers() -> None:
+    async with running_node(**SETTINGS) as node:
         broker = node.node.broker
         assert broker is not None
         request = fetch_request("t", 0, max_wait_ms=0)
@@ -399,11 +376,9 @@ def test_only_brokers_can_fetch_as_followers() -> None:
         stolen = await log_in(thief, "SCRAM-SHA-256", own.user, own.password)
         assert stolen.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
 
-    run(main, **SETTINGS)
 
-
-def test_users_can_abort_a_hanging_transaction_but_not_commit_one() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_users_can_abort_a_hanging_transaction_but_not_commit_one() -> None:
+    async with running_node(**SETTINGS) as node:
         user = await node.connect()
         await log_in(user, "SCRAM-SHA-512")
         topics = [WritableTxnMarkerTopic(name="none", partition_indexes=[0])]
@@ -422,24 +397,19 @@ def test_users_can_abort_a_hanging_transaction_but_not_commit_one() -> None:
             ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
         ]
 
-    run(main, **SETTINGS)
 
-
-def test_a_listener_without_authentication_says_so() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_listener_without_authentication_says_so() -> None:
+    async with running_node() as node:
         client = await node.connect()
         assert (await shake(client, "PLAIN")).error_code == ErrorCode.ILLEGAL_SASL_STATE
         answer = await exchange(client, PLAIN_TOKEN)
         assert answer.error_code == ErrorCode.ILLEGAL_SASL_STATE
         assert await is_served(client)
 
-    run(main)
 
-
-def test_a_broker_continues_if_its_peer_requires_no_authentication_but_a_client_does_not() -> None:
+async def test_a_broker_continues_if_its_peer_requires_no_authentication_but_a_client_does_not():
     """This happens while authentication is being enabled, broker by broker."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         from pegel import Scram256
 
         assert node.node.addresses.client is not None
@@ -451,11 +421,9 @@ def test_a_broker_continues_if_its_peer_requires_no_authentication_but_a_client_
         with pytest.raises(AuthenticationError, match="does not use authentication"):
             await Connection.open(network, clock, *address, credentials=Scram256("a", "b"))
 
-    run(main)
 
-
-def test_an_unanswered_authentication_times_out_and_leaves_nothing_behind() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_an_unanswered_authentication_times_out_and_leaves_nothing_behind() -> None:
+    async with running_node(**SETTINGS) as node:
         from pegel import Plain, RequestTimeoutError
 
         listener = node.node.listener
@@ -484,11 +452,9 @@ def test_an_unanswered_authentication_times_out_and_leaves_nothing_behind() -> N
             while listener.connections:
                 await asyncio.sleep(0.001)
 
-    run(main, **SETTINGS)
 
-
-def test_clients_whose_credentials_became_invalid_are_disconnected() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_clients_whose_credentials_became_invalid_are_disconnected() -> None:
+    async with running_node(**SETTINGS) as node:
         host, port = node.node.addresses.client or ("", 0)
         bob, other = await node.connect(), await node.connect()
         assert (await log_in(bob, "PLAIN", "bob", "another:one")).error_code == 0
@@ -501,11 +467,9 @@ def test_clients_whose_credentials_became_invalid_are_disconnected() -> None:
             assert await bob.is_closed()
             assert await is_served(other)
 
-    run(main, **SETTINGS)
 
-
-def test_an_old_secret_of_the_brokers_is_rejected() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_an_old_secret_of_the_brokers_is_rejected() -> None:
+    async with running_node(**SETTINGS) as node:
         broker = node.node.broker
         assert broker is not None
         assert node.node.addresses.client is not None
@@ -530,8 +494,6 @@ def test_an_old_secret_of_the_brokers_is_rejected() -> None:
         # Otherwise it would reveal who is not a user.
         assert Users(lambda: broker.image).any_of("nobody") == nobody
 
-    run(main, **SETTINGS)
-
 
 def test_two_secrets_are_valid_until_the_old_one_expires() -> None:
     now = 0.0
@@ -551,8 +513,8 @@ def test_two_secrets_are_valid_until_the_old_one_expires() -> None:
     assert not users.still_counts(credentials.user, kept.stored_key)
 
 
-def test_many_failures_are_logged_as_one_line(caplog: pytest.LogCaptureFixture) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_many_failures_are_logged_as_one_line(caplog: pytest.LogCaptureFixture) -> None:
+    async with running_node(**{**SETTINGS, "connection_failed_authentication_delay_ms": 0}) as node:
         for _ in range(20):
             client = await node.connect()
             await shake(client, "PLAIN")
@@ -562,5 +524,3 @@ def test_many_failures_are_logged_as_one_line(caplog: pytest.LogCaptureFixture) 
         assert sasl_server is not None
         assert sasl_server.counters.failed == 20
         assert len([r for r in caplog.messages if r.startswith("authentication_failed")]) == 1
-
-    run(main, **{**SETTINGS, "connection_failed_authentication_delay_ms": 0})

@@ -18,7 +18,7 @@ from dev.support.node import (
     fetch_request,
     produce,
     records,
-    run,
+    running_node,
     size_of,
     unhurried_node,
 )
@@ -129,10 +129,9 @@ def test_a_large_response_is_complete_and_in_order(
     run_loop(main())
 
 
-def test_a_small_response_can_come_from_a_file_too(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_small_response_can_come_from_a_file_too(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(file_reader, "_WINDOW_BYTES", 61)
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await node.create("t")
         client = await node.connect()
         for value in (b"a", b"b"):
@@ -143,15 +142,15 @@ def test_a_small_response_can_come_from_a_file_too(monkeypatch: pytest.MonkeyPat
             assert found.records is not None
             assert [h.base_offset for _, h in iter_batches(found.records)] == [0, 1][-count:]
 
-    run(main)
 
-
-def test_slow_readers_share_a_limit_and_starve_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_slow_readers_share_a_limit_and_starve_nobody(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     most, readers = 50_000, 40
     monkeypatch.setattr(send_memory, "MAX_NODE_MEMORY_BYTES", most)
     monkeypatch.setattr(send_memory, "LEAST_PIECE_BYTES", 100)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         expected = await _fill(node)
         assert node.node.replicas is not None
         memory = node.node.replicas.sending
@@ -177,16 +176,14 @@ def test_slow_readers_share_a_limit_and_starve_nobody(monkeypatch: pytest.Monkey
             client.close()
         await _assert_nothing_is_held(node)
 
-    run(main)
 
-
-def test_the_newest_batches_held_by_a_response_are_limited(
+async def test_the_newest_batches_held_by_a_response_are_limited(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(log_directory, "TAIL_CACHE_BYTES", 1 << 30)
     monkeypatch.setattr(send_memory, "MAX_ANSWER_MEMORY_BYTES", 3 * BATCH_BYTES)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         expected = await _fill(node)
         assert node.node.replicas is not None
         client = await _slow_client(node)
@@ -194,14 +191,12 @@ def test_the_newest_batches_held_by_a_response_are_limited(
         assert node.node.replicas.sending.bytes <= 3 * BATCH_BYTES
         assert await _rest(client) == expected
 
-    run(main)
 
-
-def test_few_files_are_kept_open_for_responses(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_few_files_are_kept_open_for_responses(monkeypatch: pytest.MonkeyPatch) -> None:
     """Beyond the limit responses are shorter, but never empty."""
     monkeypatch.setattr(log_directory, "MAX_SENDING_FILES", 0)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         expected = await _fill(node)
         client, got, offset = await node.connect(), b"", 0
         while offset < BATCHES:
@@ -210,11 +205,9 @@ def test_few_files_are_kept_open_for_responses(monkeypatch: pytest.MonkeyPatch) 
             offset = len(got) * BATCHES // len(expected)
         assert got == expected
 
-    run(main)
 
-
-def test_a_segment_deleted_while_it_is_sent_arrives_complete() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_segment_deleted_while_it_is_sent_arrives_complete() -> None:
+    async with running_node() as node:
         expected = await _fill(node)
         log = _log(node)
         client = await _slow_client(node)
@@ -227,11 +220,9 @@ def test_a_segment_deleted_while_it_is_sent_arrives_complete() -> None:
         assert await _rest(client) == expected
         await _assert_nothing_is_held(node)
 
-    run(main)
 
-
-def test_a_topic_deleted_while_it_is_sent_arrives_complete() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_topic_deleted_while_it_is_sent_arrives_complete() -> None:
+    async with running_node() as node:
         expected = await _fill(node)
         log = _log(node)
         client = await _slow_client(node)
@@ -239,13 +230,10 @@ def test_a_topic_deleted_while_it_is_sent_arrives_complete() -> None:
         await log.delete()
         assert await _rest(client) == expected
 
-    run(main)
 
-
-def test_a_response_that_cannot_be_completed_closes_its_connection() -> None:
+async def test_a_response_that_cannot_be_completed_closes_its_connection() -> None:
     """Its length has already been sent, so there is no other way to report it."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await _fill(node)
         cut, kept = await _slow_client(node), await _slow_client(node)
         await _begin(node, cut)
@@ -256,15 +244,13 @@ def test_a_response_that_cannot_be_completed_closes_its_connection() -> None:
         assert len(await _rest(kept)) > 9 * BATCH_BYTES  # all below the truncation
         await _assert_nothing_is_held(node)
 
-    run(main)
 
-
-def test_a_disk_that_fails_during_a_response_ends_it() -> None:
+async def test_a_disk_that_fails_during_a_response_ends_it() -> None:
     def fail(call: str, path: str) -> None:
         if call == "read":
             raise OSError(errno.EIO, "Input/output error", path)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await _fill(node)
         client, other = await _slow_client(node), await node.connect()
         await _begin(node, client)
@@ -275,15 +261,12 @@ def test_a_disk_that_fails_during_a_response_ends_it() -> None:
         assert _log(node).offline is not None
         await other.ask(MetadataRequest(topics=[]), 9, MetadataResponse)
 
-    run(main)
 
-
-def test_a_disk_that_hangs_during_a_response_delays_nobody_else(
+async def test_a_disk_that_hangs_during_a_response_delays_nobody_else(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(large_response, "READ_TIMEOUT", 0.05)
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         await _fill(node)
         client, other = await _slow_client(node), await node.connect()
         await _begin(node, client)
@@ -297,11 +280,9 @@ def test_a_disk_that_hangs_during_a_response_delays_nobody_else(
         reads.release()
         await _assert_nothing_is_held(node)
 
-    run(main)
 
-
-def test_a_client_that_disconnects_during_a_response_leaves_nothing_behind() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_client_that_disconnects_during_a_response_leaves_nothing_behind() -> None:
+    async with running_node() as node:
         await _fill(node)
         for _ in range(3):
             client = await _slow_client(node)
@@ -309,11 +290,9 @@ def test_a_client_that_disconnects_during_a_response_leaves_nothing_behind() -> 
             client.close()
         await _assert_nothing_is_held(node)
 
-    run(main)
 
-
-def test_a_response_is_complete_when_the_kernel_has_its_last_byte() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_response_is_complete_when_the_kernel_has_its_last_byte() -> None:
+    async with running_node() as node:
         expected = await _fill(node)
         listener = node.node.listener
         assert listener is not None
@@ -328,11 +307,9 @@ def test_a_response_is_complete_when_the_kernel_has_its_last_byte() -> None:
         size = len(b"".join(encode_request(ALL, 12, 1, "raw")))
         assert 0 < listener.counters.sent_bytes - sent - len(expected) < 200 + size
 
-    run(main)
 
-
-def test_a_client_that_never_reads_its_response_is_closed_as_idle() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_client_that_never_reads_its_response_is_closed_as_idle() -> None:
+    async with running_node(connections_max_idle_ms=1) as node:
         await _fill(node)
         client = await _slow_client(node)
         await _begin(node, client)
@@ -345,14 +322,11 @@ def test_a_client_that_never_reads_its_response_is_closed_as_idle() -> None:
             await client.frame()
         await _assert_nothing_is_held(node)
 
-    run(main, connections_max_idle_ms=1)
-
 
 @pytest.mark.parametrize("asked", [1 << 30, 3 * BATCH_BYTES])
-def test_the_broker_limits_a_response_but_the_first_batch_is_complete(asked: int) -> None:
+async def test_the_broker_limits_a_response_but_the_first_batch_is_complete(asked: int) -> None:
     """As in Kafka: the smaller one of the request's max_bytes and the broker's fetch.max.bytes."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(fetch_max_bytes=5 * BATCH_BYTES + 1_000) as node:
         await _fill(node)
         client = await node.connect()
         (found,) = await fetch(
@@ -365,5 +339,3 @@ def test_the_broker_limits_a_response_but_the_first_batch_is_complete(asked: int
         # A min_bytes above the limit is not waited for.
         request = fetch_request("t", 0, max_wait_ms=60_000, min_bytes=1 << 30, max_bytes=asked)
         await fetch(client, request)
-
-    run(main, fetch_max_bytes=5 * BATCH_BYTES + 1_000)

@@ -8,7 +8,7 @@ import threading
 
 import pytest
 
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.sasl_authenticate import SaslAuthenticateRequest
 from pegel_broker.network import listener as listener_module
@@ -18,8 +18,8 @@ from pegel_broker.security.sasl.session import CHECKS_AT_A_TIME, UNKNOWN_FRAME_B
 from tests.broker.network.test_sasl import SETTINGS, exchange, is_served, log_in, shake
 
 
-def test_a_large_frame_before_authentication_is_rejected() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_large_frame_before_authentication_is_rejected() -> None:
+    async with running_node(**SETTINGS) as node:
         stranger = await node.connect()
         await stranger.write(struct.pack(">i", UNKNOWN_FRAME_BYTES + 1))
         assert await stranger.is_closed()
@@ -30,13 +30,10 @@ def test_a_large_frame_before_authentication_is_rejected() -> None:
         await user.write(body + b"\0" * (UNKNOWN_FRAME_BYTES + 1 - len(body)))
         assert len(await user.frame())
 
-    run(main, **SETTINGS)
 
-
-def test_authentication_has_a_time_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_authentication_has_a_time_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(listener_module, "SWEEP_INTERVAL", 0.01)
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**SETTINGS) as node:
         user, silent = await node.connect(), await node.connect()
         await log_in(user, "PLAIN")
         await shake(silent, "PLAIN")
@@ -45,10 +42,8 @@ def test_authentication_has_a_time_limit(monkeypatch: pytest.MonkeyPatch) -> Non
         assert await silent.is_closed()
         assert await is_served(user)
 
-    run(main, **SETTINGS)
 
-
-def test_hashing_many_passwords_does_not_block_the_event_loop(
+async def test_hashing_many_passwords_does_not_block_the_event_loop(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Each takes milliseconds: threads hash a few at a time."""
@@ -61,7 +56,7 @@ def test_hashing_many_passwords_does_not_block_the_event_loop(
 
     monkeypatch.setattr(PasswordCheck, "run", noted)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**SETTINGS) as node:
         clients = [await node.connect() for _ in range(30)]
         for client in clients:
             await shake(client, "PLAIN")
@@ -70,10 +65,8 @@ def test_hashing_many_passwords_does_not_block_the_event_loop(
         assert len(hashed_on) == 30
         assert threading.get_ident() not in hashed_on
 
-    run(main, **SETTINGS)
 
-
-def test_passwords_of_disconnected_clients_count_until_they_are_hashed(
+async def test_passwords_of_disconnected_clients_count_until_they_are_hashed(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     ends = threading.Event()
@@ -86,43 +79,40 @@ def test_passwords_of_disconnected_clients_count_until_they_are_hashed(
 
     monkeypatch.setattr(PasswordCheck, "run", slow)
 
-    async def main(node: NodeUnderTest) -> None:
-        listener = node.node.listener
-        assert listener is not None
-        for _ in range(10):
-            client = await node.connect()
-            await shake(client, "PLAIN")
-            await client.send(SaslAuthenticateRequest(auth_bytes=b"\0alice\0wrong"), 2)
-            await is_taken(listener)
-            client.close()
-            while listener.connections:
-                await asyncio.sleep(0)
-        while len(begun) < CHECKS_AT_A_TIME:
-            await asyncio.sleep(0)
-        await asyncio.to_thread(int)  # the thread pool has room for others
-        assert len(begun) == CHECKS_AT_A_TIME
-        ends.set()
-        late = await node.connect()
-        answer = await log_in(late, "PLAIN", password="wrong")
-        assert answer.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
-        assert len(begun) == CHECKS_AT_A_TIME + 1
-
     async def is_taken(listener: ClientListener) -> None:
         """The broker has the token, and the connection waits for a response."""
         while not any(connection.in_flight for connection in listener._connections):
             await asyncio.sleep(0)
 
     try:
-        run(main, **SETTINGS)
+        async with running_node(**SETTINGS) as node:
+            listener = node.node.listener
+            assert listener is not None
+            for _ in range(10):
+                client = await node.connect()
+                await shake(client, "PLAIN")
+                await client.send(SaslAuthenticateRequest(auth_bytes=b"\0alice\0wrong"), 2)
+                await is_taken(listener)
+                client.close()
+                while listener.connections:
+                    await asyncio.sleep(0)
+            while len(begun) < CHECKS_AT_A_TIME:
+                await asyncio.sleep(0)
+            await asyncio.to_thread(int)  # the thread pool has room for others
+            assert len(begun) == CHECKS_AT_A_TIME
+            ends.set()
+            late = await node.connect()
+            answer = await log_in(late, "PLAIN", password="wrong")
+            assert answer.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
+            assert len(begun) == CHECKS_AT_A_TIME + 1
     finally:
         ends.set()
 
 
-def test_unauthenticated_connections_give_way_to_authenticated_ones() -> None:
+async def test_unauthenticated_connections_give_way_to_authenticated_ones() -> None:
     """Authenticated clients and brokers keep theirs; the connection that has waited longest is
     closed."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**SETTINGS, max_connections=4) as node:
         listener = node.node.listener
         assert listener is not None
         user = await node.connect()
@@ -151,5 +141,3 @@ def test_unauthenticated_connections_give_way_to_authenticated_ones() -> None:
             await asyncio.sleep(0)
         assert (await log_in(await node.connect(), "PLAIN")).error_code == 0
         assert listener.counters.accepted - listener.counters.closed == listener.connections == 4
-
-    run(main, **SETTINGS, max_connections=4)

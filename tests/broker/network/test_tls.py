@@ -15,7 +15,7 @@ import pytest
 
 import pegel
 from dev.support.certificates import ALICE, AUTHORITY, LOCKED, NODE, RENEWED, STRANGER
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import NodeUnderTest, running_node
 from pegel.protocol.messages.metadata import MetadataRequest
 from pegel.runtime.handshakes import Cause, HandshakeError
 from pegel_broker.config.node_config import NodeConfig
@@ -36,8 +36,8 @@ def _client(node: NodeUnderTest, certificate: str | None = None) -> pegel.AsyncC
     return pegel.AsyncClient(f"{host}:{port}", tls=pegel.Tls(ca=AUTHORITY, certificate=certificate))
 
 
-def test_records_are_encrypted_even_if_they_are_sent_from_files() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_records_are_encrypted_even_if_they_are_sent_from_files() -> None:
+    async with running_node(certificate=NODE) as node:
         values = [bytes([i % 251]) * 50_000 for i in range(100)]
         async with _client(node) as client:
             await client.create_topic("t", partitions=1, replication=1)
@@ -48,11 +48,10 @@ def test_records_are_encrypted_even_if_they_are_sent_from_files() -> None:
                     found += [record.value for record in await consumer.next_batch()]
         assert found == values
 
-    run(main, certificate=NODE)
 
-
-def test_http_pages_are_encrypted_and_show_when_the_certificate_expires() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_http_pages_are_encrypted_and_show_when_the_certificate_expires() -> None:
+    # Probes have no certificate, even if everybody else needs one.
+    async with running_node(certificate=NODE, ssl_client_auth="required") as node:
         host, port = node.node.addresses.http or ("", 0)
         context = ssl.create_default_context(cafile=AUTHORITY)
 
@@ -64,12 +63,9 @@ def test_http_pages_are_encrypted_and_show_when_the_certificate_expires() -> Non
         metrics = await asyncio.to_thread(read, "/metrics")
         assert re.search(r"pegel_certificate_expiry_timestamp_seconds 4\.?7", metrics)
 
-    # Probes have no certificate, even if everybody else needs one.
-    run(main, certificate=NODE, ssl_client_auth="required")
 
-
-def test_client_certificates_can_be_required() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_client_certificates_can_be_required() -> None:
+    async with running_node(certificate=NODE, ssl_client_auth="required") as node:
         async with _client(node, ALICE) as client:
             assert await client.admin.list_topics() == []
         for wrong in (None, STRANGER):
@@ -77,11 +73,9 @@ def test_client_certificates_can_be_required() -> None:
                 with pytest.raises(pegel.EncryptionError):
                     await client.admin.list_topics()
 
-    run(main, certificate=NODE, ssl_client_auth="required")
 
-
-def test_a_node_with_a_certificate_but_no_tls_listener_accepts_both() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_node_with_a_certificate_but_no_tls_listener_accepts_both() -> None:
+    async with running_node(certificate=NODE, only_tls=False) as node:
         host, port = node.node.addresses.client or ("", 0)
         async with _client(node) as client, pegel.AsyncClient(f"{host}:{port}") as plain:
             await client.create_topic("t", partitions=1, replication=1)
@@ -89,22 +83,19 @@ def test_a_node_with_a_certificate_but_no_tls_listener_accepts_both() -> None:
             async with client.consumer("t", offset_reset="earliest") as consumer:
                 assert [r.value for r in await consumer.next_batch()] == [b"in plain words"]
 
-    run(main, certificate=NODE, only_tls=False)
 
-
-def test_a_node_without_tls_starts_with_any_certificate() -> None:
+async def test_a_node_without_tls_starts_with_any_certificate() -> None:
     """Releases without TLS ignored these settings."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(
+        ssl_keystore_location="/server.jks", ssl_truststore_location="/trust.jks"
+    ) as node:
         await node.create("t")
 
-    run(main, ssl_keystore_location="/server.jks", ssl_truststore_location="/trust.jks")
 
-
-def test_a_new_certificate_is_used_without_a_restart(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_new_certificate_is_used_without_a_restart(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tls, "REFRESH_INTERVAL", 0.01)
+    async with running_node(certificate=NODE) as node:
 
-    async def main(node: NodeUnderTest) -> None:
         async def shown() -> str:
             host, port = node.node.addresses.client or ("", 0)
             return await asyncio.to_thread(ssl.get_server_certificate, (host, port))
@@ -119,24 +110,23 @@ def test_a_new_certificate_is_used_without_a_restart(monkeypatch: pytest.MonkeyP
                 await asyncio.sleep(0.01)
             await client.admin.list_topics()  # on the existing connection
 
-    run(main, certificate=NODE)
-
 
 def test_a_client_without_tls_costs_only_a_line_in_the_log(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    async def main(node: NodeUnderTest) -> None:
-        async with _client(node) as client:
-            for _ in range(5):
-                plain = await node.connect()
-                await plain.send(MetadataRequest(topics=[]), 9)
-                assert await plain.is_closed()
-            assert await client.admin.list_topics() == []
-        assert node.node.listener is not None
-        assert node.node.listener.counters.protocol_errors == 5
+    async def main() -> None:
+        async with running_node(certificate=NODE) as node:
+            async with _client(node) as client:
+                for _ in range(5):
+                    plain = await node.connect()
+                    await plain.send(MetadataRequest(topics=[]), 9)
+                    assert await plain.is_closed()
+                assert await client.admin.list_topics() == []
+            assert node.node.listener is not None
+            assert node.node.listener.counters.protocol_errors == 5
 
     with caplog.at_level(logging.WARNING, "pegel.broker"):
-        run(main, certificate=NODE)
+        asyncio.run(main())
     lines = [record.getMessage() for record in caplog.records]
     assert len(lines) == 1
     assert "it does not use TLS here" in lines[0]
@@ -223,13 +213,12 @@ def test_cipher_names_are_those_of_kafka() -> None:
         ({"ssl_truststore_location": "no.pem"}, "ssl.truststore.location: no.pem cannot be read"),
     ],
 )
-def test_a_node_with_unusable_tls_settings_does_not_start(
+async def test_a_node_with_unusable_tls_settings_does_not_start(
     settings: dict[str, str], words: str
 ) -> None:
-    async def main(_: NodeUnderTest) -> None: ...
-
     with pytest.raises(Exception, match=words):
-        run(main, certificate=NODE, users="alice:secret", **settings)
+        async with running_node(certificate=NODE, users="alice:secret", **settings):
+            pass
 
 
 def test_pkcs12_files_from_java() -> None:

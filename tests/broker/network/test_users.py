@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from dev.support.memory_disk import MemoryDisk
-from dev.support.node import NodeUnderTest, run, running_node
+from dev.support.node import running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_user_scram_credentials import (
     AlterUserScramCredentialsRequest,
@@ -25,8 +25,8 @@ from pegel_controller.rpc.credential_messages import AlterCredentialsRequest, Cr
 from tests.broker.network.test_sasl import MECHANISMS, SETTINGS, log_in
 
 
-def test_a_deleted_user_is_disconnected_and_kept_out() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_deleted_user_is_disconnected_and_kept_out() -> None:
+    async with running_node(**SETTINGS) as node:
         client = await node.connect()
         await log_in(client, "PLAIN")
         deleted = tuple(CredentialChange("alice", mechanism) for mechanism in (1, 2))
@@ -38,11 +38,9 @@ def test_a_deleted_user_is_disconnected_and_kept_out() -> None:
             answer = await log_in(late, mechanism)
             assert answer.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
 
-    run(main, **SETTINGS)
 
-
-def test_a_user_who_deletes_herself_gets_the_response_and_is_disconnected() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_user_who_deletes_herself_gets_the_response_and_is_disconnected() -> None:
+    async with running_node(**SETTINGS) as node:
         client = await node.connect()
         await log_in(client, "PLAIN")
         deletions = [ScramCredentialDeletion(name="alice", mechanism=m) for m in (1, 2)]
@@ -51,13 +49,10 @@ def test_a_user_who_deletes_herself_gets_the_response_and_is_disconnected() -> N
         assert [result.error_code for result in answer.results] == [ErrorCode.NONE]
         assert await client.is_closed()
 
-    run(main, **SETTINGS)
 
-
-def test_limits_on_user_changes_are_checked_before_the_controller() -> None:
+async def test_limits_on_user_changes_are_checked_before_the_controller() -> None:
     """One request with 9,900 users, or one with a salt of 50 MB, would depose the controller."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(**SETTINGS) as node:
         client = await node.connect()
         await log_in(client, "PLAIN")
         assert node.node.channel is not None
@@ -92,18 +87,14 @@ def test_limits_on_user_changes_are_checked_before_the_controller() -> None:
         assert len(sent[0].changes[0].salt) == MAX_SALT_BYTES + 1
         assert not any(r.error_code for r in await alter(MAX_CHANGES, b"s" * MAX_SALT_BYTES))
 
-    run(main, **SETTINGS)
 
-
-def test_a_file_of_users_applies_only_to_a_new_cluster() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_file_of_users_applies_only_to_a_new_cluster() -> None:
+    async with running_node(**SETTINGS) as node:
         broker = node.node.broker
         assert broker is not None
         assert set(broker.image.credentials) == {"alice", "bob"}
         assert len(broker.image.inter_broker_secret) == 32
         assert "secret" not in repr(broker.image.credentials)
-
-    run(main, **SETTINGS)
 
 
 def test_a_file_of_users_has_a_size_limit() -> None:
@@ -127,21 +118,18 @@ def test_a_file_of_users_has_a_size_limit() -> None:
         ("a:hidden\x00", "line 1: the password has characters"),
     ],
 )
-def test_an_invalid_file_of_users_stops_the_node(users: str, why: str) -> None:
+async def test_an_invalid_file_of_users_stops_the_node(users: str, why: str) -> None:
     async def body() -> None:
         async with running_node(users=users):
             pass
 
-    async def main() -> None:
-        from pegel_broker.node.errors import NodeError
+    from pegel_broker.node.errors import NodeError
 
-        task = asyncio.ensure_future(body())
-        with pytest.raises((NodeError, TimeoutError)) as raised:
-            await task
-        assert why in str(raised.value)
-        assert "hidden" not in str(raised.value)
-
-    asyncio.run(main())
+    task = asyncio.ensure_future(body())
+    with pytest.raises((NodeError, TimeoutError)) as raised:
+        await task
+    assert why in str(raised.value)
+    assert "hidden" not in str(raised.value)
 
 
 def test_names_and_passwords_with_surrounding_spaces_are_rejected() -> None:

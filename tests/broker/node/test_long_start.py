@@ -14,37 +14,31 @@ from pegel_broker.log import LogManager
 from pegel_broker.node import run
 
 
-def test_the_logs_say_how_far_they_are_loaded():
-    async def main():
-        harness = Harness()
-        manager = await harness.manager()
-        for partition in range(2):
-            log = manager.create("t", partition, TOPIC_ID)
-            log.append_as_leader(batch(size=1_000_000), 0, NOW)
-            await settle(log)
-        await drain()
-        harness.kill()
-        manager, said = LogManager(harness.world, [PATH]), []
-        harness.disk.fault = lambda _call, _path: said.append(manager.loading)
-        await manager.start("cluster-1", 1)
-        assert "loading its logs: 1 of 2 are done, 1 MB read" in said
-        assert manager.loading == ""
-
-    asyncio.run(main())
+async def test_the_logs_say_how_far_they_are_loaded():
+    harness = Harness()
+    manager = await harness.manager()
+    for partition in range(2):
+        log = manager.create("t", partition, TOPIC_ID)
+        log.append_as_leader(batch(size=1_000_000), 0, NOW)
+        await settle(log)
+    await drain()
+    harness.kill()
+    manager, said = LogManager(harness.world, [PATH]), []
+    harness.disk.fault = lambda _call, _path: said.append(manager.loading)
+    await manager.start("cluster-1", 1)
+    assert "loading its logs: 1 of 2 are done, 1 MB read" in said
+    assert manager.loading == ""
 
 
-def test_a_start_that_hangs_reports_nothing_more(monkeypatch):
-    async def main():
-        states, reports = iter(["", "1 MB", "1 MB", "2 MB"]), []
-        reporting = asyncio.create_task(
-            run.report_progress(lambda: next(states, "2 MB"), reports.append)
-        )
-        await drain(20)
-        reporting.cancel()
-        assert reports == ["1 MB", "2 MB"]
-
+async def test_a_start_that_hangs_reports_nothing_more(monkeypatch):
     monkeypatch.setattr(run, "PROGRESS_INTERVAL", 0)
-    asyncio.run(main())
+    states, reports = iter(["", "1 MB", "1 MB", "2 MB"]), []
+    reporting = asyncio.create_task(
+        run.report_progress(lambda: next(states, "2 MB"), reports.append)
+    )
+    await drain(20)
+    reporting.cancel()
+    assert reports == ["1 MB", "2 MB"]
 
 
 @pytest.mark.process

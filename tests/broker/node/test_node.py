@@ -11,7 +11,7 @@ import pytest
 
 from dev.support.disk_queue import LoopDiskQueues
 from dev.support.memory_disk import MemoryDisk
-from dev.support.node import NodeUnderTest, free_port, run
+from dev.support.node import free_port, running_node
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
@@ -26,10 +26,11 @@ from pegel_broker.replication.partition.pending_replicas import FEW
 TIMEOUT = 20.0
 
 
-def test_metadata_that_cannot_be_applied_stops_the_node(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_metadata_that_cannot_be_applied_stops_the_node(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """A change may be half applied: as a leader, it would use the wrong state."""
-
-    async def main(under_test: NodeUnderTest) -> None:
+    async with running_node() as under_test:
         node = under_test.node
         replicas, session = node.replicas, node.session
         assert replicas is not None
@@ -48,15 +49,12 @@ def test_metadata_that_cannot_be_applied_stops_the_node(monkeypatch: pytest.Monk
         asking.cancel()
         await asyncio.gather(asking, return_exceptions=True)
 
-    run(main)
 
-
-def test_a_single_replica_that_cannot_be_updated_stops_the_node(
+async def test_a_single_replica_that_cannot_be_updated_stops_the_node(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Replicas are updated in later iterations of the event loop, with the same rule."""
-
-    async def main(under_test: NodeUnderTest) -> None:
+    async with running_node() as under_test:
         node = under_test.node
         replicas = node.replicas
         assert replicas is not None
@@ -73,15 +71,12 @@ def test_a_single_replica_that_cannot_be_updated_stops_the_node(
         asking.cancel()
         await asyncio.gather(asking, return_exceptions=True)
 
-    run(main)
 
-
-def test_failing_to_save_the_list_of_controllers_stops_nothing(
+async def test_failing_to_save_the_list_of_controllers_stops_nothing(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     """The list only helps the next start; and writing it is retried."""
-
-    async def main(under_test: NodeUnderTest) -> None:
+    async with running_node() as under_test:
         node = under_test.node
         joined = {2: ("127.0.0.1", 9)}
 
@@ -95,32 +90,27 @@ def test_failing_to_save_the_list_of_controllers_stops_nothing(
         node._on_controllers(joined)
         assert read_controllers(node.world.disk, "/node") == joined
 
-    run(main)
+
+async def test_a_start_that_is_cancelled_while_no_controller_responds_leaves_no_task() -> None:
+    world = World(RealClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), random.Random(1))
+    config = NodeConfig(
+        node_id=2,
+        data_dir="/node",
+        controllers={1: ("127.0.0.1", free_port())},
+        roles=frozenset({ROLE_BROKER}),
+        listen=("127.0.0.1", 0),
+    )
+    node = Node(world, config)
+    starting = asyncio.create_task(node.start())
+    await asyncio.sleep(0)  # nothing waits before the search for a controller
+    assert node.channel is not None
+    starting.cancel()
+    await asyncio.wait({starting})
+    assert asyncio.all_tasks() == {asyncio.current_task()}
 
 
-def test_a_start_that_is_cancelled_while_no_controller_responds_leaves_no_task() -> None:
-    async def main() -> None:
-        world = World(RealClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), random.Random(1))
-        config = NodeConfig(
-            node_id=2,
-            data_dir="/node",
-            controllers={1: ("127.0.0.1", free_port())},
-            roles=frozenset({ROLE_BROKER}),
-            listen=("127.0.0.1", 0),
-        )
-        node = Node(world, config)
-        starting = asyncio.create_task(node.start())
-        await asyncio.sleep(0)  # nothing waits before the search for a controller
-        assert node.channel is not None
-        starting.cancel()
-        await asyncio.wait({starting})
-        assert asyncio.all_tasks() == {asyncio.current_task()}
-
-    asyncio.run(main())
-
-
-def test_a_broker_finds_a_controller_that_has_moved() -> None:
-    async def main(under_test: NodeUnderTest) -> None:
+async def test_a_broker_finds_a_controller_that_has_moved() -> None:
+    async with running_node() as under_test:
         first = under_test.node
         world = World(RealClock(), RealNetwork(), MemoryDisk(), LoopDiskQueues(), random.Random(1))
         config = NodeConfig(
@@ -140,34 +130,28 @@ def test_a_broker_finds_a_controller_that_has_moved() -> None:
         assert first.broker.image.brokers.keys() == {first.config.node_id, 2}
         await node.stop(controlled=False)
 
-    run(main)
 
-
-def test_no_records_are_deleted_before_the_topics_settings_are_known() -> None:
+async def test_no_records_are_deleted_before_the_topics_settings_are_known() -> None:
     """With the default retention, a node that finds no controller would delete records that must
     be kept."""
-
-    async def main() -> None:
-        looked = asyncio.Event()
-        caught_up = asyncio.Event()
-        logs = SimpleNamespace(retention=lambda _now: looked.set())
-        replicas = SimpleNamespace(logs=logs, are_all_in_sync=None, topic_stats={})
-        context: Any = SimpleNamespace(
-            config=SimpleNamespace(number_at_start=lambda _key: 0),
-            world=SimpleNamespace(clock=SimpleNamespace(wall_ms=lambda: 0)),
-        )
-        broker = SimpleNamespace(replicas=replicas, coordinators=SimpleNamespace(is_loading=bool))
-        maintenance = LogMaintenance(context, cast(Any, broker))
-        retention = asyncio.ensure_future(maintenance._apply_retention(caught_up))
-        for _ in range(20):
-            await asyncio.sleep(0)
-        assert not looked.is_set()
-        caught_up.set()
-        async with asyncio.timeout(TIMEOUT):
-            await looked.wait()
-        retention.cancel()
-
-    asyncio.run(main())
+    looked = asyncio.Event()
+    caught_up = asyncio.Event()
+    logs = SimpleNamespace(retention=lambda _now: looked.set())
+    replicas = SimpleNamespace(logs=logs, are_all_in_sync=None, topic_stats={})
+    context: Any = SimpleNamespace(
+        config=SimpleNamespace(number_at_start=lambda _key: 0),
+        world=SimpleNamespace(clock=SimpleNamespace(wall_ms=lambda: 0)),
+    )
+    broker = SimpleNamespace(replicas=replicas, coordinators=SimpleNamespace(is_loading=bool))
+    maintenance = LogMaintenance(context, cast(Any, broker))
+    retention = asyncio.ensure_future(maintenance._apply_retention(caught_up))
+    for _ in range(20):
+        await asyncio.sleep(0)
+    assert not looked.is_set()
+    caught_up.set()
+    async with asyncio.timeout(TIMEOUT):
+        await looked.wait()
+    retention.cancel()
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from uuid import UUID
 
 import pytest
 
-from dev.support.replicas import run, turns, until
+from dev.support.replicas import turns, until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.node import offline_replicas
 from pegel_broker.node.offline_replicas import OfflineReport
@@ -48,58 +48,48 @@ def _impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(offline_replicas, "RETRY_INTERVAL", 0.0)
 
 
-def test_a_report_is_repeated_until_a_controller_accepts_it() -> None:
-    async def main() -> None:
-        controllers = Controllers(
-            ControllerUnavailableError("gone"),
-            m.UpdateOfflineReplicasResponse(ErrorCode.STALE_BROKER_EPOCH),
-        )
-        report = OfflineReport(1, controllers, lambda: 7, lambda: {FAILED: "torn"})  # type: ignore[arg-type]
-        task = asyncio.create_task(report.run())
-        report.wake()
-        await until(lambda: len(controllers.reports) == 3)
-        assert controllers.reports[-1].partitions == (FAILED,)
-        assert controllers.reports[-1].reasons == ("torn",)
-        await turns(100)
-        assert len(controllers.reports) == 3, "it was taken"
-        task.cancel()
-
-    run(main)
+async def test_a_report_is_repeated_until_a_controller_accepts_it() -> None:
+    controllers = Controllers(
+        ControllerUnavailableError("gone"),
+        m.UpdateOfflineReplicasResponse(ErrorCode.STALE_BROKER_EPOCH),
+    )
+    report = OfflineReport(1, controllers, lambda: 7, lambda: {FAILED: "torn"})  # type: ignore[arg-type]
+    task = asyncio.create_task(report.run())
+    report.wake()
+    await until(lambda: len(controllers.reports) == 3)
+    assert controllers.reports[-1].partitions == (FAILED,)
+    assert controllers.reports[-1].reasons == ("torn",)
+    await turns(100)
+    assert len(controllers.reports) == 3, "it was taken"
+    task.cancel()
 
 
-def test_failed_replicas_missing_in_the_metadata_are_reported_again() -> None:
+async def test_failed_replicas_missing_in_the_metadata_are_reported_again() -> None:
     """A new registration makes the controller forget the report, or it was undone."""
-
-    async def main() -> None:
-        controllers, failed = Controllers(), {FAILED: "torn"}
-        report = OfflineReport(1, controllers, lambda: 8, lambda: failed)  # type: ignore[arg-type]
-        task = asyncio.create_task(report.run())
-        report.on_metadata(MetadataImage())  # not registered: there is nobody to report to
-        report.on_metadata(image(FAILED))
-        await turns(100)
-        assert controllers.reports == []
-        report.on_metadata(image(epoch=8))
-        await until(lambda: len(controllers.reports) == 1)
-        assert controllers.reports[0].broker_epoch == 8
-        failed.clear()  # the partition has moved away
-        report.on_metadata(image(FAILED, epoch=8))
-        await until(lambda: len(controllers.reports) == 2)
-        assert controllers.reports[1].partitions == ()
-        task.cancel()
-
-    run(main)
+    controllers, failed = Controllers(), {FAILED: "torn"}
+    report = OfflineReport(1, controllers, lambda: 8, lambda: failed)  # type: ignore[arg-type]
+    task = asyncio.create_task(report.run())
+    report.on_metadata(MetadataImage())  # not registered: there is nobody to report to
+    report.on_metadata(image(FAILED))
+    await turns(100)
+    assert controllers.reports == []
+    report.on_metadata(image(epoch=8))
+    await until(lambda: len(controllers.reports) == 1)
+    assert controllers.reports[0].broker_epoch == 8
+    failed.clear()  # the partition has moved away
+    report.on_metadata(image(FAILED, epoch=8))
+    await until(lambda: len(controllers.reports) == 2)
+    assert controllers.reports[1].partitions == ()
+    task.cancel()
 
 
-def test_a_report_is_pending_until_the_metadata_agrees() -> None:
-    async def main() -> None:
-        failed: dict[tuple[UUID, int], str] = {}
-        report = OfflineReport(1, Controllers(), lambda: 7, lambda: failed)  # type: ignore[arg-type]
-        assert not report.pending()
-        failed[FAILED] = "torn"
-        assert report.pending()
-        report.on_metadata(image())
-        assert report.pending()
-        report.on_metadata(image(FAILED))
-        assert not report.pending()
-
-    run(main)
+async def test_a_report_is_pending_until_the_metadata_agrees() -> None:
+    failed: dict[tuple[UUID, int], str] = {}
+    report = OfflineReport(1, Controllers(), lambda: 7, lambda: failed)  # type: ignore[arg-type]
+    assert not report.pending()
+    failed[FAILED] = "torn"
+    assert report.pending()
+    report.on_metadata(image())
+    assert report.pending()
+    report.on_metadata(image(FAILED))
+    assert not report.pending()

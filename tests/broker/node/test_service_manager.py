@@ -19,30 +19,27 @@ from pegel_broker.node import service_manager as module
 from pegel_broker.node.service_manager import ServiceManager, service_manager
 
 
-def test_watchdog_messages_come_from_the_event_loop(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_watchdog_messages_come_from_the_event_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     sent: list[str] = []
     pauses: list[float] = []
 
-    async def main() -> None:
-        states = iter(["not ready: a", "not ready: a", "not ready: b", "serving", "serving"])
-        service = ServiceManager(sent.append, watchdog=9)
-        turns = asyncio.Event()
+    states = iter(["not ready: a", "not ready: a", "not ready: b", "serving", "serving"])
+    service = ServiceManager(sent.append, watchdog=9)
+    turns = asyncio.Event()
 
-        async def sleep(seconds: float) -> None:
-            pauses.append(seconds)
-            if len(pauses) == 3:
-                service.ready("serving")
-            if len(pauses) == 5:
-                turns.set()
-                await asyncio.Event().wait()
+    async def sleep(seconds: float) -> None:
+        pauses.append(seconds)
+        if len(pauses) == 3:
+            service.ready("serving")
+        if len(pauses) == 5:
+            turns.set()
+            await asyncio.Event().wait()
 
-        monkeypatch.setattr(module.asyncio, "sleep", sleep)
-        following = asyncio.create_task(service.follow(lambda: next(states)))
-        await turns.wait()
-        following.cancel()
-        service.stopping("stopping\nnow")
-
-    asyncio.run(main())
+    monkeypatch.setattr(module.asyncio, "sleep", sleep)
+    following = asyncio.create_task(service.follow(lambda: next(states)))
+    await turns.wait()
+    following.cancel()
+    service.stopping("stopping\nnow")
     starting = "WATCHDOG=1\nEXTEND_TIMEOUT_USEC=60000000"
     assert sent == [
         f"{starting}\nSTATUS=not ready: a",

@@ -4,38 +4,32 @@ from __future__ import annotations
 
 import asyncio
 
-from dev.support.replicas import Replicas, run, turns
+from dev.support.replicas import Replicas, turns
 
 
-def test_acks_all_means_that_every_in_sync_replica_has_the_record_on_disk() -> None:
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            await replicas.produce(1, b"both fetch and write")
-            for slow in replicas.members.values():
-                queue = slow.queues.named("log-write")
-                queue.hold()
-                answer = replicas.produce(1, b"one does not write")
-                await turns()
-                early = answer.done()
-                queue.release()
-                assert not early
-                assert not (await answer).error
-
-    run(main)
+async def test_acks_all_means_that_every_in_sync_replica_has_the_record_on_disk() -> None:
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        await replicas.produce(1, b"both fetch and write")
+        for slow in replicas.members.values():
+            queue = slow.queues.named("log-write")
+            queue.hold()
+            answer = replicas.produce(1, b"one does not write")
+            await turns()
+            early = answer.done()
+            queue.release()
+            assert not early
+            assert not (await answer).error
 
 
-def test_the_next_leader_recognizes_a_retry() -> None:
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            first = await replicas.produce(1, b"once", producer=(7, 0, 0))
-            replicas.elect(2)
-            replicas.tell()
-            again = await asyncio.wait_for(replicas.produce(2, b"once", producer=(7, 0, 0)), 20)
-            assert (again.error, again.base_offset) == (first.error, first.base_offset) == (0, 0)
-            assert await replicas.members[2].values() == [b"once"]
-
-    run(main)
+async def test_the_next_leader_recognizes_a_retry() -> None:
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        first = await replicas.produce(1, b"once", producer=(7, 0, 0))
+        replicas.elect(2)
+        replicas.tell()
+        again = await asyncio.wait_for(replicas.produce(2, b"once", producer=(7, 0, 0)), 20)
+        assert (again.error, again.base_offset) == (first.error, first.base_offset) == (0, 0)
+        assert await replicas.members[2].values() == [b"once"]

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 import pytest
 
-from dev.support.replicas import TOPIC_ID, Replicas, run, turns, until
+from dev.support.replicas import TOPIC_ID, Replicas, turns, until
 from pegel_broker.replication.partition import alter_partition
 from pegel_broker.replication.partition.alter_partition import AlterPartitionManager
 from pegel_broker.replication.partition.pending_replicas import FEW
@@ -26,30 +26,26 @@ async def _two_joins(replicas: Replicas) -> None:
     await until(lambda: 2 in replicas.partition.isr)
 
 
-def test_after_an_invalid_response_the_leader_pauses_and_retries(
+async def test_after_an_invalid_response_the_leader_pauses_and_retries(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(alter_partition, "FAILURE_DELAY", 0.001)
+    async with Replicas(2) as replicas:
 
-    async def main() -> None:
-        async with Replicas(2) as replicas:
+        def alter(item: m.AlterPartitionItem) -> m.AlterPartitionResult:
+            if len(replicas.asked) < 3:
+                raise AssertionError("a response of another kind")
+            return replicas.accept(item)
 
-            def alter(item: m.AlterPartitionItem) -> m.AlterPartitionResult:
-                if len(replicas.asked) < 3:
-                    raise AssertionError("a response of another kind")
-                return replicas.accept(item)
-
-            replicas.alter = alter
-            await _two_joins(replicas)
-            assert len(replicas.asked) == 3
-
-    run(main)
+        replicas.alter = alter
+        await _two_joins(replicas)
+        assert len(replicas.asked) == 3
     failed = [r for r in caplog.records if r.getMessage() == "asking for ISR changes failed"]
     assert [r.exc_info is not None for r in failed] == [True, True]
 
 
 @pytest.mark.parametrize("step", ["_propose", "_apply_result"])
-def test_an_error_of_one_partition_does_not_stop_the_others(
+async def test_an_error_of_one_partition_does_not_stop_the_others(
     step: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(alter_partition, "FAILURE_DELAY", 0.001)
@@ -64,66 +60,56 @@ def test_an_error_of_one_partition_does_not_stop_the_others(
 
     monkeypatch.setattr(AlterPartitionManager, step, fails_once)
 
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            await _two_joins(replicas)
-            for _ in range(2):  # the second one needs the task
-                now = replicas.partition
-                replicas.commit([replace(now, isr=(1,), partition_epoch=now.partition_epoch + 1)])
-                replicas.tell()
-                await until(lambda: 2 in replicas.partition.isr)
-
-    run(main)
+    async with Replicas(2) as replicas:
+        await _two_joins(replicas)
+        for _ in range(2):  # the second one needs the task
+            now = replicas.partition
+            replicas.commit([replace(now, isr=(1,), partition_epoch=now.partition_epoch + 1)])
+            replicas.tell()
+            await until(lambda: 2 in replicas.partition.isr)
     assert failures
     logged = [r for r in caplog.records if "cannot maintain the ISR" in r.getMessage()]
     assert [r.exc_info is not None for r in logged] == [True]
 
 
-def test_isr_changes_by_the_controller_are_counted_too() -> None:
+async def test_isr_changes_by_the_controller_are_counted_too() -> None:
     """The controller removes a broker that is fenced again and again, and the leader lets it
     rejoin."""
-
-    async def main() -> None:
-        async with Replicas(3) as replicas:
-            replicas.create(1, 2, 3)
-            replicas.tell()
-            for _ in range(3):
-                now = replicas.partition
-                replicas.commit([replace(now, isr=(1, 3), partition_epoch=now.partition_epoch + 1)])
-                replicas.tell()
-                await until(lambda: 2 in replicas.partition.isr)
-                replicas.tell()
-            counted = {i: m.manager.stats for i, m in replicas.members.items()}
-            assert {i: (s.isr_shrinks, s.isr_expands) for i, s in counted.items()} == {
-                1: (3, 3),
-                2: (0, 0),
-                3: (0, 0),
-            }
-
-    run(main)
-
-
-def test_a_new_leader_removes_its_dead_predecessor_from_the_isr() -> None:
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
+    async with Replicas(3) as replicas:
+        replicas.create(1, 2, 3)
+        replicas.tell()
+        for _ in range(3):
             now = replicas.partition
-            replicas.commit(
-                [
-                    replace(
-                        now,
-                        isr=(2,),
-                        leader=2,
-                        leader_epoch=now.leader_epoch + 1,
-                        partition_epoch=now.partition_epoch + 1,
-                    )
-                ]
-            )
-            replicas.tell(2)
-            assert replicas.members[2].manager.stats.isr_shrinks == 1
+            replicas.commit([replace(now, isr=(1, 3), partition_epoch=now.partition_epoch + 1)])
+            replicas.tell()
+            await until(lambda: 2 in replicas.partition.isr)
+            replicas.tell()
+        counted = {i: m.manager.stats for i, m in replicas.members.items()}
+        assert {i: (s.isr_shrinks, s.isr_expands) for i, s in counted.items()} == {
+            1: (3, 3),
+            2: (0, 0),
+            3: (0, 0),
+        }
 
-    run(main)
+
+async def test_a_new_leader_removes_its_dead_predecessor_from_the_isr() -> None:
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        now = replicas.partition
+        replicas.commit(
+            [
+                replace(
+                    now,
+                    isr=(2,),
+                    leader=2,
+                    leader_epoch=now.leader_epoch + 1,
+                    partition_epoch=now.partition_epoch + 1,
+                )
+            ]
+        )
+        replicas.tell(2)
+        assert replicas.members[2].manager.stats.isr_shrinks == 1
 
 
 def takes(*isr: int) -> Callable[[m.AlterPartitionItem], m.AlterPartitionResult]:
@@ -139,78 +125,67 @@ def takes(*isr: int) -> Callable[[m.AlterPartitionItem], m.AlterPartitionResult]
     )
 
 
-def test_a_dead_follower_is_removed_at_once_from_partitions_with_producers() -> None:
+async def test_a_dead_follower_is_removed_at_once_from_partitions_with_producers() -> None:
     """With thousands of partitions, the controller removes it in batches."""
-
-    async def main() -> None:
-        async with Replicas(3) as replicas:
-            replicas.alter = takes(1, 2)
-            replicas.create(1, 2, 3, partitions=3)
-            replicas.tell()
-            await replicas.produce(1, b"before")
-            await replicas.kill(3)
-            for number in (1, 2):
-                replicas.members[1].replica(number).log.segments[-1].changed_ms = 0
-            waiting = asyncio.ensure_future(replicas.produce(1, b"he will not have it"))
-            await turns()
-            assert not waiting.done()
-            replicas.members[1].log.segments[-1].changed_ms = 0  # and waits for a long time
-            replicas.commit([r.BrokerFencedRecord(3, replicas.members[3].epoch, "killed")])
-            replicas.tell(1, 2)
-            assert not (await waiting).error
-            assert not (await replicas.produce(1, b"nobody did so lately", partition=1)).error
-            assert [item.partition for item in replicas.asked] == [0, 1]
-
-    run(main)
+    async with Replicas(3) as replicas:
+        replicas.alter = takes(1, 2)
+        replicas.create(1, 2, 3, partitions=3)
+        replicas.tell()
+        await replicas.produce(1, b"before")
+        await replicas.kill(3)
+        for number in (1, 2):
+            replicas.members[1].replica(number).log.segments[-1].changed_ms = 0
+        waiting = asyncio.ensure_future(replicas.produce(1, b"he will not have it"))
+        await turns()
+        assert not waiting.done()
+        replicas.members[1].log.segments[-1].changed_ms = 0  # and waits for a long time
+        replicas.commit([r.BrokerFencedRecord(3, replicas.members[3].epoch, "killed")])
+        replicas.tell(1, 2)
+        assert not (await waiting).error
+        assert not (await replicas.produce(1, b"nobody did so lately", partition=1)).error
+        assert [item.partition for item in replicas.asked] == [0, 1]
 
 
-def test_a_follower_can_leave_while_another_rejoins() -> None:
-    async def main() -> None:
-        async with Replicas(3, lag_time_max=1e6) as replicas:
-            epochs = {i: member.epoch for i, member in replicas.members.items()}
-            replicas.create(1, 3)
-            replicas.commit([r.BrokerFencedRecord(2, epochs[2], "killed")])
-            replicas.tell()
-            await replicas.kill(3)
-            waiting = replicas.produce(1, b"he will not have it")
-            replicas.commit(
-                [r.BrokerFencedRecord(3, epochs[3], "killed"), r.BrokerUnfencedRecord(2, epochs[2])]
-            )
-            replicas.tell(1)
-            assert not (await waiting).error
-            assert replicas.partition.isr == (1,)
-
-    run(main)
+async def test_a_follower_can_leave_while_another_rejoins() -> None:
+    async with Replicas(3, lag_time_max=1e6) as replicas:
+        epochs = {i: member.epoch for i, member in replicas.members.items()}
+        replicas.create(1, 3)
+        replicas.commit([r.BrokerFencedRecord(2, epochs[2], "killed")])
+        replicas.tell()
+        await replicas.kill(3)
+        waiting = replicas.produce(1, b"he will not have it")
+        replicas.commit(
+            [r.BrokerFencedRecord(3, epochs[3], "killed"), r.BrokerUnfencedRecord(2, epochs[2])]
+        )
+        replicas.tell(1)
+        assert not (await waiting).error
+        assert replicas.partition.isr == (1,)
 
 
-def test_replicas_already_removed_in_the_metadata_are_not_removed_again() -> None:
+async def test_replicas_already_removed_in_the_metadata_are_not_removed_again() -> None:
     """Many replicas are updated one after the other; the controller would reject the redundant
     request."""
-
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2, partitions=2 * FEW)
-            replicas.tell()
-            manager = replicas.members[1].manager
-            await until(lambda: not manager.pending_replicas and not manager._isr._considered)
-            replicas.commit(
-                [
-                    r.BrokerFencedRecord(2, replicas.members[2].epoch, "killed"),
-                    *(
-                        r.PartitionChangeRecord(TOPIC_ID, n, (1,), (), (), 1, 0, 1)
-                        for n in range(2 * FEW)
-                    ),
-                ]
-            )
-            replicas.tell(1)
-            await until(lambda: not manager.pending_replicas)
-            await turns()
-            assert replicas.asked == []
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2, partitions=2 * FEW)
+        replicas.tell()
+        manager = replicas.members[1].manager
+        await until(lambda: not manager.pending_replicas and not manager._isr._considered)
+        replicas.commit(
+            [
+                r.BrokerFencedRecord(2, replicas.members[2].epoch, "killed"),
+                *(
+                    r.PartitionChangeRecord(TOPIC_ID, n, (1,), (), (), 1, 0, 1)
+                    for n in range(2 * FEW)
+                ),
+            ]
+        )
+        replicas.tell(1)
+        await until(lambda: not manager.pending_replicas)
+        await turns()
+        assert replicas.asked == []
 
 
-def test_many_isr_changes_are_requested_in_batches(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_many_isr_changes_are_requested_in_batches(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(alter_partition, "CONSIDERED_AT_ONCE", 8)
     requests: list[int] = []
     ask = Replicas._alter_partition
@@ -221,15 +196,12 @@ def test_many_isr_changes_are_requested_in_batches(monkeypatch: pytest.MonkeyPat
 
     monkeypatch.setattr(Replicas, "_alter_partition", count)
 
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.alter = takes(1, 2)
-            replicas.create(1, 2, partitions=30)
-            replicas.commit(
-                r.PartitionChangeRecord(TOPIC_ID, n, (1,), (), (), 1, 0, 1) for n in range(30)
-            )
-            replicas.tell()
-            await until(lambda: sum(requests) == 30)
-            assert max(requests) <= 8
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.alter = takes(1, 2)
+        replicas.create(1, 2, partitions=30)
+        replicas.commit(
+            r.PartitionChangeRecord(TOPIC_ID, n, (1,), (), (), 1, 0, 1) for n in range(30)
+        )
+        replicas.tell()
+        await until(lambda: sum(requests) == 30)
+        assert max(requests) <= 8

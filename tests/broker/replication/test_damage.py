@@ -6,7 +6,7 @@ from uuid import UUID
 
 import pytest
 
-from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, run, turns
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.log.checkpoint_files import (
     LEADER_EPOCH_FILE,
@@ -16,33 +16,29 @@ from pegel_broker.log.checkpoint_files import (
 from pegel_controller.metadata import records as r
 
 
-def test_a_leader_whose_log_has_failed_does_not_respond() -> None:
+async def test_a_leader_whose_log_has_failed_does_not_respond() -> None:
     """Its log seems empty, and a follower would truncate its own log to match."""
-
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
-            one, two = replicas.members[1], replicas.members[2]
-            await replicas.kill(2)
-            checkpoint = f"/data/{TOPIC}-0/{LEADER_EPOCH_FILE}"
-            damaged = b"\0\0\0"
-            two.disk.files[checkpoint].data[:] = damaged
-            await replicas.restart(2)
-            replicas.elect(2, (2,))
-            replicas.tell()
-            assert two.log.offline is not None
-            await turns(200)
-            assert await one.values() == [b"a"]
-            for replica_id in (-1, 1):
-                answer = await replicas.fetch(2, 1, replica_id=replica_id, last_fetched_epoch=0)
-                assert answer.error is ErrorCode.KAFKA_STORAGE_ERROR
-            ends = two.manager.end_offset_for_epoch(TOPIC, 0, 1, 0)
-            assert ends.error is ErrorCode.KAFKA_STORAGE_ERROR
-            assert two.disk.files[checkpoint].data == damaged, "the evidence is overwritten"
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
+        one, two = replicas.members[1], replicas.members[2]
+        await replicas.kill(2)
+        checkpoint = f"/data/{TOPIC}-0/{LEADER_EPOCH_FILE}"
+        damaged = b"\0\0\0"
+        two.disk.files[checkpoint].data[:] = damaged
+        await replicas.restart(2)
+        replicas.elect(2, (2,))
+        replicas.tell()
+        assert two.log.offline is not None
+        await turns(200)
+        assert await one.values() == [b"a"]
+        for replica_id in (-1, 1):
+            answer = await replicas.fetch(2, 1, replica_id=replica_id, last_fetched_epoch=0)
+            assert answer.error is ErrorCode.KAFKA_STORAGE_ERROR
+        ends = two.manager.end_offset_for_epoch(TOPIC, 0, 1, 0)
+        assert ends.error is ErrorCode.KAFKA_STORAGE_ERROR
+        assert two.disk.files[checkpoint].data == damaged, "the evidence is overwritten"
 
 
 async def _restart_with(replicas: Replicas, damage: str) -> None:
@@ -59,102 +55,82 @@ async def _restart_with(replicas: Replicas, damage: str) -> None:
 
 
 @pytest.mark.parametrize("damage", ["topic id", "leader epoch"])
-def test_a_replica_that_contradicts_the_metadata_is_corrupt(damage: str) -> None:
+async def test_a_replica_that_contradicts_the_metadata_is_corrupt(damage: str) -> None:
     """Otherwise the replica could be deleted and elected empty, or truncate itself to nothing."""
-
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
-            await _restart_with(replicas, damage)
-            two = replicas.members[2]
-            before = {p: bytes(f.data) for p, f in two.disk.files.items() if p.endswith(".log")}
-            replicas.tell()
-            assert "is damaged" in (two.log.offline or "")
-            assert list(two.manager.offline) == [(TOPIC_ID, 0)]
-            await turns()
-            after = {p: bytes(f.data) for p, f in two.disk.files.items() if p.endswith(".log")}
-            assert after == before, "it is left as it was found"
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
+        await _restart_with(replicas, damage)
+        two = replicas.members[2]
+        before = {p: bytes(f.data) for p, f in two.disk.files.items() if p.endswith(".log")}
+        replicas.tell()
+        assert "is damaged" in (two.log.offline or "")
+        assert list(two.manager.offline) == [(TOPIC_ID, 0)]
+        await turns()
+        after = {p: bytes(f.data) for p, f in two.disk.files.items() if p.endswith(".log")}
+        assert after == before, "it is left as it was found"
 
 
-def test_the_last_replica_with_acknowledged_records_survives_a_flipped_bit() -> None:
+async def test_the_last_replica_with_acknowledged_records_survives_a_flipped_bit() -> None:
     """After a lost page cache it is out of the ISR; it must not be deleted and lead with an
     empty log."""
-
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
-            await _restart_with(replicas, "topic id")
-            replicas.elect(-1, (), last_known=(2, 1))
-            replicas.tell()
-            two = replicas.members[2]
-            assert "is damaged" in (two.log.offline or "")
-            assert list(two.manager.offline) == [(TOPIC_ID, 0)]
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
+        await _restart_with(replicas, "topic id")
+        replicas.elect(-1, (), last_known=(2, 1))
+        replicas.tell()
+        two = replicas.members[2]
+        assert "is damaged" in (two.log.offline or "")
+        assert list(two.manager.offline) == [(TOPIC_ID, 0)]
 
 
-def test_the_replica_of_a_recreated_topic_is_replaced() -> None:
+async def test_the_replica_of_a_recreated_topic_is_replaced() -> None:
     """No records are expected of it, because it is not in the ISR."""
-
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            assert (await replicas.produce(1, b"before")).error is ErrorCode.NONE
-            await _restart_with(replicas, "topic id")
-            replicas.elect(1, (1,))
-            replicas.tell()
-            assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
-            await replicas.until_identical()
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        assert (await replicas.produce(1, b"before")).error is ErrorCode.NONE
+        await _restart_with(replicas, "topic id")
+        replicas.elect(1, (1,))
+        replicas.tell()
+        assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
+        await replicas.until_identical()
 
 
-def test_the_corrupt_replica_of_a_deleted_topic_is_deleted() -> None:
+async def test_the_corrupt_replica_of_a_deleted_topic_is_deleted() -> None:
     """The next topic with that name starts empty."""
-
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            assert (await replicas.produce(1, b"before")).error is ErrorCode.NONE
-            two = replicas.members[2]
-            await replicas.kill(2)
-            two.disk.files[f"/data/{TOPIC}-0/{LEADER_EPOCH_FILE}"].data[:] = b"\0\0\0"
-            await replicas.restart(2)
-            replicas.tell()
-            assert two.log.offline is not None
-            assert two.log.topic_id == TOPIC_ID
-            replicas.commit([r.TopicRemovedRecord(TOPIC_ID)])
-            replicas.create(1, 2, topic_id=UUID(int=78))
-            replicas.tell()
-            assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
-            assert await two.values() == [b"a"]
-            assert two.log.topic_id == UUID(int=78)
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        assert (await replicas.produce(1, b"before")).error is ErrorCode.NONE
+        two = replicas.members[2]
+        await replicas.kill(2)
+        two.disk.files[f"/data/{TOPIC}-0/{LEADER_EPOCH_FILE}"].data[:] = b"\0\0\0"
+        await replicas.restart(2)
+        replicas.tell()
+        assert two.log.offline is not None
+        assert two.log.topic_id == TOPIC_ID
+        replicas.commit([r.TopicRemovedRecord(TOPIC_ID)])
+        replicas.create(1, 2, topic_id=UUID(int=78))
+        replicas.tell()
+        assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
+        assert await two.values() == [b"a"]
+        assert two.log.topic_id == UUID(int=78)
 
 
-def test_a_corrupt_in_sync_replica_keeps_its_files_whatever_their_topic_id() -> None:
+async def test_a_corrupt_in_sync_replica_keeps_its_files_whatever_their_topic_id() -> None:
     """Both its topic id and its log are corrupt: that is no reason to delete anything."""
-
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
-            two = replicas.members[2]
-            two.disk.files[f"/data/{TOPIC}-0/{LEADER_EPOCH_FILE}"].data[:] = b"\0\0\0"
-            await _restart_with(replicas, "topic id")
-            replicas.tell()
-            assert two.log.offline is not None
-            await turns()
-            assert two.disk.files[f"/data/{TOPIC}-0/{0:020d}.log"].data
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
+        two = replicas.members[2]
+        two.disk.files[f"/data/{TOPIC}-0/{LEADER_EPOCH_FILE}"].data[:] = b"\0\0\0"
+        await _restart_with(replicas, "topic id")
+        replicas.tell()
+        assert two.log.offline is not None
+        await turns()
+        assert two.disk.files[f"/data/{TOPIC}-0/{0:020d}.log"].data

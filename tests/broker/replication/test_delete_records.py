@@ -31,62 +31,50 @@ async def _with_ten_records(replicas: Replicas, **config: object) -> None:
         assert not (await replicas.produce(1, b"%d" % n)).error
 
 
-def test_the_response_waits_for_every_replica() -> None:
-    async def main() -> None:
-        async with Replicas() as replicas:
-            await _with_ten_records(replicas)
-            assert await _trim(replicas, 1, 4) == DeleteRecordsResult(ErrorCode.NONE, 4)
-            assert [m.log.log_start_offset for m in replicas.members.values()] == [4, 4, 4]
-            assert await _trim(replicas, 1, -1) == DeleteRecordsResult(ErrorCode.NONE, 10)
-            # The same again, and a lower offset: nothing to do.
-            assert await _trim(replicas, 1, 3) == DeleteRecordsResult(ErrorCode.NONE, 10)
-
-    asyncio.run(main())
+async def test_the_response_waits_for_every_replica() -> None:
+    async with Replicas() as replicas:
+        await _with_ten_records(replicas)
+        assert await _trim(replicas, 1, 4) == DeleteRecordsResult(ErrorCode.NONE, 4)
+        assert [m.log.log_start_offset for m in replicas.members.values()] == [4, 4, 4]
+        assert await _trim(replicas, 1, -1) == DeleteRecordsResult(ErrorCode.NONE, 10)
+        # The same again, and a lower offset: nothing to do.
+        assert await _trim(replicas, 1, 3) == DeleteRecordsResult(ErrorCode.NONE, 10)
 
 
-def test_followers_learn_the_new_log_start_offset_at_once() -> None:
-    async def main() -> None:
-        async with Replicas() as replicas:
-            for member in replicas.members.values():
-                # Longer than the test may take: only an early response to the fetch can pass.
-                member.manager.options = replace(member.manager.options, fetch_wait_max_ms=60_000)
-            await _with_ten_records(replicas)
-            assert await _trim(replicas, 1, 4) == DeleteRecordsResult(ErrorCode.NONE, 4)
-
-    asyncio.run(main())
+async def test_followers_learn_the_new_log_start_offset_at_once() -> None:
+    async with Replicas() as replicas:
+        for member in replicas.members.values():
+            # Longer than the test may take: only an early response to the fetch can pass.
+            member.manager.options = replace(member.manager.options, fetch_wait_max_ms=60_000)
+        await _with_ten_records(replicas)
+        assert await _trim(replicas, 1, 4) == DeleteRecordsResult(ErrorCode.NONE, 4)
 
 
-def test_a_hung_follower_causes_a_timeout_and_a_dead_one_does_not() -> None:
-    async def main() -> None:
-        async with Replicas() as replicas:
-            await _with_ten_records(replicas)
-            await replicas.kill(3)
-            assert (await _trim(replicas, 1, 4, timeout_ms=10)).error is ErrorCode.REQUEST_TIMED_OUT
-            waiting = _trim(replicas, 1, 5)
-            await turns()
-            assert not waiting.done()
-            replicas.commit([r.BrokerFencedRecord(3, replicas.members[3].epoch, "killed")])
-            replicas.tell(1)
-            assert await waiting == DeleteRecordsResult(ErrorCode.NONE, 5)
-            # It returns, and applies the leader's log start offset before it rejoins the ISR.
-            await replicas.restart(3)
-            replicas.tell()
-            await until(lambda: replicas.members[3].log.log_start_offset == 5)
-
-    asyncio.run(main())
+async def test_a_hung_follower_causes_a_timeout_and_a_dead_one_does_not() -> None:
+    async with Replicas() as replicas:
+        await _with_ten_records(replicas)
+        await replicas.kill(3)
+        assert (await _trim(replicas, 1, 4, timeout_ms=10)).error is ErrorCode.REQUEST_TIMED_OUT
+        waiting = _trim(replicas, 1, 5)
+        await turns()
+        assert not waiting.done()
+        replicas.commit([r.BrokerFencedRecord(3, replicas.members[3].epoch, "killed")])
+        replicas.tell(1)
+        assert await waiting == DeleteRecordsResult(ErrorCode.NONE, 5)
+        # It returns, and applies the leader's log start offset before it rejoins the ISR.
+        await replicas.restart(3)
+        replicas.tell()
+        await until(lambda: replicas.members[3].log.log_start_offset == 5)
 
 
-def test_requests_are_answered_when_the_leader_is_replaced() -> None:
-    async def main() -> None:
-        async with Replicas() as replicas:
-            await _with_ten_records(replicas)
-            await replicas.kill(3)
-            waiting = _trim(replicas, 1, 5)
-            replicas.elect(2)
-            replicas.tell(1, 2)
-            assert (await waiting).error is ErrorCode.NOT_LEADER_OR_FOLLOWER
-
-    asyncio.run(main())
+async def test_requests_are_answered_when_the_leader_is_replaced() -> None:
+    async with Replicas() as replicas:
+        await _with_ten_records(replicas)
+        await replicas.kill(3)
+        waiting = _trim(replicas, 1, 5)
+        replicas.elect(2)
+        replicas.tell(1, 2)
+        assert (await waiting).error is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
 @pytest.mark.parametrize(
@@ -98,54 +86,42 @@ def test_requests_are_answered_when_the_leader_is_replaced() -> None:
         (1, 4, {"cleanup_policy": "compact"}, ErrorCode.POLICY_VIOLATION),
     ],
 )
-def test_invalid_requests_are_rejected(
+async def test_invalid_requests_are_rejected(
     node_id: int, offset: int, config: dict[str, str], error: ErrorCode
 ) -> None:
-    async def main() -> None:
-        async with Replicas() as replicas:
-            await _with_ten_records(replicas)
-            replicas.configure(**config)
-            replicas.tell()
-            assert (await _trim(replicas, node_id, offset)).error is error
-            assert replicas.members[1].log.log_start_offset == 0
-
-    asyncio.run(main())
+    async with Replicas() as replicas:
+        await _with_ten_records(replicas)
+        replicas.configure(**config)
+        replicas.tell()
+        assert (await _trim(replicas, node_id, offset)).error is error
+        assert replicas.members[1].log.log_start_offset == 0
 
 
-def test_records_of_internal_topics_cannot_be_deleted() -> None:
-    async def main() -> None:
-        async with Replicas(1) as replicas:
-            name = "__consumer_offsets"
-            topic = r.TopicRecord(name, TOPIC_ID)
-            replicas.commit([topic, r.PartitionRecord(TOPIC_ID, 0, (1,), (1,), 1)])
-            replicas.tell()
-            manager = replicas.members[1].manager
-            refused = manager.delete_records(name, 0, 0, 0)
-            assert refused == DeleteRecordsResult(ErrorCode.INVALID_TOPIC_EXCEPTION)
-            unknown = manager.delete_records("nobody's", 0, 0, 0)
-            assert unknown == DeleteRecordsResult(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-
-    asyncio.run(main())
+async def test_records_of_internal_topics_cannot_be_deleted() -> None:
+    async with Replicas(1) as replicas:
+        name = "__consumer_offsets"
+        topic = r.TopicRecord(name, TOPIC_ID)
+        replicas.commit([topic, r.PartitionRecord(TOPIC_ID, 0, (1,), (1,), 1)])
+        replicas.tell()
+        manager = replicas.members[1].manager
+        refused = manager.delete_records(name, 0, 0, 0)
+        assert refused == DeleteRecordsResult(ErrorCode.INVALID_TOPIC_EXCEPTION)
+        unknown = manager.delete_records("nobody's", 0, 0, 0)
+        assert unknown == DeleteRecordsResult(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
 
 
-def test_a_leader_without_a_lease_deletes_nothing() -> None:
-    async def main() -> None:
-        async with Replicas() as replicas:
-            await _with_ten_records(replicas)
-            replicas.members[1].manager.resign()
-            assert (await _trim(replicas, 1, 4)).error is ErrorCode.NOT_LEADER_OR_FOLLOWER
-
-    asyncio.run(main())
+async def test_a_leader_without_a_lease_deletes_nothing() -> None:
+    async with Replicas() as replicas:
+        await _with_ten_records(replicas)
+        replicas.members[1].manager.resign()
+        assert (await _trim(replicas, 1, 4)).error is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-def test_the_low_watermark_is_that_of_the_slowest_live_replica() -> None:
-    async def main() -> None:
-        async with Replicas() as replicas:
-            await _with_ten_records(replicas)
-            replica = replicas.members[1].replica()
-            assert await _trim(replicas, 1, 6) == DeleteRecordsResult(ErrorCode.NONE, 6)
-            state = replica.core.state
-            state.followers[2] = replace(state.followers[2], log_start_offset=2)
-            assert await _trim(replicas, 1, 1) == DeleteRecordsResult(ErrorCode.NONE, 2)
-
-    asyncio.run(main())
+async def test_the_low_watermark_is_that_of_the_slowest_live_replica() -> None:
+    async with Replicas() as replicas:
+        await _with_ten_records(replicas)
+        replica = replicas.members[1].replica()
+        assert await _trim(replicas, 1, 6) == DeleteRecordsResult(ErrorCode.NONE, 6)
+        state = replica.core.state
+        state.followers[2] = replace(state.followers[2], log_start_offset=2)
+        assert await _trim(replicas, 1, 1) == DeleteRecordsResult(ErrorCode.NONE, 2)

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 import pytest
 
-from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, run, turns, until
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns, until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.follower import fetcher as fetcher_module
 from pegel_broker.replication.leader import consumer_fetch as fetching_module
@@ -47,28 +47,25 @@ async def held(replicas: Replicas) -> None:
     assert follower.log_end_offset == 1
 
 
-def test_records_nobody_waits_for_are_sent_together(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def main() -> None:
-        async with pair() as replicas:
-            monkeypatch.setattr(fetch_batching, "BATCHING_SECONDS", 0.2)
-            replicas.create(1, 2)
-            replicas.tell()
-            two = replicas.members[2]
-            answers = []
-            on_sent = fetch_batching.FetchBatching.on_sent
-            monkeypatch.setattr(
-                fetch_batching.FetchBatching, "on_sent", lambda it: answers.append(on_sent(it))
-            )
-            loop = asyncio.get_running_loop()
-            began = loop.time()
-            for number in range(20):
-                await replicas.produce(1, b"%d" % number, acks=1)
-                await asyncio.sleep(0)
-            await until(lambda: two.log.log_end_offset == 20, "the time is up")
-            assert len(answers) <= 2 + (loop.time() - began) / 0.2
-            assert await two.values() == [b"%d" % number for number in range(20)]
-
-    run(main)
+async def test_records_nobody_waits_for_are_sent_together(monkeypatch: pytest.MonkeyPatch) -> None:
+    async with pair() as replicas:
+        monkeypatch.setattr(fetch_batching, "BATCHING_SECONDS", 0.2)
+        replicas.create(1, 2)
+        replicas.tell()
+        two = replicas.members[2]
+        answers = []
+        on_sent = fetch_batching.FetchBatching.on_sent
+        monkeypatch.setattr(
+            fetch_batching.FetchBatching, "on_sent", lambda it: answers.append(on_sent(it))
+        )
+        loop = asyncio.get_running_loop()
+        began = loop.time()
+        for number in range(20):
+            await replicas.produce(1, b"%d" % number, acks=1)
+            await asyncio.sleep(0)
+        await until(lambda: two.log.log_end_offset == 20, "the time is up")
+        assert len(answers) <= 2 + (loop.time() - began) / 0.2
+        assert await two.values() == [b"%d" % number for number in range(20)]
 
 
 async def _by_acks_all(replicas: Replicas) -> None:
@@ -126,98 +123,79 @@ async def _by_the_end_of_the_broker(replicas: Replicas) -> None:
         _by_the_end_of_the_broker,
     ],
 )  # fmt: skip
-def test_held_records_are_sent_when_somebody_needs_them(
+async def test_held_records_are_sent_when_somebody_needs_them(
     hurry: Callable[[Replicas], Coroutine[None, None, None]],
 ) -> None:
-    async def main() -> None:
-        async with pair() as replicas:
-            await held(replicas)
-            await hurry(replicas)
-            await until(lambda: replicas.members[2].log.log_end_offset >= 2)
-            assert (await replicas.members[2].values())[:2] == [b"first", b"second"]
-
-    run(main)
+    async with pair() as replicas:
+        await held(replicas)
+        await hurry(replicas)
+        await until(lambda: replicas.members[2].log.log_end_offset >= 2)
+        assert (await replicas.members[2].values())[:2] == [b"first", b"second"]
 
 
-def test_below_min_isr_no_records_are_held() -> None:
+async def test_below_min_isr_no_records_are_held() -> None:
     """The high watermark does not advance then: there is nothing to wait for."""
-
-    async def main() -> None:
-        async with pair() as replicas:
-            await held(replicas)
-            replicas.configure(min_insync_replicas=3)
-            replicas.commit([replace(replicas.partition, isr=(1,), partition_epoch=1)])
-            replicas.tell()
-            await replicas.members[1].manager.acknowledge_all(timeout=60.0)
-            await until(lambda: replicas.members[2].log.log_end_offset == 2)
-
-    run(main)
+    async with pair() as replicas:
+        await held(replicas)
+        replicas.configure(min_insync_replicas=3)
+        replicas.commit([replace(replicas.partition, isr=(1,), partition_epoch=1)])
+        replicas.tell()
+        await replicas.members[1].manager.acknowledge_all(timeout=60.0)
+        await until(lambda: replicas.members[2].log.log_end_offset == 2)
 
 
-def test_a_list_offsets_request_waits_only_for_records_with_acks_1() -> None:
+async def test_a_list_offsets_request_waits_only_for_records_with_acks_1() -> None:
     """Records with acks=all are visible once all replicas have them, as in Kafka."""
-
-    async def main() -> None:
-        async with pair() as replicas:
-            replicas.create(1, 2)
-            replicas.tell(1)  # the other one does not follow
-            one = replicas.members[1]
-            writing = replicas.produce(1, b"for all", acks=-1)
-            asking = asyncio.ensure_future(one.manager.count_all([(TOPIC, 0), ("unknown", 7)]))
-            await asyncio.sleep(0)
-            await asyncio.sleep(0)
-            assert asking.done()
-            await replicas.produce(1, b"for one", acks=1)
-            await one.manager.count_all([(TOPIC, 0)])
-            assert (one.high_watermark, one.replica().delayed_list_offsets) == (0, []), (
-                "it waits no longer"
-            )
-            writing.cancel()
-
-    run(main)
+    async with pair() as replicas:
+        replicas.create(1, 2)
+        replicas.tell(1)  # the other one does not follow
+        one = replicas.members[1]
+        writing = replicas.produce(1, b"for all", acks=-1)
+        asking = asyncio.ensure_future(one.manager.count_all([(TOPIC, 0), ("unknown", 7)]))
+        await asyncio.sleep(0)
+        await asyncio.sleep(0)
+        assert asking.done()
+        await replicas.produce(1, b"for one", acks=1)
+        await one.manager.count_all([(TOPIC, 0)])
+        assert (one.high_watermark, one.replica().delayed_list_offsets) == (0, []), (
+            "it waits no longer"
+        )
+        writing.cancel()
 
 
-def test_a_consumer_waits_only_once_for_a_missing_follower(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_consumer_waits_only_once_for_a_missing_follower(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(fetching_module, "COUNTED_WITHIN", 0.01)
     monkeypatch.setattr(hosted_module, "LOOKS_AGAIN_SECONDS", FOR_EVER)
 
-    async def main() -> None:
-        async with pair() as replicas:
-            replicas.create(1, 2)
-            replicas.tell(1)  # the other one does not follow
-            await replicas.produce(1, b"for one", acks=1)
-            assert (await replicas.fetch(1, 0)).size == 0
-            again = asyncio.ensure_future(replicas.fetch(1, 0))
-            await asyncio.sleep(0)
-            assert again.done()
-
-    run(main)
+    async with pair() as replicas:
+        replicas.create(1, 2)
+        replicas.tell(1)  # the other one does not follow
+        await replicas.produce(1, b"for one", acks=1)
+        assert (await replicas.fetch(1, 0)).size == 0
+        again = asyncio.ensure_future(replicas.fetch(1, 0))
+        await asyncio.sleep(0)
+        assert again.done()
 
 
-def test_nothing_is_held_for_a_follower_that_is_joining_the_isr() -> None:
+async def test_nothing_is_held_for_a_follower_that_is_joining_the_isr() -> None:
     """It needs all committed records at one moment, and the leader continues to write."""
-
-    async def main() -> None:
-        async with pair() as replicas:
-            replicas.alter = lambda _: None  # the controller is slow
-            replicas.create(1, 2, partitions=2)
-            replicas.commit([replace(replicas.partition, isr=(1,), partition_epoch=1)])
-            replicas.tell()
-            for number in range(5):
-                await replicas.produce(1, b"next", acks=1)
-                await until(lambda n=number: replicas.members[2].log.log_end_offset == n + 1)
-
-    run(main)
+    async with pair() as replicas:
+        replicas.alter = lambda _: None  # the controller is slow
+        replicas.create(1, 2, partitions=2)
+        replicas.commit([replace(replicas.partition, isr=(1,), partition_epoch=1)])
+        replicas.tell()
+        for number in range(5):
+            await replicas.produce(1, b"next", acks=1)
+            await until(lambda n=number: replicas.members[2].log.log_end_offset == n + 1)
 
 
-def test_a_consumer_at_the_end_of_the_log_gets_each_record_at_once() -> None:
-    async def main() -> None:
-        async with pair() as replicas:
-            await held(replicas)
-            for offset in range(1, 10):
-                waiting = asyncio.ensure_future(replicas.fetch(1, offset, max_wait_ms=60_000))
-                await asyncio.sleep(0)
-                assert (await waiting).next_offset == offset + 1
-                await replicas.produce(1, b"next", acks=1)
-
-    run(main)
+async def test_a_consumer_at_the_end_of_the_log_gets_each_record_at_once() -> None:
+    async with pair() as replicas:
+        await held(replicas)
+        for offset in range(1, 10):
+            waiting = asyncio.ensure_future(replicas.fetch(1, offset, max_wait_ms=60_000))
+            await asyncio.sleep(0)
+            assert (await waiting).next_offset == offset + 1
+            await replicas.produce(1, b"next", acks=1)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import time
 from unittest.mock import patch
 
@@ -42,8 +41,9 @@ async def _fetches_beyond_a_few_a_second(replicas: Replicas) -> float:
 
 
 @pytest.mark.parametrize("former_side", ["neither", "leader"])
-def test_a_full_follower_deletes_records_too(former_side: str) -> None:
-    async def main() -> None:
+async def test_a_full_follower_deletes_records_too(former_side: str) -> None:
+    quickly = patch.multiple(fetcher, NO_ROOM_BACK_OFF=0.01, NO_ROOM_FETCH_INTERVAL=0.01)
+    with former(former_side), quickly:
         async with Replicas(2) as replicas:
             await _with_full_follower(replicas, behind=3)
             leader, follower = replicas.members.values()
@@ -55,48 +55,34 @@ def test_a_full_follower_deletes_records_too(former_side: str) -> None:
             _set_room(replicas, 1 << 39)
             await replicas.until_identical()
 
-    quickly = patch.multiple(fetcher, NO_ROOM_BACK_OFF=0.01, NO_ROOM_FETCH_INTERVAL=0.01)
-    with former(former_side), quickly:
-        asyncio.run(main())
-
 
 @pytest.mark.parametrize("former_side", FORMER)
-def test_a_full_follower_of_an_idle_leader_is_quiet(former_side: str) -> None:
-    async def main() -> None:
+async def test_a_full_follower_of_an_idle_leader_is_quiet(former_side: str) -> None:
+    with former(former_side):
         async with Replicas(2, fetch_wait_max_ms=300) as replicas:
             await _with_full_follower(replicas, behind=0)
             await until(lambda: 2 in replicas.members[1].manager._isr._links.full)
             assert await _fetches_beyond_a_few_a_second(replicas) <= 0
 
-    with former(former_side):
-        asyncio.run(main())
 
-
-def test_a_full_follower_is_not_sent_the_same_records_again(
+async def test_a_full_follower_is_not_sent_the_same_records_again(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(fetcher, "NO_ROOM_BACK_OFF", 0.001)
-
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            await _with_full_follower(replicas, behind=3)
-            stats = replicas.members[1].manager.stats
-            sent = stats.sent_bytes
-            await turns()
-            assert stats.sent_bytes == sent
-
-    asyncio.run(main())
+    async with Replicas(2) as replicas:
+        await _with_full_follower(replicas, behind=3)
+        stats = replicas.members[1].manager.stats
+        sent = stats.sent_bytes
+        await turns()
+        assert stats.sent_bytes == sent
 
 
-def test_a_follower_whose_whole_fetch_is_refused_pauses() -> None:
+async def test_a_follower_whose_whole_fetch_is_refused_pauses() -> None:
     def refuse(*_: object, **__: object) -> None:
         raise SessionError(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
 
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.members[1].listener.broker.fetch_sessions.resolve = refuse
-            replicas.create(1, 2)
-            replicas.tell()
-            assert await _fetches_beyond_a_few_a_second(replicas) <= 0
-
-    asyncio.run(main())
+    async with Replicas(2) as replicas:
+        replicas.members[1].listener.broker.fetch_sessions.resolve = refuse
+        replicas.create(1, 2)
+        replicas.tell()
+        assert await _fetches_beyond_a_few_a_second(replicas) <= 0

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from dev.support.replicas import TOPIC_ID, Replicas, run, turns, until
+from dev.support.replicas import TOPIC_ID, Replicas, turns, until
 from pegel_broker.replication.follower import fetcher, fetcher_session
 from pegel_broker.replication.leader import follower_fetch
 from pegel_broker.replication.leader.reading import FollowerReader
@@ -29,33 +29,29 @@ def counted_reads(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     return reads
 
 
-def test_a_dead_replica_does_not_make_others_read_all_partitions_again(
+async def test_a_dead_replica_does_not_make_others_read_all_partitions_again(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """It is in no ISR: only its own fetch could let it rejoin."""
-
-    async def main() -> None:
-        async with Replicas(3) as replicas:
-            replicas.create(1, 2, 3, partitions=MANY)
-            replicas.tell()
-            await replicas.produce(1, b"before")
-            await replicas.kill(3)
-            replicas.commit([r.BrokerFencedRecord(3, replicas.members[3].epoch, "killed")])
-            replicas.commit(
-                r.PartitionChangeRecord(TOPIC_ID, n, (1, 2), (), (), 1, 0, 1) for n in range(MANY)
-            )
-            replicas.tell(1, 2)
-            await replicas.produce(1, b"after")
-            await turns()
-            reads = counted_reads(monkeypatch)
-            for _ in range(5):
-                assert not (await replicas.produce(1, b"and on")).error
-            assert set(reads) == {0}
-
-    run(main)
+    async with Replicas(3) as replicas:
+        replicas.create(1, 2, 3, partitions=MANY)
+        replicas.tell()
+        await replicas.produce(1, b"before")
+        await replicas.kill(3)
+        replicas.commit([r.BrokerFencedRecord(3, replicas.members[3].epoch, "killed")])
+        replicas.commit(
+            r.PartitionChangeRecord(TOPIC_ID, n, (1, 2), (), (), 1, 0, 1) for n in range(MANY)
+        )
+        replicas.tell(1, 2)
+        await replicas.produce(1, b"after")
+        await turns()
+        reads = counted_reads(monkeypatch)
+        for _ in range(5):
+            assert not (await replicas.produce(1, b"and on")).error
+        assert set(reads) == {0}
 
 
-def test_a_follower_outside_the_isr_of_many_partitions_still_waits(
+async def test_a_follower_outside_the_isr_of_many_partitions_still_waits(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Each response covers all partitions: without a wait it would fetch in a busy loop."""
@@ -64,22 +60,19 @@ def test_a_follower_outside_the_isr_of_many_partitions_still_waits(
     monkeypatch.setattr(follower_fetch, "NEWS_WAIT_SECONDS", 600.0)
     monkeypatch.setattr(fetcher, "ANSWER_TIMEOUT_MIN", 600.0)
 
-    async def main() -> None:
-        async with Replicas(2, fetch_wait_max_ms=600_000) as replicas:
-            replicas.create(1, 2, partitions=MANY)
-            replicas.commit([r.BrokerFencedRecord(2, replicas.members[2].epoch, "starts")])
-            replicas.commit(
-                r.PartitionChangeRecord(TOPIC_ID, n, (1,), (), (), 1, 0, 1) for n in range(MANY)
-            )
-            replicas.tell()
-            written = await replicas.produce(1, b"v", acks=1)
-            assert not written.error
-            await until(lambda: replicas.members[2].replica(0).log.stable_offset == 1)
-            reads = counted_reads(monkeypatch)
-            await turns(200)  # it would read several partitions in each of them without a wait
-            assert len(reads) < 200
-
-    run(main)
+    async with Replicas(2, fetch_wait_max_ms=600_000) as replicas:
+        replicas.create(1, 2, partitions=MANY)
+        replicas.commit([r.BrokerFencedRecord(2, replicas.members[2].epoch, "starts")])
+        replicas.commit(
+            r.PartitionChangeRecord(TOPIC_ID, n, (1,), (), (), 1, 0, 1) for n in range(MANY)
+        )
+        replicas.tell()
+        written = await replicas.produce(1, b"v", acks=1)
+        assert not written.error
+        await until(lambda: replicas.members[2].replica(0).log.stable_offset == 1)
+        reads = counted_reads(monkeypatch)
+        await turns(200)  # it would read several partitions in each of them without a wait
+        assert len(reads) < 200
 
 
 def test_without_fetch_sessions_all_partitions_are_fetched_in_turn(
@@ -100,24 +93,21 @@ def test_without_fetch_sessions_all_partitions_are_fetched_in_turn(
     assert asked == [*range(10)] * 2
 
 
-def test_new_records_in_many_partitions_are_copied_in_parts(
+async def test_new_records_in_many_partitions_are_copied_in_parts(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(follower_fetch, "READ_AT_ONCE", 4)
     monkeypatch.setattr(fetcher_session, "NAMED_MAX", 3)
     monkeypatch.setattr(fetcher, "PARTITIONS_AT_ONCE", 2)
 
-    async def main() -> None:
-        async with Replicas(3) as replicas:
-            replicas.create(1, 2, 3, partitions=MANY)
-            replicas.tell()
-            for value in (b"first", b"second"):
-                written = [replicas.produce(1, value, partition=n) for n in range(MANY)]
-                assert [(await each).error for each in written] == [0] * MANY
-            for follower in (replicas.members[2], replicas.members[3]):
-                await until(
-                    lambda f=follower: all(f.replica(n).log.stable_offset == 2 for n in range(MANY))
-                )
-                assert await follower.values(MANY - 1) == [b"first", b"second"]
-
-    run(main)
+    async with Replicas(3) as replicas:
+        replicas.create(1, 2, 3, partitions=MANY)
+        replicas.tell()
+        for value in (b"first", b"second"):
+            written = [replicas.produce(1, value, partition=n) for n in range(MANY)]
+            assert [(await each).error for each in written] == [0] * MANY
+        for follower in (replicas.members[2], replicas.members[3]):
+            await until(
+                lambda f=follower: all(f.replica(n).log.stable_offset == 2 for n in range(MANY))
+            )
+            assert await follower.values(MANY - 1) == [b"first", b"second"]

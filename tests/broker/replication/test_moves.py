@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dev.support.broker_session import HandClock
-from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, run, turns, until
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns, until
 from pegel_broker.replication.follower import fetcher
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.throttle import (
@@ -48,223 +48,197 @@ def limit(replicas: Replicas, side: str, rate: int) -> None:
     replicas.commit([r.ConfigRecord(RESOURCE_BROKER, "", key, str(rate))])
 
 
-def test_an_added_replica_is_throttled_until_it_is_in_sync_and_the_removed_one_is_deleted() -> None:
-    async def main() -> None:
-        async with Replicas(3) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            for _ in range(200):
-                await replicas.produce(1, VALUE)
-            move(replicas, replicas=(1, 3, 2), adding=(3,), removing=(2,), original=(1, 2))
-            replicas.tell()
-            three = replicas.members[3]
-            assert three.replica().throttled
-            await until(lambda: 3 in replicas.partition.isr)
-            replicas.tell()
-            assert not three.replica().throttled
-            await replicas.produce(1, b"after it joined")
-            await replicas.until_identical()
-            move(replicas, replicas=(1, 3), isr=(1, 3))
-            replicas.tell()
-            two = replicas.members[2]
-            assert two.manager.replica(TOPIC, 0) is None
-            await until(lambda: not any("orders-0" in path for path in two.disk.files))
-            await replicas.produce(1, b"without it")
-            await replicas.until_identical(1, 3)
-
-    run(main)
+async def test_an_added_replica_is_throttled_until_it_is_in_sync_and_the_removed_one_is_deleted():
+    async with Replicas(3) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        for _ in range(200):
+            await replicas.produce(1, VALUE)
+        move(replicas, replicas=(1, 3, 2), adding=(3,), removing=(2,), original=(1, 2))
+        replicas.tell()
+        three = replicas.members[3]
+        assert three.replica().throttled
+        await until(lambda: 3 in replicas.partition.isr)
+        replicas.tell()
+        assert not three.replica().throttled
+        await replicas.produce(1, b"after it joined")
+        await replicas.until_identical()
+        move(replicas, replicas=(1, 3), isr=(1, 3))
+        replicas.tell()
+        two = replicas.members[2]
+        assert two.manager.replica(TOPIC, 0) is None
+        await until(lambda: not any("orders-0" in path for path in two.disk.files))
+        await replicas.produce(1, b"without it")
+        await replicas.until_identical(1, 3)
 
 
-def test_a_move_does_not_increase_the_required_number_of_in_sync_replicas() -> None:
+async def test_a_move_does_not_increase_the_required_number_of_in_sync_replicas() -> None:
     """With one replica and min.insync.replicas 2, writes continue while a second one is added."""
-
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, min_insync_replicas=2)
-            replicas.tell()
-            assert not (await replicas.produce(1, b"before")).error
-            move(replicas, replicas=(1, 2), adding=(2,), original=(1,))
-            replicas.tell(1)
-            assert not (await replicas.produce(1, b"on the way")).error
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, min_insync_replicas=2)
+        replicas.tell()
+        assert not (await replicas.produce(1, b"before")).error
+        move(replicas, replicas=(1, 2), adding=(2,), original=(1,))
+        replicas.tell(1)
+        assert not (await replicas.produce(1, b"on the way")).error
 
 
-def test_a_leader_limits_the_bytes_sent_to_throttled_replicas() -> None:
+async def test_a_leader_limits_the_bytes_sent_to_throttled_replicas() -> None:
     """KIP-73; in-sync replicas are never throttled."""
-
-    async def main() -> None:
-        async with Replicas(3) as replicas:
-            replicas.create(1, 2, leader_replication_throttled_replicas="0:1")
-            limit(replicas, "leader", 50_000)
-            replicas.tell()
-            for _ in range(150):
-                await replicas.produce(1, VALUE)
-            one, three = replicas.members[1], replicas.members[3]
-            assert one.manager.leader_limit.limited
-            move(replicas, replicas=(1, 2, 3), adding=(3,), original=(1, 2))
-            replicas.tell()
-            await until(lambda: three.log.log_end_offset > 0)
-            await turns(100)
-            assert three.log.log_end_offset < 150, "one burst at most, and the round it ends in"
-            await replicas.produce(1, b"in sync replicas go on")
-            assert three.log.log_end_offset < 150
-            limit(replicas, "leader", UNLIMITED)
-            replicas.tell()
-            await until(lambda: three.log.log_end_offset == 151)
-
-    run(main)
+    async with Replicas(3) as replicas:
+        replicas.create(1, 2, leader_replication_throttled_replicas="0:1")
+        limit(replicas, "leader", 50_000)
+        replicas.tell()
+        for _ in range(150):
+            await replicas.produce(1, VALUE)
+        one, three = replicas.members[1], replicas.members[3]
+        assert one.manager.leader_limit.limited
+        move(replicas, replicas=(1, 2, 3), adding=(3,), original=(1, 2))
+        replicas.tell()
+        await until(lambda: three.log.log_end_offset > 0)
+        await turns(100)
+        assert three.log.log_end_offset < 150, "one burst at most, and the round it ends in"
+        await replicas.produce(1, b"in sync replicas go on")
+        assert three.log.log_end_offset < 150
+        limit(replicas, "leader", UNLIMITED)
+        replicas.tell()
+        await until(lambda: three.log.log_end_offset == 151)
 
 
-def test_a_follower_limits_the_bytes_it_fetches() -> None:
-    async def main() -> None:
-        async with Replicas(3) as replicas:
-            replicas.create(1, 2)
-            limit(replicas, "follower", 100_000)
-            replicas.tell()
-            for _ in range(150):
-                await replicas.produce(1, VALUE)
-            three = replicas.members[3]
-            move(replicas, replicas=(1, 2, 3), adding=(3,), original=(1, 2))
-            replicas.tell()
-            await until(lambda: three.log.log_end_offset > 0)
-            await turns(100)
-            assert three.log.log_end_offset < 150
-            limit(replicas, "follower", UNLIMITED)
-            replicas.tell()
-            await until(lambda: three.log.log_end_offset == 150)
-
-    run(main)
+async def test_a_follower_limits_the_bytes_it_fetches() -> None:
+    async with Replicas(3) as replicas:
+        replicas.create(1, 2)
+        limit(replicas, "follower", 100_000)
+        replicas.tell()
+        for _ in range(150):
+            await replicas.produce(1, VALUE)
+        three = replicas.members[3]
+        move(replicas, replicas=(1, 2, 3), adding=(3,), original=(1, 2))
+        replicas.tell()
+        await until(lambda: three.log.log_end_offset > 0)
+        await turns(100)
+        assert three.log.log_end_offset < 150
+        limit(replicas, "follower", UNLIMITED)
+        replicas.tell()
+        await until(lambda: three.log.log_end_offset == 150)
 
 
-def test_records_fetched_from_an_old_leader_are_not_claimed_before_they_are_on_disk() -> None:
+async def test_records_fetched_from_an_old_leader_are_not_claimed_before_they_are_on_disk() -> None:
     """The follower's disk hangs during the leader change: the new leader must not count them."""
-
-    async def main() -> None:
-        async with Replicas(3) as replicas:
-            replicas.create(1, 2, 3)
-            replicas.tell()
-            await replicas.produce(1, b"a")
-            await replicas.until_identical()
-            three = replicas.members[3]
-            writes = [q for q in three.queues.made if "write" in q.name]
-            assert writes
-            for queue in writes:
-                queue.hold()
-            replicas.produce(1, b"b")
-            await until(lambda: three.log.log_end_offset == 2)
-            await until(lambda: replicas.members[2].log.stable_offset == 2)
-            assert three.log.stable_offset == 1
-            replicas.elect(2)
-            replicas.tell()
-            await turns(100)
-            followers = replicas.members[2].replica().core.state.followers
-            assert followers[3].log_end_offset < 2
-            for queue in writes:
-                queue.release()
-            await until(lambda: replicas.members[2].high_watermark == 2)
-
-    run(main)
+    async with Replicas(3) as replicas:
+        replicas.create(1, 2, 3)
+        replicas.tell()
+        await replicas.produce(1, b"a")
+        await replicas.until_identical()
+        three = replicas.members[3]
+        writes = [q for q in three.queues.made if "write" in q.name]
+        assert writes
+        for queue in writes:
+            queue.hold()
+        replicas.produce(1, b"b")
+        await until(lambda: three.log.log_end_offset == 2)
+        await until(lambda: replicas.members[2].log.stable_offset == 2)
+        assert three.log.stable_offset == 1
+        replicas.elect(2)
+        replicas.tell()
+        await turns(100)
+        followers = replicas.members[2].replica().core.state.followers
+        assert followers[3].log_end_offset < 2
+        for queue in writes:
+            queue.release()
+        await until(lambda: replicas.members[2].high_watermark == 2)
 
 
-def test_a_follower_pays_back_what_exceeded_its_limit(
+async def test_a_follower_pays_back_what_exceeded_its_limit(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """At one byte a second, and thousands per fetch, the next one is hours away."""
     monkeypatch.setattr(fetcher, "REST_MAX", 0.001)
 
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1)
-            limit(replicas, "follower", 1)
+    async with Replicas(2) as replicas:
+        replicas.create(1)
+        limit(replicas, "follower", 1)
+        replicas.tell()
+        for _ in range(50):
+            await replicas.produce(1, VALUE)
+        two = replicas.members[2]
+        move(replicas, replicas=(1, 2), adding=(2,), original=(1,))
+        replicas.tell()
+        await until(lambda: two.log.log_end_offset > 0)
+        taken = two.log.log_end_offset
+        assert taken < 50
+        await turns(200)
+        assert two.log.log_end_offset == taken
+        limit(replicas, "follower", UNLIMITED)
+        replicas.tell()
+        await until(lambda: two.log.log_end_offset == 50)
+
+
+async def test_a_throttled_follower_that_leaves_the_isr_again_is_throttled_again() -> None:
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2, follower_replication_throttled_replicas="*")
+        two = replicas.members[2]
+        for _ in range(2):
+            move(replicas, isr=(1,))
             replicas.tell()
-            for _ in range(50):
-                await replicas.produce(1, VALUE)
-            two = replicas.members[2]
-            move(replicas, replicas=(1, 2), adding=(2,), original=(1,))
+            assert two.replica().throttled
+            await replicas.produce(1, b"a")
+            await until(lambda: 2 in replicas.partition.isr)
             replicas.tell()
-            await until(lambda: two.log.log_end_offset > 0)
-            taken = two.log.log_end_offset
-            assert taken < 50
-            await turns(200)
-            assert two.log.log_end_offset == taken
-            limit(replicas, "follower", UNLIMITED)
-            replicas.tell()
-            await until(lambda: two.log.log_end_offset == 50)
-
-    run(main)
+            assert not two.replica().throttled
 
 
-def test_a_throttled_follower_that_leaves_the_isr_again_is_throttled_again() -> None:
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2, follower_replication_throttled_replicas="*")
-            two = replicas.members[2]
-            for _ in range(2):
-                move(replicas, isr=(1,))
-                replicas.tell()
-                assert two.replica().throttled
-                await replicas.produce(1, b"a")
-                await until(lambda: 2 in replicas.partition.isr)
-                replicas.tell()
-                assert not two.replica().throttled
-
-    run(main)
-
-
-def test_records_fetched_while_a_fetcher_waits_are_not_claimed_before_they_are_on_disk() -> None:
+async def test_records_fetched_while_a_fetcher_waits_are_not_claimed_before_they_are_on_disk() -> (
+    None
+):
     """Two fetchers of a broker wait for a third, and a partition moves from one to the other."""
-
-    async def main() -> None:
-        async with Replicas(3) as replicas:
-            replicas.commit(
-                [
-                    r.TopicRecord(TOPIC, TOPIC_ID),
-                    r.PartitionRecord(TOPIC_ID, 0, (2, 1), (2, 1), 2),
-                    r.PartitionRecord(TOPIC_ID, 1, (1, 2), (1, 2), 1),
-                ]
-            )
-            replicas.tell()
-            await replicas.produce(2, b"a", b"b")
-            await replicas.produce(1, b"c", partition=1)
-            one, two, three = (replicas.members[i] for i in (1, 2, 3))
-            turn = three.manager._fetchers._throttled.turn
-            await turn.acquire()
-            now = replicas.partition
-            replicas.commit(
-                [
-                    replace(
-                        now,
-                        partition_epoch=1,
-                        partition=number,
-                        replicas=(*old, 3),
-                        isr=old,
-                        leader=old[0],
-                        adding=(3,),
-                        original=old,
-                    )
-                    for number, old in enumerate([(2, 1), (1, 2)])
-                ]
-            )
-            replicas.tell()
-            assert three.replica(0).throttled
-            await turns(100)  # both fetchers are connected and wait for their turn
-            three.queues.named("log-write").hold()
-            content = await two.content(0)
-            three.log.append_as_follower(memoryview(content))  # the records of its last fetch
-            replicas.elect(1)
-            replicas.tell(1, 3)
-            turn.release()
-            await turns(200)
-            assert (three.log.stable_offset, three.log.log_end_offset) == (0, 2)
-            state = one.replica(0).core.state
-            assert isinstance(state, Leader)
-            claimed = state.followers[3].log_end_offset
-            three.queues.named("log-write").release()
-            assert claimed <= 0, "nothing of it is written"
-            await until(lambda: 3 in replicas.partition.isr)
-
-    run(main)
+    async with Replicas(3) as replicas:
+        replicas.commit(
+            [
+                r.TopicRecord(TOPIC, TOPIC_ID),
+                r.PartitionRecord(TOPIC_ID, 0, (2, 1), (2, 1), 2),
+                r.PartitionRecord(TOPIC_ID, 1, (1, 2), (1, 2), 1),
+            ]
+        )
+        replicas.tell()
+        await replicas.produce(2, b"a", b"b")
+        await replicas.produce(1, b"c", partition=1)
+        one, two, three = (replicas.members[i] for i in (1, 2, 3))
+        turn = three.manager._fetchers._throttled.turn
+        await turn.acquire()
+        now = replicas.partition
+        replicas.commit(
+            [
+                replace(
+                    now,
+                    partition_epoch=1,
+                    partition=number,
+                    replicas=(*old, 3),
+                    isr=old,
+                    leader=old[0],
+                    adding=(3,),
+                    original=old,
+                )
+                for number, old in enumerate([(2, 1), (1, 2)])
+            ]
+        )
+        replicas.tell()
+        assert three.replica(0).throttled
+        await turns(100)  # both fetchers are connected and wait for their turn
+        three.queues.named("log-write").hold()
+        content = await two.content(0)
+        three.log.append_as_follower(memoryview(content))  # the records of its last fetch
+        replicas.elect(1)
+        replicas.tell(1, 3)
+        turn.release()
+        await turns(200)
+        assert (three.log.stable_offset, three.log.log_end_offset) == (0, 2)
+        state = one.replica(0).core.state
+        assert isinstance(state, Leader)
+        claimed = state.followers[3].log_end_offset
+        three.queues.named("log-write").release()
+        assert claimed <= 0, "nothing of it is written"
+        await until(lambda: 3 in replicas.partition.isr)
 
 
 @given(
@@ -401,21 +375,18 @@ def test_a_fetch_requests_only_what_can_be_appended_in_time() -> None:
     assert ask(SLICE_SECONDS / 2, clients=True) == SLICE_BYTES_MIN, "clients wait for less"
 
 
-def test_the_limit_for_moves_applies_beside_that_for_followers() -> None:
-    async def main() -> None:
-        async with Replicas(1) as replicas:
-            replicas.create(1)
-            fetching = replicas.members[1].manager._fetchers.limit
-            for moves, followers, expected in ((5000, None, 5000), (5000, 700, 700), (9, 700, 9)):
-                replicas.configure(
-                    of_the_topic=False,
-                    reassignment_throttled_rate=moves,
-                    **({"follower_replication_throttled_rate": followers} if followers else {}),
-                )
-                replicas.tell()
-                assert fetching.rate == expected
-
-    run(main)
+async def test_the_limit_for_moves_applies_beside_that_for_followers() -> None:
+    async with Replicas(1) as replicas:
+        replicas.create(1)
+        fetching = replicas.members[1].manager._fetchers.limit
+        for moves, followers, expected in ((5000, None, 5000), (5000, 700, 700), (9, 700, 9)):
+            replicas.configure(
+                of_the_topic=False,
+                reassignment_throttled_rate=moves,
+                **({"follower_replication_throttled_rate": followers} if followers else {}),
+            )
+            replicas.tell()
+            assert fetching.rate == expected
 
 
 def test_replica_lists_are_parsed_as_in_kip_73() -> None:

@@ -95,70 +95,64 @@ def failed(number: int) -> FetchResponse:
     return FetchResponse(session_id=77, responses=[topic])
 
 
-def test_an_error_of_one_partition_does_not_restart_the_session(
+async def test_an_error_of_one_partition_does_not_restart_the_session(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(fetcher_session, "NAMED_MAX", NAMED_MAX)
     monkeypatch.setattr(fetcher_module, "PARTITION_BACK_OFF", 0.0)  # expires while a request waits
 
-    async def main() -> None:
-        leader = Leader()
-        fetcher = following(leader)
-        for number in range(1, COUNT + 1):
-            fetcher.add(replica(number))
-        named = []
-        async with asyncio.timeout(120):
-            for attempt in range(3):
-                answer, request = await leader.requests.get()
-                named += [topic.topic_id.int for topic in request.topics]
-                for _ in range(20):  # the backoff of the failed partition, and its interrupt
-                    await asyncio.sleep(0)
-                fetcher._interrupt_if_unsent()
-                assert not leader.closed
-                assert request.max_wait_ms == 0
-                answer(failed(1) if attempt == 0 else FetchResponse(session_id=77))
-            assert sorted(named) == list(range(1, COUNT + 1))
-            for forgotten in ([], [1]):
-                answer, request = await leader.requests.get()
-                assert request.max_wait_ms == 500
-                assert [t.topic_id.int for t in request.forgotten_topics_data] == forgotten
-                if not forgotten:
-                    answer(failed(1))
-            # The fetch may wait at the leader while another partition is added: the next request
-            # ends that.
-            hurried, hurry = await leader.requests.get()
-            assert (hurry.max_wait_ms, hurry.topics) == (0, [])
-            assert hurry.session_epoch == request.session_epoch + 1
-            for each in (answer, hurried):
-                each(FetchResponse(session_id=77))
-            _, request = await leader.requests.get()
-            assert [t.topic_id.int for t in request.topics] == [1]
-            assert request.session_epoch == hurry.session_epoch + 1
-            assert not leader.closed, "all would have to be named anew"
-        await fetcher.close()
-
-    asyncio.run(main())
+    leader = Leader()
+    fetcher = following(leader)
+    for number in range(1, COUNT + 1):
+        fetcher.add(replica(number))
+    named = []
+    async with asyncio.timeout(120):
+        for attempt in range(3):
+            answer, request = await leader.requests.get()
+            named += [topic.topic_id.int for topic in request.topics]
+            for _ in range(20):  # the backoff of the failed partition, and its interrupt
+                await asyncio.sleep(0)
+            fetcher._interrupt_if_unsent()
+            assert not leader.closed
+            assert request.max_wait_ms == 0
+            answer(failed(1) if attempt == 0 else FetchResponse(session_id=77))
+        assert sorted(named) == list(range(1, COUNT + 1))
+        for forgotten in ([], [1]):
+            answer, request = await leader.requests.get()
+            assert request.max_wait_ms == 500
+            assert [t.topic_id.int for t in request.forgotten_topics_data] == forgotten
+            if not forgotten:
+                answer(failed(1))
+        # The fetch may wait at the leader while another partition is added: the next request
+        # ends that.
+        hurried, hurry = await leader.requests.get()
+        assert (hurry.max_wait_ms, hurry.topics) == (0, [])
+        assert hurry.session_epoch == request.session_epoch + 1
+        for each in (answer, hurried):
+            each(FetchResponse(session_id=77))
+        _, request = await leader.requests.get()
+        assert [t.topic_id.int for t in request.topics] == [1]
+        assert request.session_epoch == hurry.session_epoch + 1
+        assert not leader.closed, "all would have to be named anew"
+    await fetcher.close()
 
 
-def test_a_follower_that_can_fetch_nothing_now_does_not_ask(
+async def test_a_follower_that_can_fetch_nothing_now_does_not_ask(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """A leader answers a request for no partitions at once, so both would be busy with that."""
     monkeypatch.setattr(fetcher_module, "PARTITION_BACK_OFF", 1000.0)
 
-    async def main() -> None:
-        leader = Leader()
-        fetcher = following(leader)
-        fetcher.add(replica(1))
-        async with asyncio.timeout(120):
-            answer, _ = await leader.requests.get()
-            answer(failed(1))
-            for _ in range(50):
-                await asyncio.sleep(0)
-            assert leader.requests.empty()
-            fetcher.add(replica(2))
-            _, request = await leader.requests.get()
-            assert [topic.topic_id.int for topic in request.topics] == [2]
-        await fetcher.close()
-
-    asyncio.run(main())
+    leader = Leader()
+    fetcher = following(leader)
+    fetcher.add(replica(1))
+    async with asyncio.timeout(120):
+        answer, _ = await leader.requests.get()
+        answer(failed(1))
+        for _ in range(50):
+            await asyncio.sleep(0)
+        assert leader.requests.empty()
+        fetcher.add(replica(2))
+        _, request = await leader.requests.get()
+        assert [topic.topic_id.int for topic in request.topics] == [2]
+    await fetcher.close()

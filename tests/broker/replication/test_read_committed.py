@@ -61,84 +61,75 @@ def _told(result: PartitionFetchResult) -> tuple[int, int, list[tuple[int, int]]
     return result.next_offset, result.last_stable_offset, list(result.aborted)
 
 
-def test_every_replica_returns_records_up_to_the_oldest_open_transaction() -> None:
-    async def main() -> None:
-        async with Replicas() as replicas:
-            replicas.create(1, 2, 3, min_insync_replicas=2)
-            replicas.tell()
-            await replicas.produce(1, b"plain")
-            await _write(replicas, b"a", 7)
-            await _write(replicas, b"b", 8)
-            await _end(replicas, 8, commit=False)
-            for node in (1, 2, 3):
-                await until(lambda node=node: replicas.members[node].high_watermark == 4)
-                found = await replicas.fetch(node, 0, allow_follower=True, read_committed=True)
-                assert _told(found) == (1, 1, [])
-                found = await replicas.fetch(node, 0, allow_follower=True)
-                assert _told(found) == (4, 1, [])
-                # Between the two there are no records, which is no error.
-                found = await replicas.fetch(node, 3, allow_follower=True, read_committed=True)
-                assert (found.error, found.size) == (ErrorCode.NONE, 0)
-            waiting = [
-                asyncio.ensure_future(
-                    replicas.fetch(
-                        node, 1, max_wait_ms=FOR_EVER_MS, allow_follower=True, read_committed=True
-                    )
+async def test_every_replica_returns_records_up_to_the_oldest_open_transaction() -> None:
+    async with Replicas() as replicas:
+        replicas.create(1, 2, 3, min_insync_replicas=2)
+        replicas.tell()
+        await replicas.produce(1, b"plain")
+        await _write(replicas, b"a", 7)
+        await _write(replicas, b"b", 8)
+        await _end(replicas, 8, commit=False)
+        for node in (1, 2, 3):
+            await until(lambda node=node: replicas.members[node].high_watermark == 4)
+            found = await replicas.fetch(node, 0, allow_follower=True, read_committed=True)
+            assert _told(found) == (1, 1, [])
+            found = await replicas.fetch(node, 0, allow_follower=True)
+            assert _told(found) == (4, 1, [])
+            # Between the two there are no records, which is no error.
+            found = await replicas.fetch(node, 3, allow_follower=True, read_committed=True)
+            assert (found.error, found.size) == (ErrorCode.NONE, 0)
+        waiting = [
+            asyncio.ensure_future(
+                replicas.fetch(
+                    node, 1, max_wait_ms=FOR_EVER_MS, allow_follower=True, read_committed=True
                 )
-                for node in (1, 2, 3)
-            ]
-            await replicas.produce(1, b"more")  # advances only the high watermark
-            await asyncio.sleep(0)
-            assert not any(fetch.done() for fetch in waiting)
-            await _end(replicas, 7, commit=True)
-            for found in await asyncio.gather(*waiting):
-                assert _told(found) == (6, 6, [(8, 2)])
-
-    asyncio.run(main())
-
-
-def test_an_uncommitted_marker_ends_no_transaction() -> None:
-    async def main() -> None:
-        async with Replicas() as replicas:
-            replicas.create(1, 2, 3, min_insync_replicas=2)
-            replicas.tell()
-            await _write(replicas, b"a", 7)
-            replicas.alter = lambda _item: None
-            await replicas.kill(3)  # it stays in the ISR, so nothing more is committed
-            ended = _mark(replicas, 7, commit=True)
-            await until(lambda: replicas.members[2].log.log_end_offset == 2)
-            assert isinstance(ended, DelayedProduce)
-            assert not ended.done
-            assert _told(await replicas.fetch(1, 0, read_committed=True))[1:] == (0, [])
-            await replicas.restart(3)
-            replicas.tell(3)
-            await until(lambda: ended.done)
-            assert _told(await replicas.fetch(1, 0, read_committed=True))[:2] == (2, 2)
-
-    asyncio.run(main())
+            )
+            for node in (1, 2, 3)
+        ]
+        await replicas.produce(1, b"more")  # advances only the high watermark
+        await asyncio.sleep(0)
+        assert not any(fetch.done() for fetch in waiting)
+        await _end(replicas, 7, commit=True)
+        for found in await asyncio.gather(*waiting):
+            assert _told(found) == (6, 6, [(8, 2)])
 
 
-def test_latest_and_timestamp_lookups_stop_at_the_last_stable_offset() -> None:
-    async def main() -> None:
-        async with Replicas() as replicas:
-            replicas.create(1, 2, 3)
-            replicas.tell()
-            await replicas.produce(1, b"plain")
-            await _write(replicas, b"a", 7)
+async def test_an_uncommitted_marker_ends_no_transaction() -> None:
+    async with Replicas() as replicas:
+        replicas.create(1, 2, 3, min_insync_replicas=2)
+        replicas.tell()
+        await _write(replicas, b"a", 7)
+        replicas.alter = lambda _item: None
+        await replicas.kill(3)  # it stays in the ISR, so nothing more is committed
+        ended = _mark(replicas, 7, commit=True)
+        await until(lambda: replicas.members[2].log.log_end_offset == 2)
+        assert isinstance(ended, DelayedProduce)
+        assert not ended.done
+        assert _told(await replicas.fetch(1, 0, read_committed=True))[1:] == (0, [])
+        await replicas.restart(3)
+        replicas.tell(3)
+        await until(lambda: ended.done)
+        assert _told(await replicas.fetch(1, 0, read_committed=True))[:2] == (2, 2)
 
-            async def offset(timestamp: int, *, read_committed: bool) -> int:
-                found = replicas.members[1].manager.list_offset(
-                    TOPIC, 0, timestamp, read_committed=read_committed
-                )
-                result = found if isinstance(found, OffsetResult) else await found
-                assert not result.error
-                return result.offset
 
-            assert [await offset(-1, read_committed=c) for c in (False, True)] == [2, 1]
-            replicas.members[1].manager.delete_records(TOPIC, 0, 1, FOR_EVER_MS)
-            assert [await offset(WALL_MS, read_committed=c) for c in (False, True)] == [1, -1]
-            await _end(replicas, 7, commit=True)
-            assert [await offset(WALL_MS, read_committed=c) for c in (False, True)] == [1, 1]
-            assert await offset(-1, read_committed=True) == 3
+async def test_latest_and_timestamp_lookups_stop_at_the_last_stable_offset() -> None:
+    async with Replicas() as replicas:
+        replicas.create(1, 2, 3)
+        replicas.tell()
+        await replicas.produce(1, b"plain")
+        await _write(replicas, b"a", 7)
 
-    asyncio.run(main())
+        async def offset(timestamp: int, *, read_committed: bool) -> int:
+            found = replicas.members[1].manager.list_offset(
+                TOPIC, 0, timestamp, read_committed=read_committed
+            )
+            result = found if isinstance(found, OffsetResult) else await found
+            assert not result.error
+            return result.offset
+
+        assert [await offset(-1, read_committed=c) for c in (False, True)] == [2, 1]
+        replicas.members[1].manager.delete_records(TOPIC, 0, 1, FOR_EVER_MS)
+        assert [await offset(WALL_MS, read_committed=c) for c in (False, True)] == [1, -1]
+        await _end(replicas, 7, commit=True)
+        assert [await offset(WALL_MS, read_committed=c) for c in (False, True)] == [1, 1]
+        assert await offset(-1, read_committed=True) == 3

@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from dev.support.memory_disk import MemoryDisk
-from dev.support.replicas import Replicas, run
+from dev.support.replicas import Replicas
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.log.directory import log_directory
 from pegel_broker.log.directory.log_directory import LogDirectory
@@ -32,57 +32,51 @@ def _taken(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     return counts
 
 
-def test_other_work_runs_between_the_parts(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_other_work_runs_between_the_parts(monkeypatch: pytest.MonkeyPatch) -> None:
     """A megabyte of single records takes a quarter of a second, which delays heartbeats."""
     counts = _taken(monkeypatch)
 
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell(1)
-            for number in range(BATCHES):  # there is no follower yet
-                await replicas.produce(1, b"%d" % number, acks=1)
-            replicas.tell(2)
-            await replicas.until_identical()
-            assert await replicas.members[2].values() == [b"%d" % n for n in range(BATCHES)]
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell(1)
+        for number in range(BATCHES):  # there is no follower yet
+            await replicas.produce(1, b"%d" % number, acks=1)
+        replicas.tell(2)
+        await replicas.until_identical()
+        assert await replicas.members[2].values() == [b"%d" % n for n in range(BATCHES)]
     assert sum(counts) == BATCHES
     assert max(counts) == 3
 
 
-def test_the_remaining_batches_are_dropped_if_the_leader_changes(
+async def test_the_remaining_batches_are_dropped_if_the_leader_changes(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Between two parts of a response the follower may learn of another leader, or become it."""
     counts = _taken(monkeypatch)
 
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2, min_insync_replicas=1)
-            replicas.tell(1)
-            for number in range(BATCHES):
-                await replicas.produce(1, b"%d" % number, acks=1)
-            replicas.tell(2)
-            two = replicas.members[2]
-            while not counts:  # checked in every iteration: it takes seventeen
-                await asyncio.sleep(0)
-            replicas.elect(2, (2,))
-            replicas.tell(2)
-            end = two.log.log_end_offset
-            assert end < BATCHES
-            for _ in range(50):
-                await asyncio.sleep(0)
-            assert two.log.log_end_offset == end, "it leads, and copies from nobody"
-            assert (await replicas.produce(2, b"new", acks=1)).error is ErrorCode.NONE
-            replicas.tell(1)
-            await replicas.until_identical()
-            assert (await two.values())[-1] == b"new"
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2, min_insync_replicas=1)
+        replicas.tell(1)
+        for number in range(BATCHES):
+            await replicas.produce(1, b"%d" % number, acks=1)
+        replicas.tell(2)
+        two = replicas.members[2]
+        while not counts:  # checked in every iteration: it takes seventeen
+            await asyncio.sleep(0)
+        replicas.elect(2, (2,))
+        replicas.tell(2)
+        end = two.log.log_end_offset
+        assert end < BATCHES
+        for _ in range(50):
+            await asyncio.sleep(0)
+        assert two.log.log_end_offset == end, "it leads, and copies from nobody"
+        assert (await replicas.produce(2, b"new", acks=1)).error is ErrorCode.NONE
+        replicas.tell(1)
+        await replicas.until_identical()
+        assert (await two.values())[-1] == b"new"
 
 
-def test_a_follower_confirms_a_small_batch_in_the_iteration_that_receives_it(
+async def test_a_follower_confirms_a_small_batch_in_the_iteration_that_receives_it(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """A producer waits for that: the next fetch must not wait for another iteration."""
@@ -95,22 +89,19 @@ def test_a_follower_confirms_a_small_batch_in_the_iteration_that_receives_it(
         unstable.append(find_unwritten(self))
         return unstable[-1]
 
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell(1)
-            replicas.tell(2)
-            await replicas.produce(1, b"first", acks=-1)  # its file is made by the disk's queue
-            monkeypatch.setattr(fetcher.ReplicaFetcher, "_unwritten", watched)
-            for number in range(20):
-                await replicas.produce(1, b"%d" % number, acks=-1)
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell(1)
+        replicas.tell(2)
+        await replicas.produce(1, b"first", acks=-1)  # its file is made by the disk's queue
+        monkeypatch.setattr(fetcher.ReplicaFetcher, "_unwritten", watched)
+        for number in range(20):
+            await replicas.produce(1, b"%d" % number, acks=-1)
     assert len(unstable) >= 20
     assert not any(unstable)
 
 
-def test_a_leader_responds_to_followers_before_it_writes_itself(
+async def test_a_leader_responds_to_followers_before_it_writes_itself(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """All three write at the same time, which shortens the wait of producers."""
@@ -119,26 +110,23 @@ def test_a_leader_responds_to_followers_before_it_writes_itself(
     order = []
     write, attempt = LogDirectory._write, FollowerFetch._respond_if_ready
 
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell(1)
-            replicas.tell(2)
-            await replicas.produce(1, b"first", acks=-1)
-            leaders = replicas.members[1].log._directory
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell(1)
+        replicas.tell(2)
+        await replicas.produce(1, b"first", acks=-1)
+        leaders = replicas.members[1].log._directory
 
-            def watched(self: LogDirectory, *, at_once: bool) -> None:
-                if self is leaders:
-                    order.append("written")
-                write(self, at_once=at_once)
+        def watched(self: LogDirectory, *, at_once: bool) -> None:
+            if self is leaders:
+                order.append("written")
+            write(self, at_once=at_once)
 
-            def told(self: FollowerFetch) -> None:
-                order.append("told")
-                attempt(self)
+        def told(self: FollowerFetch) -> None:
+            order.append("told")
+            attempt(self)
 
-            monkeypatch.setattr(LogDirectory, "_write", watched)
-            monkeypatch.setattr(FollowerFetch, "_respond_if_ready", told)
-            await replicas.produce(1, b"second", acks=-1)
-
-    run(main)
+        monkeypatch.setattr(LogDirectory, "_write", watched)
+        monkeypatch.setattr(FollowerFetch, "_respond_if_ready", told)
+        await replicas.produce(1, b"second", acks=-1)
     assert order[:2] == ["told", "written"]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from dataclasses import replace
 
 from dev.support.replicas import TOPIC, Replicas, until
@@ -42,59 +41,53 @@ async def _check_alike(replicas: Replicas, start: int, *node_ids: int) -> None:
         assert header.base_offset < start < header.next_offset
 
 
-def test_returning_and_new_replicas_get_in_sync() -> None:
-    async def main() -> None:
-        async with Replicas() as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            await _batches_of_five(replicas, 3)
-            await replicas.kill(2)
-            replicas.elect(1, isr=(1,))
-            replicas.tell(1)
-            await _batches_of_five(replicas, 3)
-            _trim(replicas, 1, 22)
-            await replicas.restart(2)
-            await _until_in_sync(replicas, 1, 2)
-            await _check_alike(replicas, 22, 1, 2)
-            now = replicas.partition
-            added = replace(
-                now,
-                partition_epoch=now.partition_epoch + 1,
-                replicas=(1, 2, 3),
-                adding=(3,),
-                removing=(),
-                original=(1, 2),
-            )
-            replicas.commit([added])
-            await _until_in_sync(replicas, 1, 2, 3)
-            await _check_alike(replicas, 22, 1, 2, 3)
-
-    asyncio.run(main())
+async def test_returning_and_new_replicas_get_in_sync() -> None:
+    async with Replicas() as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        await _batches_of_five(replicas, 3)
+        await replicas.kill(2)
+        replicas.elect(1, isr=(1,))
+        replicas.tell(1)
+        await _batches_of_five(replicas, 3)
+        _trim(replicas, 1, 22)
+        await replicas.restart(2)
+        await _until_in_sync(replicas, 1, 2)
+        await _check_alike(replicas, 22, 1, 2)
+        now = replicas.partition
+        added = replace(
+            now,
+            partition_epoch=now.partition_epoch + 1,
+            replicas=(1, 2, 3),
+            adding=(3,),
+            removing=(),
+            original=(1, 2),
+        )
+        replicas.commit([added])
+        await _until_in_sync(replicas, 1, 2, 3)
+        await _check_alike(replicas, 22, 1, 2, 3)
 
 
-def test_such_a_replica_leads_after_a_restart_without_the_deleted_records() -> None:
-    async def main() -> None:
-        async with Replicas() as replicas:
-            replicas.create(1, 2, 3)
-            replicas.tell()
-            await _batches_of_five(replicas, 2)
-            await replicas.kill(2)
-            replicas.elect(1, isr=(1, 3))
-            replicas.tell(1, 3)
-            await _batches_of_five(replicas, 2)
-            _trim(replicas, 1, 13)
-            await replicas.restart(2)
-            await _until_in_sync(replicas, 1, 2, 3)
-            await replicas.stop(2)  # cleanly, or by a signal: the log start is on record
-            await replicas.restart(2)
-            replicas.tell(2)
-            assert replicas.members[2].log.log_start_offset == 13
-            await _until_in_sync(replicas, 1, 2, 3)
-            replicas.elect(2)
-            replicas.tell()
-            await _batches_of_five(replicas, 1, leader=2)
-            await _check_alike(replicas, 13, 1, 2, 3)
-            _trim(replicas, 2, 21)
-            await _check_alike(replicas, 21, 1, 2, 3)
-
-    asyncio.run(main())
+async def test_such_a_replica_leads_after_a_restart_without_the_deleted_records() -> None:
+    async with Replicas() as replicas:
+        replicas.create(1, 2, 3)
+        replicas.tell()
+        await _batches_of_five(replicas, 2)
+        await replicas.kill(2)
+        replicas.elect(1, isr=(1, 3))
+        replicas.tell(1, 3)
+        await _batches_of_five(replicas, 2)
+        _trim(replicas, 1, 13)
+        await replicas.restart(2)
+        await _until_in_sync(replicas, 1, 2, 3)
+        await replicas.stop(2)  # cleanly, or by a signal: the log start is on record
+        await replicas.restart(2)
+        replicas.tell(2)
+        assert replicas.members[2].log.log_start_offset == 13
+        await _until_in_sync(replicas, 1, 2, 3)
+        replicas.elect(2)
+        replicas.tell()
+        await _batches_of_five(replicas, 1, leader=2)
+        await _check_alike(replicas, 13, 1, 2, 3)
+        _trim(replicas, 2, 21)
+        await _check_alike(replicas, 21, 1, 2, 3)

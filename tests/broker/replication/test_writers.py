@@ -5,115 +5,93 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 
-from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, run
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas
 from pegel.protocol.errors import ErrorCode
 
 
-def test_a_leader_that_was_asked_to_resign_rejects_writes() -> None:
+async def test_a_leader_that_was_asked_to_resign_rejects_writes() -> None:
     """Its lease is still valid, and the new leader is elected because it agreed."""
-
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            assert (await replicas.produce(1, b"a", acks=1)).error is ErrorCode.NONE
-            one = replicas.members[1]
-            asked = ((TOPIC_ID, 0, 0),)
-            assert one.manager.hand_over(asked) == asked
-            refused = await replicas.produce(1, b"b", acks=1)
-            assert refused.error is ErrorCode.NOT_LEADER_OR_FOLLOWER
-            assert one.log.log_end_offset == 1
-            replicas.elect(1)  # no other replica could lead: the same one does, in another epoch
-            replicas.tell()
-            assert (await replicas.produce(1, b"c", acks=1)).error is ErrorCode.NONE
-            assert one.manager.hand_over(()) == ()
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        assert (await replicas.produce(1, b"a", acks=1)).error is ErrorCode.NONE
+        one = replicas.members[1]
+        asked = ((TOPIC_ID, 0, 0),)
+        assert one.manager.hand_over(asked) == asked
+        refused = await replicas.produce(1, b"b", acks=1)
+        assert refused.error is ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert one.log.log_end_offset == 1
+        replicas.elect(1)  # no other replica could lead: the same one does, in another epoch
+        replicas.tell()
+        assert (await replicas.produce(1, b"c", acks=1)).error is ErrorCode.NONE
+        assert one.manager.hand_over(()) == ()
 
 
-def test_a_leader_acknowledges_its_records_before_it_resigns() -> None:
+async def test_a_leader_acknowledges_its_records_before_it_resigns() -> None:
     """Otherwise a producer gets an error for records that the next leader has."""
-
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            one, asked = replicas.members[1], ((TOPIC_ID, 0, 0),)
-            writing = asyncio.ensure_future(replicas.produce(1, b"a", acks=-1))
-            while one.log.log_end_offset == 0:
-                await asyncio.sleep(0)
-            assert one.manager.hand_over(asked) == asked
-            await one.manager.acknowledge(asked, timeout=60.0)
-            assert (await writing).error is ErrorCode.NONE
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        one, asked = replicas.members[1], ((TOPIC_ID, 0, 0),)
+        writing = asyncio.ensure_future(replicas.produce(1, b"a", acks=-1))
+        while one.log.log_end_offset == 0:
+            await asyncio.sleep(0)
+        assert one.manager.hand_over(asked) == asked
+        await one.manager.acknowledge(asked, timeout=60.0)
+        assert (await writing).error is ErrorCode.NONE
 
 
-def test_a_stopping_leader_acknowledges_its_records_before_others_lead() -> None:
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            one = replicas.members[1]
-            writing = asyncio.ensure_future(replicas.produce(1, b"a", acks=-1))
-            while one.log.log_end_offset == 0:
-                await asyncio.sleep(0)
-            one.manager.retire()
-            await one.manager.acknowledge_all(timeout=60.0)
-            replicas.elect(2)
-            replicas.tell()
-            assert (await writing).error is ErrorCode.NONE
-
-    run(main)
+async def test_a_stopping_leader_acknowledges_its_records_before_others_lead() -> None:
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        one = replicas.members[1]
+        writing = asyncio.ensure_future(replicas.produce(1, b"a", acks=-1))
+        while one.log.log_end_offset == 0:
+            await asyncio.sleep(0)
+        one.manager.retire()
+        await one.manager.acknowledge_all(timeout=60.0)
+        replicas.elect(2)
+        replicas.tell()
+        assert (await writing).error is ErrorCode.NONE
 
 
-def test_a_resigning_leader_does_not_wait_for_long() -> None:
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell(1)  # the other one does not follow
-            one, asked = replicas.members[1], ((TOPIC_ID, 0, 0),)
-            writing = asyncio.ensure_future(replicas.produce(1, b"a", acks=-1))
-            while one.log.log_end_offset == 0:
-                await asyncio.sleep(0)
-            await one.manager.acknowledge(asked, timeout=0.001)
-            assert not writing.done()
-            writing.cancel()
-
-    run(main)
+async def test_a_resigning_leader_does_not_wait_for_long() -> None:
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell(1)  # the other one does not follow
+        one, asked = replicas.members[1], ((TOPIC_ID, 0, 0),)
+        writing = asyncio.ensure_future(replicas.produce(1, b"a", acks=-1))
+        while one.log.log_end_offset == 0:
+            await asyncio.sleep(0)
+        await one.manager.acknowledge(asked, timeout=0.001)
+        assert not writing.done()
+        writing.cancel()
 
 
-def test_a_stopping_broker_rejects_writes() -> None:
+async def test_a_stopping_broker_rejects_writes() -> None:
     """Even if a response with a lease arrives later."""
-
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            one = replicas.members[1]
-            one.manager.retire()
-            one.manager.on_lease(float("inf"))
-            refused = await replicas.produce(1, b"a", acks=1)
-            assert refused.error is ErrorCode.NOT_LEADER_OR_FOLLOWER
-            assert one.log.log_end_offset == 0
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        one = replicas.members[1]
+        one.manager.retire()
+        one.manager.on_lease(float("inf"))
+        refused = await replicas.produce(1, b"a", acks=1)
+        assert refused.error is ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert one.log.log_end_offset == 0
 
 
-def test_a_removed_replica_is_not_reported_as_handed_over_for_ever() -> None:
+async def test_a_removed_replica_is_not_reported_as_handed_over_for_ever() -> None:
     """When a move completes, one record elects another leader and removes the old one's replica."""
-
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            one, now = replicas.members[1], replicas.partition
-            assert one.manager.hand_over([(TOPIC_ID, 0, 0)])
-            replicas.commit(
-                [replace(now, replicas=(2,), isr=(2,), leader=2, leader_epoch=1, partition_epoch=1)]
-            )
-            replicas.tell()
-            assert one.manager.replica(TOPIC, 0) is None
-            assert one.manager.hand_over([]) == ()
-
-    run(main)
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        one, now = replicas.members[1], replicas.partition
+        assert one.manager.hand_over([(TOPIC_ID, 0, 0)])
+        replicas.commit(
+            [replace(now, replicas=(2,), isr=(2,), leader=2, leader_epoch=1, partition_epoch=1)]
+        )
+        replicas.tell()
+        assert one.manager.replica(TOPIC, 0) is None
+        assert one.manager.hand_over([]) == ()

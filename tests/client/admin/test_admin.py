@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 
 import pytest
 
@@ -27,34 +28,29 @@ from pegel.protocol.messages.delete_records import DeleteRecordsResponse
 from pegel.protocol.messages.describe_configs import DescribeConfigsRequest
 from pegel.types import TopicPartition
 
-Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 TOPIC = ConfigResourceType.TOPIC
 
 
-def _run(body: Body, brokers: int = 1) -> None:
-    async def main() -> None:
-        async with FakeCluster(brokers) as cluster:
-            options = ClientOptions(request_timeout=2.0, topic_grace=0.05)
-            async with AsyncClient(cluster.bootstrap, options=options) as client:
-                await body(cluster, client)
-
-    asyncio.run(main())
+@asynccontextmanager
+async def connected(brokers: int = 1) -> AsyncIterator[tuple[FakeCluster, AsyncClient]]:
+    async with FakeCluster(brokers) as cluster:
+        options = ClientOptions(request_timeout=2.0, topic_grace=0.05)
+        async with AsyncClient(cluster.bootstrap, options=options) as client:
+            yield cluster, client
 
 
 @pytest.mark.parametrize("call", ["describe_cluster", "list_topics"])
-def test_admin_calls_go_on_when_the_bootstrap_broker_is_gone(call: str) -> None:
-    async def body(cluster: FakeCluster, _: AsyncClient) -> None:
+async def test_admin_calls_go_on_when_the_bootstrap_broker_is_gone(call: str) -> None:
+    async with connected(brokers=2) as (cluster, _):
         first, *_ = cluster.brokers.values()
         async with AsyncClient(f"127.0.0.1:{first.port}") as client:
             await getattr(client.admin, call)()
             first.stop()
             assert not await client.admin.list_topics(timeout=2.0)
 
-    _run(body, brokers=2)
 
-
-def test_topics_are_created_described_extended_and_deleted() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_topics_are_created_described_extended_and_deleted() -> None:
+    async with connected(brokers=2) as (cluster, client):
         made = await client.create_topic("t", partitions=2, config={"retention.ms": 5, "x": True})
         assert cluster.configs["t"] == {"retention.ms": "5", "x": "true"}
         with pytest.raises(TopicExistsError, match="already exists"):
@@ -73,42 +69,33 @@ def test_topics_are_created_described_extended_and_deleted() -> None:
         with pytest.raises(TopicNotFoundError):
             await client.delete_topic("t")
 
-    _run(body, brokers=2)
 
-
-def test_leaderless_partitions_are_described_without_offsets() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_leaderless_partitions_are_described_without_offsets() -> None:
+    async with connected() as (cluster, client):
         cluster.add_topic("t", 2).partitions[1].leader = -1
         topic = await client.admin.describe_topic("t", offsets=True)
         assert [(p.leader, p.end_offset) for p in topic.partitions] == [(1, 0), (-1, None)]
 
-    _run(body)
 
-
-def test_deleting_records_ends_if_a_broker_omits_a_partition(
+async def test_deleting_records_ends_if_a_broker_omits_a_partition(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setitem(HANDLERS, ApiKey.DELETE_RECORDS, lambda *_: DeleteRecordsResponse())
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         cluster.add_topic("t")
         with pytest.raises(BrokerError, match="left it out"):
             await client.admin.delete_records({TopicPartition("t", 0): -1}, timeout=0.2)
 
-    _run(body)
 
-
-def test_a_timestamp_in_microseconds_is_rejected() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_timestamp_in_microseconds_is_rejected() -> None:
+    async with connected() as (cluster, client):
         cluster.add_topic("t")
         with pytest.raises(ValueError, match="microseconds: in milliseconds, it is 1795464000123"):
             await client.admin.list_offsets({TopicPartition("t", 0): 1_795_464_000_123_456})
 
-    _run(body)
 
-
-def test_configs_are_set_reset_and_described() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_configs_are_set_reset_and_described() -> None:
+    async with connected(brokers=2) as (cluster, client):
         cluster.add_topic("t")
         await client.admin.alter_config(TOPIC, "t", {"a": 1, "b": "x"})
         await client.admin.alter_config(TOPIC, "t", {"a": None})
@@ -123,11 +110,9 @@ def test_configs_are_set_reset_and_described() -> None:
         with pytest.raises(PegelError, match="no live broker 9"):
             await client.admin.describe_config(ConfigResourceType.BROKER, "9")
 
-    _run(body, brokers=2)
 
-
-def test_the_cluster_is_described_and_leaders_are_elected() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_the_cluster_is_described_and_leaders_are_elected() -> None:
+    async with connected(brokers=2) as (cluster, client):
         cluster.add_topic("t", 2)
         cluster.brokers[2].stop()
         found = await client.admin.describe_cluster()
@@ -138,48 +123,37 @@ def test_the_cluster_is_described_and_leaders_are_elected() -> None:
             (1, None, False),
         ]
 
-    _run(body, brokers=2)
 
-
-def test_if_a_broker_fails_another_is_asked() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_if_a_broker_fails_another_is_asked() -> None:
+    async with connected(brokers=2) as (cluster, client):
         cluster.script(ApiKey.DESCRIBE_CLUSTER, Fault.DROP, Fault.DROP)
         assert (await client.admin.describe_cluster()).cluster_id == "fake"
 
-    _run(body, brokers=2)
-
 
 @pytest.mark.parametrize("connected", [False, True])
-def test_changes_are_not_sent_to_another_broker_if_one_hangs(connected: bool) -> None:
+async def test_changes_are_not_sent_to_another_broker_if_one_hangs(connected: bool) -> None:
     """A hung broker gets the whole timeout, because another might make the change a second time."""
-
-    async def main() -> None:
-        options = ClientOptions(request_timeout=1000.0, connect_timeout=1000.0)
-        async with (
-            FakeCluster(2) as cluster,
-            AsyncClient(cluster.bootstrap, options=options, rng=random.Random(3)) as client,
-            asyncio.timeout(120),
-        ):
-            if connected:
-                await client.admin.describe_cluster()
-                for broker in client._cluster.metadata.endpoints():
-                    await client._cluster.pool.get(broker)
-            cluster.brokers[1].hung = True
-            for number in range(5):
-                await client.create_topic(f"t{number}")
-            assert len(cluster.topics) == 5
-
-    asyncio.run(main())
+    options = ClientOptions(request_timeout=1000.0, connect_timeout=1000.0)
+    async with (
+        FakeCluster(2) as cluster,
+        AsyncClient(cluster.bootstrap, options=options, rng=random.Random(3)) as client,
+        asyncio.timeout(120),
+    ):
+        if connected:
+            await client.admin.describe_cluster()
+            for broker in client._cluster.metadata.endpoints():
+                await client._cluster.pool.get(broker)
+        cluster.brokers[1].hung = True
+        for number in range(5):
+            await client.create_topic(f"t{number}")
+        assert len(cluster.topics) == 5
 
 
-def test_without_a_cluster_a_call_fails_within_its_timeout() -> None:
-    async def main() -> None:
-        async with AsyncClient("127.0.0.1:1") as client:
-            with pytest.raises(ConnectionFailedError, match=r"127\.0\.0\.1:1"):
-                await client.admin.describe_cluster(timeout=0.1)
-            with pytest.raises(ConnectionFailedError, match=r"127\.0\.0\.1:1"):
-                await client.admin.list_topics(timeout=0.1)
-        with pytest.raises(ClosedError):
-            client.producer()
-
-    asyncio.run(main())
+async def test_without_a_cluster_a_call_fails_within_its_timeout() -> None:
+    async with AsyncClient("127.0.0.1:1") as client:
+        with pytest.raises(ConnectionFailedError, match=r"127\.0\.0\.1:1"):
+            await client.admin.describe_cluster(timeout=0.1)
+        with pytest.raises(ConnectionFailedError, match=r"127\.0\.0\.1:1"):
+            await client.admin.list_topics(timeout=0.1)
+    with pytest.raises(ClosedError):
+        client.producer()

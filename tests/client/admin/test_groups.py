@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 
 import pytest
 
@@ -23,24 +24,21 @@ from pegel.protocol.messages.offset_delete import (
 from pegel.protocol.record_batch import encode_batch
 from pegel.types import CommittedOffset, TopicPartition
 
-Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 
 
-def _run(body: Body, brokers: int = 2) -> None:
-    async def main() -> None:
-        async with FakeCluster(brokers) as cluster:
-            cluster.add_topic("t", partitions=2)
-            options = ClientOptions(request_timeout=2.0, topic_grace=0.05)
-            async with AsyncClient(cluster.bootstrap, options=options) as client:
-                async with asyncio.timeout(120):
-                    await body(cluster, client)
-
-    asyncio.run(main())
+@asynccontextmanager
+async def connected(brokers: int = 2) -> AsyncIterator[tuple[FakeCluster, AsyncClient]]:
+    async with FakeCluster(brokers) as cluster:
+        cluster.add_topic("t", partitions=2)
+        options = ClientOptions(request_timeout=2.0, topic_grace=0.05)
+        async with AsyncClient(cluster.bootstrap, options=options) as client:
+            async with asyncio.timeout(120):
+                yield cluster, client
 
 
-def test_groups_are_listed_described_and_deleted() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_groups_are_listed_described_and_deleted() -> None:
+    async with connected() as (cluster, client):
         admin = client.admin
         async with client.consumer("t", group="g") as consumer:
             await consumer.wait_for_assignment(60)
@@ -65,11 +63,9 @@ def test_groups_are_listed_described_and_deleted() -> None:
         with pytest.raises(GroupNotFoundError, match="groups list"):
             await admin.delete_group("g")
 
-    _run(body)
 
-
-def test_many_groups_on_any_coordinators_are_described_in_few_requests() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_many_groups_on_any_coordinators_are_described_in_few_requests() -> None:
+    async with connected() as (cluster, client):
         names = [f"g{i:04}" for i in range(1000)]
         for name in names:
             cluster.group(name)
@@ -86,24 +82,20 @@ def test_many_groups_on_any_coordinators_are_described_in_few_requests() -> None
         with pytest.raises(BrokerError, match="g0000"):
             await client.admin.describe_group("g0000")
 
-    _run(body)
 
-
-def test_who_deletes_offsets_needs_to_read_the_topics() -> None:
+async def test_who_deletes_offsets_needs_to_read_the_topics() -> None:
     denied = OffsetDeleteResponsePartition(error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED)
     answer = OffsetDeleteResponse(topics=[OffsetDeleteResponseTopic(name="t", partitions=[denied])])
 
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         cluster.versions[ApiKey.OFFSET_DELETE] = 0
         cluster.script(ApiKey.OFFSET_DELETE, lambda *_: answer)
         with pytest.raises(AuthorizationError, match="pegel rights allow <user> read t"):
             await client.admin.delete_group_offsets("g", [T0])
 
-    _run(body)
 
-
-def test_offsets_and_lag_are_described_and_offsets_are_changed() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_offsets_and_lag_are_described_and_offsets_are_changed() -> None:
+    async with connected(brokers=1) as (cluster, client):
         log = cluster.topics["t"].partitions[0]
         now = client._cluster.clock.wall_ms()
         for i in range(10):
@@ -127,11 +119,9 @@ def test_offsets_and_lag_are_described_and_offsets_are_changed() -> None:
         del cluster.topics["t"]  # offsets outlive their topic
         assert await client.admin.group_lag("g") == []
 
-    _run(body, brokers=1)
 
-
-def test_a_leaderless_partition_does_not_hide_the_lag_of_others() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_leaderless_partition_does_not_hide_the_lag_of_others() -> None:
+    async with connected() as (cluster, client):
         cluster.topics["t"].partitions[0].append(encode_batch([b"v"], timestamps=1000))
         await client.admin.alter_group_offsets("g", {T0: 0, T1: 3})
         cluster.move("t", 1, -1)
@@ -140,21 +130,16 @@ def test_a_leaderless_partition_does_not_hide_the_lag_of_others() -> None:
             PartitionLag("t", 1, CommittedOffset(3), None, None, None, None),
         ]
 
-    _run(body)
-
 
 @pytest.mark.parametrize(("start", "left"), [(7, 3), (10, 0)])
-def test_the_age_of_unread_records_if_the_log_starts_after_the_committed_offset(
+async def test_the_age_of_unread_records_if_the_log_starts_after_the_committed_offset(
     start: int, left: int
 ) -> None:
     """This must not take the whole timeout if everything unread has been deleted."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(brokers=1) as (cluster, client):
         log = cluster.topics["t"].partitions[0]
         log.append(encode_batch([b"v"] * 10, timestamps=1000))
         await client.admin.alter_group_offsets("g", {T0: 4})
         log.log_start_offset = start
         (found,) = await client.admin.group_lag("g", seconds=True, timeout=600.0)
         assert (found.records, bool(found.seconds)) == (left, bool(left))
-
-    _run(body, brokers=1)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections import namedtuple
 from collections.abc import Callable, Coroutine
 from types import SimpleNamespace
@@ -66,17 +65,17 @@ class _Cluster:
 LEADERLESS = _answer(-1, {1: 5, 2: -1, 3: -1})
 
 
-def test_the_error_names_unreachable_controllers_and_how_many_are_needed() -> None:
+async def test_the_error_names_unreachable_controllers_and_how_many_are_needed() -> None:
     admin = QuorumAdmin(_Cluster(LEADERLESS, LEADERLESS))  # type: ignore[arg-type]
     with pytest.raises(NoControllerError) as raised:
-        asyncio.run(admin.describe_quorum())
+        await admin.describe_quorum()
     assert raised.value.silent == {2: "h:2", 3: "h:3"}
     assert str(raised.value) == (
         "no controller leads: controllers 2 (h:2) and 3 (h:3) do not answer, and 2 of 3 have to"
     )
 
 
-def test_an_isolated_broker_does_not_count_if_another_knows_a_leader() -> None:
+async def test_an_isolated_broker_does_not_count_if_another_knows_a_leader() -> None:
     cluster = _Cluster(LEADERLESS, _answer(2, {1: -1, 2: 9, 3: 8}))
-    assert asyncio.run(QuorumAdmin(cluster).describe_quorum()).leader_id == 2
+    assert (await QuorumAdmin(cluster).describe_quorum()).leader_id == 2
     assert cluster.suspected == [0], "later requests avoid it"

@@ -80,19 +80,17 @@ def test_a_consumer_logs_that_its_brokers_are_gone(
     assert [record.levelname for record in caplog.records] == ["WARNING", "WARNING"]
 
 
-def test_an_admin_request_that_comes_first_reports_it_too(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_admin_request_that_comes_first_reports_it_too(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(outage, "_REPORT_AFTER", 0.0)
-
-    async def main() -> None:
-        told: asyncio.Queue[PegelError | None] = asyncio.Queue()
-        options = ClientOptions(on_outage=told.put_nowait)
-        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap, options=options) as one:
-            [broker] = cluster.brokers.values()
-            broker.stop()
-            creating = asyncio.create_task(one.create_topic("t"))
-            assert isinstance(await told.get(), ConnectionFailedError)
-            await broker.start()
-            await creating
-            assert await told.get() is None
-
-    asyncio.run(main())
+    told: asyncio.Queue[PegelError | None] = asyncio.Queue()
+    options = ClientOptions(on_outage=told.put_nowait)
+    async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap, options=options) as one:
+        [broker] = cluster.brokers.values()
+        broker.stop()
+        creating = asyncio.create_task(one.create_topic("t"))
+        assert isinstance(await told.get(), ConnectionFailedError)
+        await broker.start()
+        await creating
+        assert await told.get() is None

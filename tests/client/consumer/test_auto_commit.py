@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Mapping
+from contextlib import asynccontextmanager
 
 import pytest
 
@@ -51,21 +52,20 @@ class Coordinator:
         self.auto.finished(tp, CommittedOffset(offset))
 
 
-def run(body: Callable[[Coordinator], Awaitable[None]]) -> None:
-    async def main() -> None:
-        coordinator = Coordinator()
-        try:
-            await body(coordinator)
-        finally:
-            await coordinator.auto.close()
-
-    asyncio.run(main())
+@asynccontextmanager
+async def running_coordinator() -> AsyncIterator[Coordinator]:
+    coordinator = Coordinator()
+    try:
+        yield coordinator
+    finally:
+        await coordinator.auto.close()
 
 
-def test_commits_keep_a_gap_unless_somebody_waits_for_them(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_commits_keep_a_gap_unless_somebody_waits_for_them(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr("pegel.consumer.offsets._COMMIT_GAP", 3600.0)
-
-    async def body(coordinator: Coordinator) -> None:
+    async with running_coordinator() as coordinator:
         coordinator.finished(T0, 1)
         await coordinator.take_next()
         for offset in (2, 3):
@@ -75,13 +75,10 @@ def test_commits_keep_a_gap_unless_somebody_waits_for_them(monkeypatch: pytest.M
         await asyncio.gather(coordinator.auto.flush(20.0), coordinator.take_next())
         assert coordinator.taken == [{T0: 1}, {T0: 3}]
 
-    run(body)
 
-
-def test_offsets_that_a_flush_could_not_commit_are_kept_for_the_next() -> None:
+async def test_offsets_that_a_flush_could_not_commit_are_kept_for_the_next() -> None:
     """Closing flushes twice, and the second flush must not lose them."""
-
-    async def body(coordinator: Coordinator) -> None:
+    async with running_coordinator() as coordinator:
         coordinator.finished(T0, 7)
         await coordinator.refuse_next()
         with pytest.raises(CommitFailedError, match="no commit within"):
@@ -91,11 +88,9 @@ def test_offsets_that_a_flush_could_not_commit_are_kept_for_the_next() -> None:
         await flush
         assert coordinator.taken == [{T0: 7}]
 
-    run(body)
 
-
-def test_the_commit_of_a_failed_or_cancelled_flush_is_repeated() -> None:
-    async def body(coordinator: Coordinator) -> None:
+async def test_the_commit_of_a_failed_or_cancelled_flush_is_repeated() -> None:
+    async with running_coordinator() as coordinator:
         auto = coordinator.auto
         auto._finished[T0] = CommittedOffset(7)  # as when the reader's task gives up
         flush = asyncio.create_task(auto.flush(20.0))
@@ -113,11 +108,9 @@ def test_the_commit_of_a_failed_or_cancelled_flush_is_repeated() -> None:
         await auto.flush(20.0)
         assert coordinator.taken == [{T0: 7}, {T0: 8}]
 
-    run(body)
 
-
-def test_newer_offsets_are_never_overwritten_by_older_ones() -> None:
-    async def body(coordinator: Coordinator) -> None:
+async def test_newer_offsets_are_never_overwritten_by_older_ones() -> None:
+    async with running_coordinator() as coordinator:
         auto = coordinator.auto
         auto._finished[T0] = CommittedOffset(5)
         flush = asyncio.create_task(auto.flush(20.0))
@@ -132,14 +125,11 @@ def test_newer_offsets_are_never_overwritten_by_older_ones() -> None:
         await auto.flush(20.0)
         assert coordinator.taken == [{T0: 7}]
 
-    run(body)
 
-
-def test_a_revoked_partition_is_not_committed_again() -> None:
+async def test_a_revoked_partition_is_not_committed_again() -> None:
     """It belongs to another member, which may have committed more; if it returns here, it must
     not be rewound."""
-
-    async def body(coordinator: Coordinator) -> None:
+    async with running_coordinator() as coordinator:
         coordinator.finished(T0, 7)
         coordinator.finished(T1, 1)
         _, answer = await coordinator.next_asked()
@@ -148,5 +138,3 @@ def test_a_revoked_partition_is_not_committed_again() -> None:
         await coordinator.take_next()
         await coordinator.auto.flush(20.0)
         assert coordinator.taken == [{T1: 1}]
-
-    run(body)

@@ -7,7 +7,7 @@ from typing import cast
 
 import pytest
 
-from dev.support.fake_broker import FakeBroker, FakeCluster
+from dev.support.fake_broker import FakeBroker
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import BrokerError, CommitFailedError, GroupError, TopicNotFoundError
@@ -16,7 +16,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.schema import Message
 from pegel.types import CommittedOffset
-from tests.client.consumer.test_group import T, committed, drain, fill, member, run
+from tests.client.consumer.test_group import T, committed, connected, drain, fill, member
 
 
 @pytest.mark.parametrize(
@@ -26,35 +26,29 @@ from tests.client.consumer.test_group import T, committed, drain, fill, member, 
         (None, TypeError), (1.0, TypeError), (True, TypeError), (CommittedOffset("7"), TypeError),  # type: ignore[arg-type]
     ],
 )  # fmt: skip
-def test_an_invalid_offset_is_rejected_with_its_partition(
+async def test_an_invalid_offset_is_rejected_with_its_partition(
     offset: object, error: type[Exception]
 ) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with member(client, commit="manual") as consumer:
-            await consumer.wait_for_assignment(60)
-            with pytest.raises(error, match=r"t-1: .*offset"):
-                await consumer.commit({("t", 0): 1, ("t", 1): offset})  # type: ignore[dict-item]
-            assert not cluster.group("g").offsets
-
-    run(body)
+    async with connected() as (cluster, client), member(client, commit="manual") as consumer:
+        await consumer.wait_for_assignment(60)
+        with pytest.raises(error, match=r"t-1: .*offset"):
+            await consumer.commit({("t", 0): 1, ("t", 1): offset})  # type: ignore[dict-item]
+        assert not cluster.group("g").offsets
 
 
-def test_a_rejected_commit_names_the_partitions() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with member(client, commit="manual") as consumer:
-            await consumer.wait_for_assignment(60)
-            cluster.script(ApiKey.OFFSET_COMMIT, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-            with pytest.raises(TopicNotFoundError, match=r"group 'g'.* nowhere-3"):
-                await consumer.commit({("nowhere", 3): 1})
-
-    run(body)
+async def test_a_rejected_commit_names_the_partitions() -> None:
+    async with connected() as (cluster, client), member(client, commit="manual") as consumer:
+        await consumer.wait_for_assignment(60)
+        cluster.script(ApiKey.OFFSET_COMMIT, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+        with pytest.raises(TopicNotFoundError, match=r"group 'g'.* nowhere-3"):
+            await consumer.commit({("nowhere", 3): 1})
 
 
 @pytest.mark.parametrize(
     "code", [ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.OFFSET_METADATA_TOO_LARGE]
 )
-def test_a_failed_commit_does_not_end_the_membership(code: ErrorCode) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_failed_commit_does_not_end_the_membership(code: ErrorCode) -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
         async with member(client, commit="manual") as consumer:
             await consumer.next_batch()
@@ -63,11 +57,9 @@ def test_a_failed_commit_does_not_end_the_membership(code: ErrorCode) -> None:
                 await consumer.commit(timeout=0.2)
             await drain(consumer, [], 30)
 
-    run(body)
 
-
-def test_a_coordinators_error_is_reported_rather_than_a_final_timeout() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_coordinators_error_is_reported_rather_than_a_final_timeout() -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
         async with member(client, commit="manual") as consumer:
             await consumer.next_batch()
@@ -85,13 +77,13 @@ def test_a_coordinators_error_is_reported_rather_than_a_final_timeout() -> None:
             for api in (ApiKey.OFFSET_COMMIT, ApiKey.FIND_COORDINATOR):
                 cluster._scripts[api].clear()
 
-    run(body)
 
-
-def test_a_deleted_topic_delays_neither_commits_nor_rebalances() -> None:
+async def test_a_deleted_topic_delays_neither_commits_nor_rebalances() -> None:
     """Its offsets are neither retried for ever, nor do they end the consumer."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(options=ClientOptions(request_timeout=60.0, topic_grace=0.05)) as (
+        cluster,
+        client,
+    ):
         cluster.add_topic("gone").partitions[0].append(encode_batch([b"x"], timestamps=1000))
         fill(cluster, 10)
         settings = {"group": "g", "offset_reset": "earliest", "heartbeat_interval": 0.02}
@@ -105,14 +97,11 @@ def test_a_deleted_topic_delays_neither_commits_nor_rebalances() -> None:
                     await asyncio.gather(*(c.next_batch(timeout=0.02) for c in (first, second)))
                 await committed(cluster, 20, *T)
 
-    run(body, options=ClientOptions(request_timeout=60.0, topic_grace=0.05))
-
 
 @pytest.mark.parametrize("by_record", [True, False])
-def test_a_fenced_member_returns_no_more_records(by_record: bool) -> None:
+async def test_a_fenced_member_returns_no_more_records(by_record: bool) -> None:
     """Prefetched records belong to another member, which may have processed them already."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 100)
         settings = {"instance_id": "one", "commit": "manual", "heartbeat_interval": 5.0}
         old = member(client, **settings)
@@ -127,8 +116,6 @@ def test_a_fenced_member_returns_no_more_records(by_record: bool) -> None:
                     await (anext(old) if by_record else old.next_batch(timeout=60))
             await old.close()
 
-    run(body)
-
 
 @pytest.mark.parametrize(
     ("options", "says"),
@@ -142,15 +129,12 @@ def test_a_fenced_member_returns_no_more_records(by_record: bool) -> None:
         ({"on_lost": "x"}, "on_lost is a function"),
     ],
 )
-def test_arguments_are_checked_before_anything_is_sent(
+async def test_arguments_are_checked_before_anything_is_sent(
     options: dict[str, object], says: str
 ) -> None:
-    async def main() -> None:
-        async with AsyncClient("127.0.0.1:1") as client:
-            with pytest.raises((ValueError, TypeError), match=says):
-                member(client, **options)
-            for topics in ([["py"]], [b"py"]):
-                with pytest.raises(TypeError, match="topic"):
-                    client.consumer(*topics)  # type: ignore[arg-type]
-
-    asyncio.run(main())
+    async with AsyncClient("127.0.0.1:1") as client:
+        with pytest.raises((ValueError, TypeError), match=says):
+            member(client, **options)
+        for topics in ([["py"]], [b"py"]):
+            with pytest.raises(TypeError, match="topic"):
+                client.consumer(*topics)  # type: ignore[arg-type]

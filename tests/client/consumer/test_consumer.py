@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 
 import pytest
 
@@ -34,23 +35,20 @@ from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.schema import Message
 from pegel.types import TopicPartition
 
-Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 OPTIONS = ClientOptions(request_timeout=2.0, connect_timeout=2.0, topic_grace=0.05, stall=0.05)
 T0 = TopicPartition("t", 0)
 
 
-def _run(body: Body, brokers: int = 1, options: ClientOptions = OPTIONS) -> None:
-    async def main() -> None:
-        async with FakeCluster(brokers) as cluster:
-            cluster.add_topic("t", partitions=brokers)
-            async with AsyncClient(
-                cluster.bootstrap, options=options, rng=random.Random(3)
-            ) as client:
-                async with asyncio.timeout(120):
-                    await body(cluster, client)
-        await assert_no_task_is_left()
-
-    asyncio.run(main())
+@asynccontextmanager
+async def connected(
+    brokers: int = 1, options: ClientOptions = OPTIONS
+) -> AsyncIterator[tuple[FakeCluster, AsyncClient]]:
+    async with FakeCluster(brokers) as cluster:
+        cluster.add_topic("t", partitions=brokers)
+        async with AsyncClient(cluster.bootstrap, options=options, rng=random.Random(3)) as client:
+            async with asyncio.timeout(120):
+                yield cluster, client
+    await assert_no_task_is_left()
 
 
 def _fill(cluster: FakeCluster, count: int, *, partition: int = 0, batch: int = 10) -> None:
@@ -73,8 +71,8 @@ def _numbers(start: int, end: int) -> list[bytes | None]:
     return [b"%d" % i for i in range(start, end)]
 
 
-def test_from_the_beginning_by_batches_and_by_records() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_from_the_beginning_by_batches_and_by_records() -> None:
+    async with connected() as (cluster, client):
         _fill(cluster, 100)
         async with client.consumer("t", offset_reset="earliest") as consumer:
             assert await _read(consumer, 100) == _numbers(0, 100)
@@ -89,34 +87,29 @@ def test_from_the_beginning_by_batches_and_by_records() -> None:
                     break
             assert got == [(i, 1000 + i, b"%d" % i) for i in range(100)]
 
-    _run(body)
 
-
-def test_an_empty_partition_counts_as_read_before_any_fetch() -> None:
+async def test_an_empty_partition_counts_as_read_before_any_fetch() -> None:
     """Otherwise a loop that reads to the end, and waits for each batch, would wait for ever."""
+    async with (
+        connected() as (_, client),
+        client.consumer("t", offset_reset="earliest") as consumer,
+    ):
+        ends = await consumer.end_offsets()
+        assert ends == {T0: 0}
+        assert consumer.reached(ends)
 
-    async def body(_cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.consumer("t", offset_reset="earliest") as consumer:
-            ends = await consumer.end_offsets()
-            assert ends == {T0: 0}
-            assert consumer.reached(ends)
 
-    _run(body)
-
-
-def test_from_the_end_only_new_records_are_returned() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_from_the_end_only_new_records_are_returned() -> None:
+    async with connected() as (cluster, client):
         _fill(cluster, 100)
         async with client.consumer("t") as consumer:
             assert await consumer.position(T0) == 100
             _fill(cluster, 10)
             assert await _read(consumer, 10) == _numbers(100, 110)
 
-    _run(body)
 
-
-def test_seeking_to_an_offset_a_time_the_beginning_and_the_end() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_seeking_to_an_offset_a_time_the_beginning_and_the_end() -> None:
+    async with connected() as (cluster, client):
         _fill(cluster, 100)
         async with client.consumer(partitions=[("t", 0)]) as consumer:
             consumer.seek(T0, 55)  # within a batch
@@ -141,12 +134,10 @@ def test_seeking_to_an_offset_a_time_the_beginning_and_the_end() -> None:
             with pytest.raises(ValueError, match="begin at 0"):
                 consumer.seek(T0, -1)
 
-    _run(body)
-
 
 @pytest.mark.parametrize(("reset", "first"), [("earliest", b"20"), ("latest", b"100")])
-def test_an_offset_out_of_range_is_reset_by_policy(reset: str, first: bytes) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_an_offset_out_of_range_is_reset_by_policy(reset: str, first: bytes) -> None:
+    async with connected() as (cluster, client):
         _fill(cluster, 100)
         cluster.topics["t"].partitions[0].log_start_offset = 20
         async with client.consumer("t", offset_reset=reset) as consumer:  # type: ignore[arg-type]
@@ -157,11 +148,9 @@ def test_an_offset_out_of_range_is_reset_by_policy(reset: str, first: bytes) -> 
             _fill(cluster, 10)
             assert (await reading)[0] == first
 
-    _run(body)
 
-
-def test_without_a_reset_policy_an_offset_out_of_range_is_an_error_until_a_seek() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_without_a_reset_policy_an_offset_out_of_range_is_an_error_until_a_seek() -> None:
+    async with connected() as (cluster, client):
         _fill(cluster, 10)
         async with client.consumer("t", offset_reset="none") as consumer:
             consumer.seek(T0, 500)
@@ -173,11 +162,9 @@ def test_without_a_reset_policy_an_offset_out_of_range_is_an_error_until_a_seek(
             consumer.seek(T0, 0)
             assert await _read(consumer, 10) == _numbers(0, 10)
 
-    _run(body)
 
-
-def test_a_partition_out_of_range_does_not_hide_the_others() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_partition_out_of_range_does_not_hide_the_others() -> None:
+    async with connected() as (cluster, client):
         await client.admin.grow_topic("t", 2)
         async with client.consumer("t", offset_reset="none") as consumer:
             consumer.seek(T0, 500)
@@ -199,14 +186,11 @@ def test_a_partition_out_of_range_does_not_hide_the_others() -> None:
                 await consumer.next_batch(timeout=60)
             assert got == _numbers(0, 10)
 
-    _run(body)
-
 
 @pytest.mark.parametrize("reset", ["earliest", "none"])
-def test_truncation_of_records_that_were_read_is_detected(reset: str) -> None:
+async def test_truncation_of_records_that_were_read_is_detected(reset: str) -> None:
     """KIP-320: after an unclean election, the old epoch ends before the consumer's position."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(brokers=2) as (cluster, client):
         _fill(cluster, 100)
         async with client.consumer("t", offset_reset=reset) as consumer:  # type: ignore[arg-type]
             consumer.seek(T0, 0)
@@ -223,8 +207,6 @@ def test_truncation_of_records_that_were_read_is_detected(reset: str) -> None:
                 assert await _read(consumer, 60) == [b"new"] * 60
                 assert await consumer.position(T0) == 120
 
-    _run(body, brokers=2)
-
 
 @pytest.mark.parametrize(
     "fault",
@@ -238,35 +220,36 @@ def test_truncation_of_records_that_were_read_is_detected(reset: str) -> None:
         ErrorCode.KAFKA_STORAGE_ERROR,
     ],
 )
-def test_temporary_errors_are_retried(fault: Fault | ErrorCode) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_temporary_errors_are_retried(fault: Fault | ErrorCode) -> None:
+    async with connected() as (cluster, client):
         _fill(cluster, 50)
         cluster.script(ApiKey.FETCH, fault, fault)
         cluster.script(ApiKey.LIST_OFFSETS, fault)
         async with client.consumer("t", offset_reset="earliest") as consumer:
             assert await _read(consumer, 50) == _numbers(0, 50)
 
-    _run(body)
+
+async def test_leader_changes_lose_and_repeat_nothing() -> None:
+    async with (
+        connected(brokers=3) as (cluster, client),
+        client.consumer("t", offset_reset="earliest", max_wait=0.05) as consumer,
+    ):
+        for round_ in range(8):
+            victim = 1 + round_ % 3
+            cluster.brokers[victim].stop()
+            for p, state in enumerate(cluster.topics["t"].partitions):
+                if state.leader == victim:
+                    cluster.move("t", p, 1 + victim % 3)
+            _fill(cluster, 20)
+            assert await _read(consumer, 20) == _numbers(20 * round_, 20 * round_ + 20)
+            await cluster.brokers[victim].start()
 
 
-def test_leader_changes_lose_and_repeat_nothing() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.consumer("t", offset_reset="earliest", max_wait=0.05) as consumer:
-            for round_ in range(8):
-                victim = 1 + round_ % 3
-                cluster.brokers[victim].stop()
-                for p, state in enumerate(cluster.topics["t"].partitions):
-                    if state.leader == victim:
-                        cluster.move("t", p, 1 + victim % 3)
-                _fill(cluster, 20)
-                assert await _read(consumer, 20) == _numbers(20 * round_, 20 * round_ + 20)
-                await cluster.brokers[victim].start()
-
-    _run(body, brokers=3)
-
-
-def test_a_hung_broker_is_left_once_another_leads() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_hung_broker_is_left_once_another_leads() -> None:
+    async with connected(brokers=2, options=ClientOptions(request_timeout=1000.0, stall=0.05)) as (
+        cluster,
+        client,
+    ):
         _fill(cluster, 10)
         consumer = client.consumer(partitions=[T0], offset_reset="earliest", max_wait=0.05)
         async with consumer:
@@ -277,11 +260,9 @@ def test_a_hung_broker_is_left_once_another_leads() -> None:
             async with asyncio.timeout(120):
                 assert await _read(consumer, 10) == _numbers(10, 20)
 
-    _run(body, brokers=2, options=ClientOptions(request_timeout=1000.0, stall=0.05))
 
-
-def test_prefetching_is_limited() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_prefetching_is_limited() -> None:
+    async with connected() as (cluster, client):
         _fill(cluster, 20_000, batch=100)
         async with client.consumer(
             "t", offset_reset="earliest", partition_fetch_bytes=4000, prefetch_bytes=10_000
@@ -300,11 +281,9 @@ def test_prefetching_is_limited() -> None:
             assert 0 < most <= 10_000 + 4000
         assert fetcher.buffered_bytes <= most
 
-    _run(body)
 
-
-def test_a_paused_partition_is_not_fetched() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_paused_partition_is_not_fetched() -> None:
+    async with connected() as (cluster, client):
         _fill(cluster, 10)
         async with client.consumer("t", offset_reset="earliest") as consumer:
             await _read(consumer, 10)
@@ -316,11 +295,9 @@ def test_a_paused_partition_is_not_fetched() -> None:
             consumer.resume(T0)
             assert len(await _read(consumer, 10 - got)) == 10 - got
 
-    _run(body)
 
-
-def test_a_recreated_topic_is_read_from_its_beginning() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_recreated_topic_is_read_from_its_beginning() -> None:
+    async with connected() as (cluster, client):
         _fill(cluster, 100)
         async with client.consumer("t", offset_reset="latest") as consumer:
             consumer.seek(T0, 0)
@@ -329,39 +306,36 @@ def test_a_recreated_topic_is_read_from_its_beginning() -> None:
             _fill(cluster, 30)
             assert await _read(consumer, 30) == _numbers(0, 30)
 
-    _run(body)
 
-
-def test_a_recreated_topic_is_read_although_another_caller_gave_it_up() -> None:
+async def test_a_recreated_topic_is_read_although_another_caller_gave_it_up() -> None:
     """A failed send to the missing topic must not end the search for all consumers of the
     client."""
+    async with (
+        connected() as (cluster, client),
+        client.consumer("t", offset_reset="earliest") as consumer,
+    ):
+        _fill(cluster, 10)
+        await _read(consumer, 10)
+        del cluster.topics["t"]
+        await client._cluster.metadata.refresh()
+        with pytest.raises(TopicNotFoundError):
+            await client.send("t", b"x")
+        cluster.add_topic("t")
+        _fill(cluster, 20)
+        async with asyncio.timeout(120):
+            assert await _read(consumer, 20) == _numbers(0, 20)
 
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.consumer("t", offset_reset="earliest") as consumer:
-            _fill(cluster, 10)
-            await _read(consumer, 10)
-            del cluster.topics["t"]
-            await client._cluster.metadata.refresh()
-            with pytest.raises(TopicNotFoundError):
-                await client.send("t", b"x")
-            cluster.add_topic("t")
-            _fill(cluster, 20)
-            async with asyncio.timeout(120):
-                assert await _read(consumer, 20) == _numbers(0, 20)
 
-    _run(body)
-
-
-def test_new_partitions_are_read_from_their_beginning() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.consumer("t") as consumer:
-            await consumer.position(T0)
-            await client.admin.grow_topic("t", 3)
-            _fill(cluster, 10, partition=2)
-            assert await _read(consumer, 10) == _numbers(0, 10)
-            assert len(consumer.assignment) == 3
-
-    _run(body, options=ClientOptions(metadata_max_age=0.05))
+async def test_new_partitions_are_read_from_their_beginning() -> None:
+    async with (
+        connected(options=ClientOptions(metadata_max_age=0.05)) as (cluster, client),
+        client.consumer("t") as consumer,
+    ):
+        await consumer.position(T0)
+        await client.admin.grow_topic("t", 3)
+        _fill(cluster, 10, partition=2)
+        assert await _read(consumer, 10) == _numbers(0, 10)
+        assert len(consumer.assignment) == 3
 
 
 def _answer(data: PartitionData) -> Callable[[FakeBroker, Message, int], Message]:
@@ -373,8 +347,9 @@ def _answer(data: PartitionData) -> Callable[[FakeBroker, Message, int], Message
     return script
 
 
-def test_aborted_transactions_are_skipped() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_aborted_transactions_are_skipped() -> None:
+    async with connected() as (cluster, client):
+
         def batch(value: bytes, offset: int, producer_id: int) -> bytes:
             return bytes(
                 encode_batch(
@@ -430,11 +405,9 @@ def test_aborted_transactions_are_skipped() -> None:
             assert await consumer.next_batch(timeout=0.03) is None
             assert consumer.reached({T0: 6})
 
-    _run(body)
 
-
-def test_a_corrupt_record_is_an_error_with_its_position() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_corrupt_record_is_an_error_with_its_position() -> None:
+    async with connected() as (cluster, client):
         _fill(cluster, 20)
         log = cluster.topics["t"].partitions[0]
         header, data = log.batches[0]
@@ -445,11 +418,9 @@ def test_a_corrupt_record_is_an_error_with_its_position() -> None:
             consumer.seek(T0, 10)
             assert await _read(consumer, 10) == _numbers(10, 20)
 
-    _run(body)
 
-
-def test_permanent_errors_are_raised() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_permanent_errors_are_raised() -> None:
+    async with connected() as (cluster, client):
         cluster.script(ApiKey.FETCH, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         async with client.consumer("t", offset_reset="earliest") as consumer:
             with pytest.raises(AuthorizationError):
@@ -467,33 +438,29 @@ def test_permanent_errors_are_raised() -> None:
         with pytest.raises(ValueError, match="topics"):
             client.consumer()
 
-    _run(body)
 
-
-def test_a_waiting_call_can_be_cancelled_and_ends_with_close() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.consumer("t", offset_reset="earliest") as consumer:
-            waiting = asyncio.create_task(consumer.next_batch())
-            while not cluster.requests(FetchRequest):
-                await asyncio.sleep(0)
-            waiting.cancel()
-            await asyncio.wait([waiting])
-            _fill(cluster, 10)
-            assert await _read(consumer, 10) == _numbers(0, 10)
-            waiting = asyncio.create_task(consumer.next_batch())
+async def test_a_waiting_call_can_be_cancelled_and_ends_with_close() -> None:
+    async with (
+        connected() as (cluster, client),
+        client.consumer("t", offset_reset="earliest") as consumer,
+    ):
+        waiting = asyncio.create_task(consumer.next_batch())
+        while not cluster.requests(FetchRequest):
             await asyncio.sleep(0)
-            await consumer.close()
-            with pytest.raises(ClosedError):
-                await waiting
+        waiting.cancel()
+        await asyncio.wait([waiting])
+        _fill(cluster, 10)
+        assert await _read(consumer, 10) == _numbers(0, 10)
+        waiting = asyncio.create_task(consumer.next_batch())
+        await asyncio.sleep(0)
+        await consumer.close()
+        with pytest.raises(ClosedError):
+            await waiting
 
-    _run(body)
 
-
-def test_old_brokers_get_requests_in_their_versions() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_old_brokers_get_requests_in_their_versions() -> None:
+    async with connected() as (cluster, client):
         cluster.versions |= {ApiKey.FETCH: 4, ApiKey.METADATA: 5, ApiKey.LIST_OFFSETS: 1}
         _fill(cluster, 10)
         async with client.consumer("t", offset_reset="earliest") as consumer:
             assert await _read(consumer, 10) == _numbers(0, 10)
-
-    _run(body)

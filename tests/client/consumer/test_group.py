@@ -6,7 +6,8 @@ import asyncio
 import random
 import threading
 import time
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from dataclasses import replace
 
 import pytest
@@ -29,25 +30,20 @@ from pegel.protocol.record_batch import encode_batch
 from pegel.types import CommittedOffset, TopicPartition
 from tests.client.sync.served import served
 
-Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 OPTIONS = ClientOptions(request_timeout=2.0, connect_timeout=2.0, topic_grace=0.05, stall=0.05)
 T = [TopicPartition("t", i) for i in range(4)]
 
 
-def run(
-    body: Body, brokers: int = 1, partitions: int = 4, options: ClientOptions = OPTIONS
-) -> None:
-    async def main() -> None:
-        async with FakeCluster(brokers) as cluster:
-            cluster.add_topic("t", partitions=partitions)
-            async with AsyncClient(
-                cluster.bootstrap, options=options, rng=random.Random(3)
-            ) as client:
-                async with asyncio.timeout(120):
-                    await body(cluster, client)
-        await assert_no_task_is_left()
-
-    asyncio.run(main())
+@asynccontextmanager
+async def connected(
+    brokers: int = 1, partitions: int = 4, options: ClientOptions = OPTIONS
+) -> AsyncIterator[tuple[FakeCluster, AsyncClient]]:
+    async with FakeCluster(brokers) as cluster:
+        cluster.add_topic("t", partitions=partitions)
+        async with AsyncClient(cluster.bootstrap, options=options, rng=random.Random(3)) as client:
+            async with asyncio.timeout(120):
+                yield cluster, client
+    await assert_no_task_is_left()
     assert not [t for t in threading.enumerate() if t.name == "pegel-heartbeats"]
 
 
@@ -80,8 +76,8 @@ async def committed(cluster: FakeCluster, end: int, *partitions: TopicPartition)
         await asyncio.sleep(0.005)
 
 
-def test_a_consumer_commits_and_continues_where_it_stopped() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_consumer_commits_and_continues_where_it_stopped() -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 20)
         seen: list[bytes | None] = []
         async with member(client) as consumer:
@@ -97,11 +93,9 @@ def test_a_consumer_commits_and_continues_where_it_stopped() -> None:
             await drain(consumer, again, 40)
         assert len(set(seen + again)) == 120
 
-    run(body)
 
-
-def test_a_batch_whose_processing_failed_is_not_committed() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_batch_whose_processing_failed_is_not_committed() -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
 
         async def work() -> None:
@@ -116,11 +110,9 @@ def test_a_batch_whose_processing_failed_is_not_committed() -> None:
             await consumer.next_batch()
         assert not cluster.group("g").offsets  # the loop did not continue
 
-    run(body)
 
-
-def test_reading_single_records_commits_the_completed_ones() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_reading_single_records_commits_the_completed_ones() -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
         async with member(client) as consumer:
             got = [await anext(consumer) for _ in range(13)]
@@ -132,15 +124,12 @@ def test_reading_single_records_commits_the_completed_ones() -> None:
         assert [r for r in rest if r in got] == got[-1:]
         assert len({r.value for r in got + rest}) == 40
 
-    run(body)
 
-
-def test_a_slow_loop_over_records_commits_before_its_batch_ends(
+async def test_a_slow_loop_over_records_commits_before_its_batch_ends(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr("pegel.consumer.consumer._COMMIT_INTERVAL", 0.01)
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
         async with member(client) as consumer:
             for done in range(6):  # each time with a record in hand
@@ -153,11 +142,9 @@ def test_a_slow_loop_over_records_commits_before_its_batch_ends(
                 assert max(o for o, _, _ in cluster.group("g").offsets.values()) == 6
                 break
 
-    run(body)
 
-
-def test_partitions_move_between_two_members_without_gaps() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_partitions_move_between_two_members_without_gaps() -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 20)
         first: list[bytes | None] = []
         second: list[bytes | None] = []
@@ -180,12 +167,10 @@ def test_partitions_move_between_two_members_without_gaps() -> None:
             await drain(one, first, 140)
         assert len(first + second) == len(set(first + second)) == 160
 
-    run(body)
-
 
 @pytest.mark.parametrize("assignor", ["range", "roundrobin", "sticky"])
-def test_eager_members_revoke_all_partitions_before_they_join(assignor: str) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_eager_members_revoke_all_partitions_before_they_join(assignor: str) -> None:
+    async with connected() as (_, client):
         events: list[tuple[str, int]] = []
         hooks = {
             "on_assigned": lambda ps: events.append(("+", len(ps))),
@@ -200,35 +185,29 @@ def test_eager_members_revoke_all_partitions_before_they_join(assignor: str) -> 
                 assert len(await waiting) == 2
         assert events[:3] == [("+", 4), ("-", 4), ("+", 2)]
 
-    run(body)
 
-
-def test_a_program_may_still_name_a_partition_that_the_group_has_taken_away() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with member(client) as one:
-            while len(one.assignment) != 4:
+async def test_a_program_may_still_name_a_partition_that_the_group_has_taken_away() -> None:
+    async with connected() as (cluster, client), member(client) as one:
+        while len(one.assignment) != 4:
+            await one.next_batch(timeout=0.02)
+        async with member(client) as two:
+            reading = asyncio.create_task(two.next_batch())
+            while len(one.assignment) != 2:
                 await one.next_batch(timeout=0.02)
-            async with member(client) as two:
-                reading = asyncio.create_task(two.next_batch())
-                while len(one.assignment) != 2:
-                    await one.next_batch(timeout=0.02)
-                for gone in set(T) - set(one.assignment):
-                    one.pause(gone)
-                    one.seek(gone, 0)
-                    one.resume(gone)
-                    assert one.lag(gone) is None
-                with pytest.raises(KeyError, match="t-9 is not assigned"):
-                    one.resume(("t", 9))
-                fill(cluster, 10)
-                assert await reading is not None
-
-    run(body)
+            for gone in set(T) - set(one.assignment):
+                one.pause(gone)
+                one.seek(gone, 0)
+                one.resume(gone)
+                assert one.lag(gone) is None
+            with pytest.raises(KeyError, match="t-9 is not assigned"):
+                one.resume(("t", 9))
+            fill(cluster, 10)
+            assert await reading is not None
 
 
-def test_partitions_are_revoked_between_two_records() -> None:
+async def test_partitions_are_revoked_between_two_records() -> None:
     """Even within a large batch: slow processing must not delay the whole group."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 1000, batch=1000)
         async with member(client) as one:
             seen = [await anext(one) for _ in range(5)]
@@ -246,8 +225,6 @@ def test_partitions_are_revoked_between_two_records() -> None:
                 mine = {r.value for r in seen}
                 # The next owner continues at the record where this one stopped.
                 assert not mine & set(other)
-
-    run(body)
 
 
 def test_heartbeats_continue_while_the_event_loop_is_blocked() -> None:
@@ -268,8 +245,8 @@ def test_heartbeats_continue_while_the_event_loop_is_blocked() -> None:
         asyncio.run(main(cluster))
 
 
-def test_a_member_that_exceeds_the_poll_interval_leaves_the_group() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_member_that_exceeds_the_poll_interval_leaves_the_group() -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 20)
         lost: list[TopicPartition] = []
         async with member(client, max_poll_interval=0.1, on_lost=lost.extend) as consumer:
@@ -281,11 +258,9 @@ def test_a_member_that_exceeds_the_poll_interval_leaves_the_group() -> None:
             assert not cluster.group("g").offsets  # too late to commit the first batch
             assert len(await consumer.wait_for_assignment(60)) == 4
 
-    run(body)
 
-
-def test_a_new_member_waits_for_its_partitions_before_it_looks_up_their_offsets() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_new_member_waits_for_its_partitions_before_it_looks_up_their_offsets() -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
         async with member(client) as consumer:
             assert not consumer.reached({})
@@ -295,27 +270,22 @@ def test_a_new_member_waits_for_its_partitions_before_it_looks_up_their_offsets(
             await consumer.seek_to_end()
             assert consumer.reached(ends)
 
-    run(body)
+
+async def test_a_call_beside_a_waiting_reader_does_not_make_it_absent() -> None:
+    async with connected() as (cluster, client), member(client, max_poll_interval=0.1) as consumer:
+        reading = asyncio.create_task(consumer.next_batch())
+        await asyncio.sleep(0)
+        assert len(await consumer.wait_for_assignment(60)) == 4
+        before = len(cluster.requests(HeartbeatRequest))
+        while len(cluster.requests(HeartbeatRequest)) < before + 10:
+            assert not cluster.requests(LeaveGroupRequest)
+            await asyncio.sleep(0.01)
+        fill(cluster, 10)
+        assert await reading is not None
 
 
-def test_a_call_beside_a_waiting_reader_does_not_make_it_absent() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with member(client, max_poll_interval=0.1) as consumer:
-            reading = asyncio.create_task(consumer.next_batch())
-            await asyncio.sleep(0)
-            assert len(await consumer.wait_for_assignment(60)) == 4
-            before = len(cluster.requests(HeartbeatRequest))
-            while len(cluster.requests(HeartbeatRequest)) < before + 10:
-                assert not cluster.requests(LeaveGroupRequest)
-                await asyncio.sleep(0.01)
-            fill(cluster, 10)
-            assert await reading is not None
-
-    run(body)
-
-
-def test_commits_of_a_removed_member_fail() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_commits_of_a_removed_member_fail() -> None:
+    async with connected(partitions=1) as (cluster, client):
         fill(cluster, 10)
         async with member(client, commit="manual", heartbeat_interval=5.0) as consumer:
             await consumer.next_batch()
@@ -330,13 +300,10 @@ def test_commits_of_a_removed_member_fail() -> None:
             assert not caught.value.retriable
             assert await consumer.wait_for_assignment(60) == T[:1]  # and it is a member again
 
-    run(body, partitions=1)
 
-
-def test_cancelling_close_leaves_no_member_behind() -> None:
+async def test_cancelling_close_leaves_no_member_behind() -> None:
     """The last commit is in progress then; the member must not continue in the background."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
         cluster.script(ApiKey.OFFSET_COMMIT, *[Fault.SILENCE] * 10)
         consumer = member(client)
@@ -347,11 +314,9 @@ def test_cancelling_close_leaves_no_member_behind() -> None:
         await asyncio.wait([closing])
         assert closing.cancelled()
 
-    run(body)
 
-
-def test_a_static_member_returns_to_its_partitions_and_fences_its_double() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_static_member_returns_to_its_partitions_and_fences_its_double() -> None:
+    async with connected() as (cluster, client):
         async with member(client, instance_id="one") as consumer:
             await consumer.wait_for_assignment(60)
         assert len(cluster.group("g").members) == 1  # closed, but still a member
@@ -365,11 +330,9 @@ def test_a_static_member_returns_to_its_partitions_and_fences_its_double() -> No
             assert caught.value.code is ErrorCode.FENCED_INSTANCE_ID
             await old.close()
 
-    run(body)
 
-
-def test_commit_modes() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_commit_modes() -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
         seen: list[bytes | None] = []
         async with member(client, commit="manual") as consumer:
@@ -387,11 +350,9 @@ def test_commit_modes() -> None:
                 await consumer.commit()
         assert cluster.group("g").offsets == {T[2]: (5, -1, ""), T[3]: (6, 0, "note")}
 
-    run(body)
 
-
-def test_a_rebalance_callback_can_seek_and_its_errors_are_raised() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_rebalance_callback_can_seek_and_its_errors_are_raised() -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
         found: list[Consumer] = []
 
@@ -412,11 +373,9 @@ def test_a_rebalance_callback_can_seek_and_its_errors_are_raised() -> None:
             with pytest.raises(ZeroDivisionError, match="in the hook"):
                 await consumer.next_batch()
 
-    run(body)
 
-
-def test_manually_assigned_partitions_commit_to_the_group() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_manually_assigned_partitions_commit_to_the_group() -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
         async with client.consumer(
             partitions=[("t", 1)], group="g", offset_reset="earliest"
@@ -432,21 +391,16 @@ def test_manually_assigned_partitions_commit_to_the_group() -> None:
             assert batch is not None
             assert batch.offsets[0] == 10
 
-    run(body)
+
+async def test_without_an_offset_and_a_reset_policy_there_is_an_error() -> None:
+    async with connected() as (_, client), member(client, offset_reset="none") as consumer:
+        for _ in range(3):  # as often as one asks
+            with pytest.raises(NoOffsetError, match="t-"):
+                await consumer.next_batch()
 
 
-def test_without_an_offset_and_a_reset_policy_there_is_an_error() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with member(client, offset_reset="none") as consumer:
-            for _ in range(3):  # as often as one asks
-                with pytest.raises(NoOffsetError, match="t-"):
-                    await consumer.next_batch()
-
-    run(body)
-
-
-def test_the_coordinator_moves_hangs_and_dies() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_the_coordinator_moves_hangs_and_dies() -> None:
+    async with connected(brokers=2) as (cluster, client):
         fill(cluster, 10)
         async with member(client) as consumer:
             seen: list[bytes | None] = []
@@ -468,11 +422,9 @@ def test_the_coordinator_moves_hangs_and_dies() -> None:
             assert len(set(seen)) == 120
             assert cluster.group("g").generation == 1  # no member had to rejoin
 
-    run(body, brokers=2)
 
-
-def test_members_recover_from_any_error_of_a_request() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_members_recover_from_any_error_of_a_request() -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
         later = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
         cluster.script(ApiKey.FIND_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE, Fault.DROP)
@@ -500,11 +452,9 @@ def test_members_recover_from_any_error_of_a_request() -> None:
                 batch = await consumer.next_batch(timeout=0.05)
                 seen.update(batch.values if batch is not None else ())
 
-    run(body)
 
-
-def test_permanent_errors_of_the_group_are_raised() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_permanent_errors_of_the_group_are_raised() -> None:
+    async with connected() as (cluster, client):
         cluster.script(ApiKey.JOIN_GROUP, ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
         async with member(client) as consumer:
             with pytest.raises(GroupError, match=r"cooperative-sticky.*assignors="):
@@ -514,22 +464,17 @@ def test_permanent_errors_of_the_group_are_raised() -> None:
             async with member(client) as consumer:
                 await consumer.wait_for_assignment(0.2)
 
-    run(body)
+
+async def test_new_partitions_are_assigned() -> None:
+    async with connected() as (_, client), member(client) as consumer:
+        assert len(await consumer.wait_for_assignment(60)) == 4
+        await client.admin.grow_topic("t", 6)
+        while len(consumer.assignment) != 6:
+            await consumer.next_batch(timeout=0.05)
 
 
-def test_new_partitions_are_assigned() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with member(client) as consumer:
-            assert len(await consumer.wait_for_assignment(60)) == 4
-            await client.admin.grow_topic("t", 6)
-            while len(consumer.assignment) != 6:
-                await consumer.next_batch(timeout=0.05)
-
-    run(body)
-
-
-def test_batches_are_committed_with_one_commit_at_a_time() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_batches_are_committed_with_one_commit_at_a_time() -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 1000)
         async with member(client) as consumer:
             await drain(consumer, [], 4000)
@@ -548,15 +493,12 @@ def test_batches_are_committed_with_one_commit_at_a_time() -> None:
             ]
             assert offsets == sorted(offsets)
 
-    run(body)
 
-
-def test_a_commit_rejected_during_a_rebalance_is_repeated_in_the_next_generation() -> None:
+async def test_a_commit_rejected_during_a_rebalance_is_repeated_in_the_next_generation() -> None:
     """Cooperative members continue to read while they rejoin. If the group is ahead of a commit,
     the coordinator rejects it; the offset must not stay uncommitted until the partition's next
     batch."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(options=replace(OPTIONS, request_timeout=60.0)) as (cluster, client):
         fill(cluster, 10)
         async with member(client) as consumer:
             await drain(consumer, [], 40)
@@ -577,14 +519,13 @@ def test_a_commit_rejected_during_a_rebalance_is_repeated_in_the_next_generation
             await consumer.next_batch(timeout=0.01)
             await committed(cluster, 20, *T)
 
-    run(body, options=replace(OPTIONS, request_timeout=60.0))
-
 
 @pytest.mark.parametrize("code", [ErrorCode.ILLEGAL_GENERATION, ErrorCode.REBALANCE_IN_PROGRESS])
-def test_errors_of_manual_commits_during_a_rebalance_are_not_retriable(code: ErrorCode) -> None:
+async def test_errors_of_manual_commits_during_a_rebalance_are_not_retriable(
+    code: ErrorCode,
+) -> None:
     """By then the partition may belong to another member, and the same offsets would rewind it."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
         async with member(client, commit="manual") as consumer:
             await consumer.next_batch()
@@ -600,5 +541,3 @@ def test_errors_of_manual_commits_during_a_rebalance_are_not_retriable(code: Err
                 await consumer.commit()
             assert caught.value.code is code
             assert not caught.value.retriable
-
-    run(body)

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import re
 import time
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from dataclasses import replace
 
 import pytest
@@ -22,27 +24,35 @@ from pegel.protocol.messages.consumer_group_heartbeat import (
 )
 from pegel.protocol.messages.join_group import JoinGroupRequest
 from pegel.types import TopicPartition
-from tests.client.consumer.test_group import OPTIONS, Body, T, committed, drain, fill, member
-from tests.client.consumer.test_group import run as run_classic
+from tests.client.consumer.test_group import (
+    OPTIONS,
+    T,
+    committed,
+    connected,
+    drain,
+    fill,
+    member,
+)
 from tests.client.sync.served import served
 
 LOOKING = replace(OPTIONS, metadata_max_age=0.02)  # checks for new topics all the time
 
 
-def run(body: Body, partitions: int = 4) -> None:
-    async def on_new_brokers(cluster: FakeCluster, client: AsyncClient) -> None:
+@asynccontextmanager
+async def connected_to_new_brokers(
+    partitions: int = 4,
+) -> AsyncIterator[tuple[FakeCluster, AsyncClient]]:
+    async with connected(partitions=partitions) as (cluster, client):
         cluster.group_version = 1
-        await body(cluster, client)
-
-    run_classic(on_new_brokers, partitions=partitions)
+        yield cluster, client
 
 
 def beats(cluster: FakeCluster) -> list[ConsumerGroupHeartbeatRequest]:
     return [r for _, r in cluster.log if isinstance(r, ConsumerGroupHeartbeatRequest)]
 
 
-def test_a_consumer_commits_leaves_and_continues_where_it_stopped() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_consumer_commits_leaves_and_continues_where_it_stopped() -> None:
+    async with connected_to_new_brokers() as (cluster, client):
         fill(cluster, 20)
         seen: list[bytes | None] = []
         async with member(client) as consumer:
@@ -58,11 +68,9 @@ def test_a_consumer_commits_leaves_and_continues_where_it_stopped() -> None:
         assert len(set(seen)) == 120
         assert not cluster.requests(JoinGroupRequest)
 
-    run(body)
 
-
-def test_a_new_member_takes_only_its_share() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_new_member_takes_only_its_share() -> None:
+    async with connected_to_new_brokers() as (cluster, client):
         fill(cluster, 20)
         first: list[bytes | None] = []
         second: list[bytes | None] = []
@@ -83,8 +91,6 @@ def test_a_new_member_takes_only_its_share() -> None:
                 await one.next_batch(timeout=0.02)
         assert len(first + second) == len(set(first + second)) == 120
 
-    run(body)
-
 
 @pytest.mark.parametrize(
     "options",
@@ -96,17 +102,15 @@ def test_a_new_member_takes_only_its_share() -> None:
     ],
     ids=str,
 )
-def test_features_of_the_classic_protocol_select_it(options: dict[str, object]) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_features_of_the_classic_protocol_select_it(options: dict[str, object]) -> None:
+    async with connected_to_new_brokers() as (cluster, client):
         async with member(client, **options) as consumer:
             assert len(await consumer.wait_for_assignment(60)) == 4
         assert not beats(cluster)
 
-    run(body)
 
-
-def test_older_brokers_get_the_classic_protocol() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_older_brokers_get_the_classic_protocol() -> None:
+    async with connected() as (cluster, client):
         async with member(client) as consumer:
             assert len(await consumer.wait_for_assignment(60)) == 4
         assert not beats(cluster)
@@ -117,11 +121,9 @@ def test_older_brokers_get_the_classic_protocol() -> None:
             with pytest.raises(GroupError, match="do not offer the consumer protocol"):
                 await consumer.wait_for_assignment(60)
 
-    run_classic(body)
 
-
-def test_a_group_that_cannot_be_migrated_is_joined_with_its_own_protocol() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_group_that_cannot_be_migrated_is_joined_with_its_own_protocol() -> None:
+    async with connected_to_new_brokers() as (cluster, client):
         cluster.script(ApiKey.CONSUMER_GROUP_HEARTBEAT, ErrorCode.GROUP_ID_NOT_FOUND)
         async with member(client) as consumer:
             assert len(await consumer.wait_for_assignment(60)) == 4
@@ -132,13 +134,10 @@ def test_a_group_that_cannot_be_migrated_is_joined_with_its_own_protocol() -> No
             with pytest.raises(GroupError, match="cannot be migrated"):
                 await consumer.next_batch()
 
-    run(body)
 
-
-def test_more_partitions_than_fit_into_a_heartbeat(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_more_partitions_than_fit_into_a_heartbeat(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(codec.MORE_REQUEST_ELEMENTS, ApiKey.CONSUMER_GROUP_HEARTBEAT, 1)
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected_to_new_brokers() as (cluster, client):
         async with member(client) as consumer:
             assert len(await consumer.wait_for_assignment(60)) == 4
             assert cluster.group("g").members
@@ -147,13 +146,10 @@ def test_more_partitions_than_fit_into_a_heartbeat(monkeypatch: pytest.MonkeyPat
             with pytest.raises(GroupError, match="more topics and partitions than Pegel accepts"):
                 await consumer.next_batch()
 
-    run(body)
 
-
-def test_a_lost_response_does_not_cost_a_member_its_partitions() -> None:
+async def test_a_lost_response_does_not_cost_a_member_its_partitions() -> None:
     """The coordinator has advanced the member's epoch, which the member does not know."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected_to_new_brokers() as (cluster, client):
         lost: list[TopicPartition] = []
         async with member(client, on_lost=lost.extend) as one:
             await one.wait_for_assignment(60)
@@ -167,11 +163,9 @@ def test_a_lost_response_does_not_cost_a_member_its_partitions() -> None:
             assert sorted(one.assignment) == T
         assert not lost
 
-    run(body)
 
-
-def test_a_commit_with_the_previous_epoch_is_repeated() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_commit_with_the_previous_epoch_is_repeated() -> None:
+    async with connected_to_new_brokers(partitions=1) as (cluster, client):
         fill(cluster, 10)
         async with member(client, commit="manual", heartbeat_interval=30.0) as consumer:
             await consumer.next_batch()
@@ -186,11 +180,9 @@ def test_a_commit_with_the_previous_epoch_is_repeated() -> None:
             await consumer.commit()
             assert list(cluster.group("g").offsets.values()) == [(10, 0, "")]
 
-    run(body, partitions=1)
 
-
-def test_commits_of_a_removed_member_fail() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_commits_of_a_removed_member_fail() -> None:
+    async with connected_to_new_brokers(partitions=1) as (cluster, client):
         fill(cluster, 10)
         lost: list[TopicPartition] = []
         async with member(
@@ -204,8 +196,6 @@ def test_commits_of_a_removed_member_fail() -> None:
             assert caught.value.code is ErrorCode.UNKNOWN_MEMBER_ID
             assert await consumer.next_batch() is not None  # a member again, from the beginning
             assert lost == T[:1]
-
-    run(body, partitions=1)
 
 
 def test_heartbeats_continue_while_the_event_loop_is_blocked() -> None:
@@ -227,8 +217,8 @@ def test_heartbeats_continue_while_the_event_loop_is_blocked() -> None:
         asyncio.run(main(cluster))
 
 
-def test_a_member_that_exceeds_the_poll_interval_leaves_the_group() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_member_that_exceeds_the_poll_interval_leaves_the_group() -> None:
+    async with connected_to_new_brokers() as (cluster, client):
         fill(cluster, 20)
         lost: list[TopicPartition] = []
         async with member(client, max_poll_interval=0.1, on_lost=lost.extend) as consumer:
@@ -240,25 +230,20 @@ def test_a_member_that_exceeds_the_poll_interval_leaves_the_group() -> None:
             assert not cluster.group("g").offsets  # too late to commit the first batch
             assert len(await consumer.wait_for_assignment(60)) == 4
 
-    run(body)
 
-
-def test_a_static_member_waits_until_its_predecessor_has_left() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_static_member_waits_until_its_predecessor_has_left() -> None:
+    async with connected_to_new_brokers() as (cluster, client):
         cluster.script(ApiKey.CONSUMER_GROUP_HEARTBEAT, *[ErrorCode.UNRELEASED_INSTANCE_ID] * 3)
         async with member(client, instance_id="one", group_protocol="consumer") as consumer:
             assert len(await consumer.wait_for_assignment(60)) == 4
         assert beats(cluster)[-1].member_epoch == -2  # it is still a member
 
-    run(body)
-
 
 @pytest.mark.parametrize("version", [0, 1], ids=["classic", "consumer"])
 @pytest.mark.parametrize("pattern", ["^t[a-z]", re.compile("T[a-z]", re.IGNORECASE)], ids=str)
-def test_topics_that_match_a_pattern(version: int, pattern: str | re.Pattern[str]) -> None:
+async def test_topics_that_match_a_pattern(version: int, pattern: str | re.Pattern[str]) -> None:
     """Including those that are created later."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(options=LOOKING) as (cluster, client):
         cluster.group_version = version
         cluster.add_topic("tee", partitions=2)
         options = {"group": "g", "offset_reset": "earliest", "heartbeat_interval": 0.02}
@@ -273,8 +258,6 @@ def test_topics_that_match_a_pattern(version: int, pattern: str | re.Pattern[str
             assert sorted(consumer.assignment) == [TopicPartition("tea", 0), *expected]
         assert bool(beats(cluster)) == bool(version)
 
-    run_classic(body, options=LOOKING)
-
 
 @pytest.mark.parametrize("pattern", ["^te{,2}", re.compile("t e", re.VERBOSE)], ids=str)
 def test_patterns_with_another_meaning_in_re2(pattern: str | re.Pattern[str]) -> None:
@@ -284,25 +267,23 @@ def test_patterns_with_another_meaning_in_re2(pattern: str | re.Pattern[str]) ->
     assert "(?x:" in expression
 
 
-def test_a_pattern_without_a_group() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.consumer("^x", "t") as consumer:
-            assert consumer.assignment == T
-            cluster.add_topic("x1")
-            while len(consumer.assignment) < 5:
-                await consumer.next_batch(timeout=0.01)
-            del cluster.topics["x1"]
-            while len(consumer.assignment) > 4:
-                await consumer.next_batch(timeout=0.01)
+async def test_a_pattern_without_a_group() -> None:
+    async with (
+        connected(options=LOOKING) as (cluster, client),
+        client.consumer("^x", "t") as consumer,
+    ):
+        assert consumer.assignment == T
+        cluster.add_topic("x1")
+        while len(consumer.assignment) < 5:
+            await consumer.next_batch(timeout=0.01)
+        del cluster.topics["x1"]
+        while len(consumer.assignment) > 4:
+            await consumer.next_batch(timeout=0.01)
 
-    run_classic(body, options=LOOKING)
 
-
-def test_invalid_patterns_are_rejected_at_once() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_invalid_patterns_are_rejected_at_once() -> None:
+    async with connected_to_new_brokers() as (_, client):
         with pytest.raises(ValueError, match="not a regular expression: unterminated"):
             client.consumer("^t[a", group="g")
         with pytest.raises(TypeError, match="text"):
             client.consumer(re.compile(b"t"), group="g")  # type: ignore[arg-type]
-
-    run(body)

@@ -7,7 +7,7 @@ import asyncio
 
 import pytest
 
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel import AsyncClient, TopicPartition
 from pegel.cluster import request_splitting
 from pegel.cluster.request_splitting import AT_ONCE, in_portions
@@ -25,7 +25,7 @@ def test_every_api_accepts_a_part_with_one_partition_per_topic() -> None:
     assert list(in_portions([])) == []
 
 
-def test_a_client_with_more_partitions_than_fit_into_a_request(
+async def test_a_client_with_more_partitions_than_fit_into_a_request(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Otherwise the broker closes the connection, again and again."""
@@ -35,7 +35,7 @@ def test_a_client_with_more_partitions_than_fit_into_a_request(
     for key in codec.MORE_REQUEST_ELEMENTS:
         monkeypatch.setitem(codec.MORE_REQUEST_ELEMENTS, key, 8)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         host, port = node.node.addresses.client or ("", 0)
         async with AsyncClient(f"{host}:{port}") as client:
             topics = [f"t{n}" for n in range(PARTITIONS)]
@@ -54,5 +54,3 @@ def test_a_client_with_more_partitions_than_fit_into_a_request(
             assert {tp: at.offset for tp, at in offsets.items()} == {
                 TopicPartition(topic, 0): 1 for topic in topics
             }
-
-    run(main)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 
 from dev.support.fake_broker import FakeCluster
 from pegel.client import AsyncClient
@@ -20,21 +21,18 @@ NOBODY = -1
 PATIENT = ClientOptions(request_timeout=60.0, connect_timeout=60.0, stall=0.05)
 
 
-def _run(
-    body: Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]],
+@asynccontextmanager
+async def connected(
     options: ClientOptions = PATIENT,
-) -> None:
-    async def main() -> None:
-        async with FakeCluster(2) as cluster:
-            cluster.add_topic("t", partitions=2)
-            for partition in range(2):
-                _fill(cluster, partition, b"first")
-            rng = random.Random(3)
-            async with AsyncClient(cluster.bootstrap, options=options, rng=rng) as client:
-                async with asyncio.timeout(120):
-                    await body(cluster, client)
-
-    asyncio.run(main())
+) -> AsyncIterator[tuple[FakeCluster, AsyncClient]]:
+    async with FakeCluster(2) as cluster:
+        cluster.add_topic("t", partitions=2)
+        for partition in range(2):
+            _fill(cluster, partition, b"first")
+        rng = random.Random(3)
+        async with AsyncClient(cluster.bootstrap, options=options, rng=rng) as client:
+            async with asyncio.timeout(120):
+                yield cluster, client
 
 
 def _fill(cluster: FakeCluster, partition: int, value: bytes) -> None:
@@ -51,8 +49,8 @@ async def _reads_from_the_next_leader(cluster: FakeCluster, consumer: Consumer) 
     assert batch.values == [b"first"]
 
 
-def test_a_leaderless_partition_does_not_prevent_reading_the_others() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_leaderless_partition_does_not_prevent_reading_the_others() -> None:
+    async with connected() as (cluster, client):
         cluster.move("t", 0, NOBODY)
         async with client.consumer("t", offset_reset="earliest") as consumer:
             batch = await consumer.next_batch()
@@ -63,53 +61,46 @@ def test_a_leaderless_partition_does_not_prevent_reading_the_others() -> None:
             assert batch is not None
             assert (batch.partition, batch.values) == (0, [b"first"])
 
-    _run(body)
 
-
-def test_unchanged_metadata_does_not_shorten_the_pause_for_a_leaderless_partition() -> None:
+async def test_unchanged_metadata_does_not_shorten_the_pause_for_a_leaderless_partition() -> None:
     """Otherwise each pause requests metadata, whose response ends the pause: fifty requests a
     second."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.consumer("t", offset_reset="earliest", max_wait=0.05) as consumer:
-            for _ in range(2):
-                assert await consumer.next_batch() is not None
-            cluster.move("t", 0, NOBODY)
-            while client._cluster.metadata.view.leader(*T0) is not None:
-                await asyncio.sleep(0.01)
-            before = len(cluster.requests(MetadataRequest))
-            await asyncio.sleep(0.5)
-            assert len(cluster.requests(MetadataRequest)) - before <= 3
-
-    _run(body, ClientOptions(retry_backoff=20.0, retry_backoff_max=20.0, stall=0.05))
-
-
-def test_a_position_is_looked_up_at_the_new_leader_if_the_old_one_hangs() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.consumer(partitions=[T0], offset_reset="earliest") as consumer:
-            await _reads_from_the_next_leader(cluster, consumer)
-
-    _run(body)
+    async with (
+        connected(ClientOptions(retry_backoff=20.0, retry_backoff_max=20.0, stall=0.05)) as (
+            cluster,
+            client,
+        ),
+        client.consumer("t", offset_reset="earliest", max_wait=0.05) as consumer,
+    ):
+        for _ in range(2):
+            assert await consumer.next_batch() is not None
+        cluster.move("t", 0, NOBODY)
+        while client._cluster.metadata.view.leader(*T0) is not None:
+            await asyncio.sleep(0.01)
+        before = len(cluster.requests(MetadataRequest))
+        await asyncio.sleep(0.5)
+        assert len(cluster.requests(MetadataRequest)) - before <= 3
 
 
-def test_list_offsets_asks_the_new_leader_if_the_old_one_hangs() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.consumer(partitions=[T0, T1]) as consumer:
-            cluster.brokers[1].hung = True
-            asking = asyncio.create_task(consumer.end_offsets())
-            await asyncio.sleep(0.1)
-            cluster.move("t", 0, 2)
-            assert await asking == {T0: 1, T1: 1}
-
-    _run(body)
+async def test_a_position_is_looked_up_at_the_new_leader_if_the_old_one_hangs() -> None:
+    async with (
+        connected() as (cluster, client),
+        client.consumer(partitions=[T0], offset_reset="earliest") as consumer,
+    ):
+        await _reads_from_the_next_leader(cluster, consumer)
 
 
-def test_a_partition_is_read_from_the_new_leader_if_the_old_one_is_unreachable() -> None:
+async def test_list_offsets_asks_the_new_leader_if_the_old_one_hangs() -> None:
+    async with connected() as (cluster, client), client.consumer(partitions=[T0, T1]) as consumer:
+        cluster.brokers[1].hung = True
+        asking = asyncio.create_task(consumer.end_offsets())
+        await asyncio.sleep(0.1)
+        cluster.move("t", 0, 2)
+        assert await asking == {T0: 1, T1: 1}
+
+
+async def test_a_partition_is_read_from_the_new_leader_if_the_old_one_is_unreachable() -> None:
     """Metadata must be refreshed while the first connection to the old one is pending."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.consumer(partitions=[T0]) as consumer:
-            consumer.seek(T0, 0)
-            await _reads_from_the_next_leader(cluster, consumer)
-
-    _run(body)
+    async with connected() as (cluster, client), client.consumer(partitions=[T0]) as consumer:
+        consumer.seek(T0, 0)
+        await _reads_from_the_next_leader(cluster, consumer)

@@ -6,8 +6,8 @@ import asyncio
 import os
 import signal
 import threading
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
 
 import pytest
 
@@ -46,18 +46,15 @@ def test_stop_needs_no_other_thread() -> None:
         assert list(records) == []
 
 
-def test_two_tasks_that_wait_for_the_next_record_skip_none() -> None:
-    async def main() -> None:
-        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
-            cluster.add_topic("t")
-            async with client.consumer("t", offset_reset="earliest", max_records=10) as consumer:
-                both = asyncio.gather(anext(consumer), anext(consumer))
-                assert await consumer.position(T0) == 0
-                await client.send_many("t", [b""] * 30)
-                records = [*await both, await anext(consumer)]
-            assert sorted(record.offset for record in records) == [0, 1, 2]
-
-    asyncio.run(main())
+async def test_two_tasks_that_wait_for_the_next_record_skip_none() -> None:
+    async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+        cluster.add_topic("t")
+        async with client.consumer("t", offset_reset="earliest", max_records=10) as consumer:
+            both = asyncio.gather(anext(consumer), anext(consumer))
+            assert await consumer.position(T0) == 0
+            await client.send_many("t", [b""] * 30)
+            records = [*await both, await anext(consumer)]
+        assert sorted(record.offset for record in records) == [0, 1, 2]
 
 
 @pytest.mark.parametrize("by_batch", [False, True], ids=["records", "batches"])
@@ -143,122 +140,106 @@ def test_threads_that_take_turns_get_each_record_once() -> None:
         assert sorted(found) == list(range(3000))
 
 
-def _run(body) -> None:  # type: ignore[no-untyped-def]
-    async def main() -> None:
-        async with FakeCluster() as cluster:
-            [log] = cluster.add_topic("t").partitions
-            log.append(encode_batch([b"%d" % i for i in range(10)], timestamps=0))
-            async with AsyncClient(cluster.bootstrap) as client, asyncio.timeout(120):
-                await body(client)
-
-    asyncio.run(main())
+@asynccontextmanager
+async def connected() -> AsyncIterator[AsyncClient]:
+    async with FakeCluster() as cluster:
+        [log] = cluster.add_topic("t").partitions
+        log.append(encode_batch([b"%d" % i for i in range(10)], timestamps=0))
+        async with AsyncClient(cluster.bootstrap) as client, asyncio.timeout(120):
+            yield client
 
 
-def test_two_tasks_with_loops_over_one_consumer() -> None:
-    async def body(client: AsyncClient) -> None:
-        async with client.consumer("t", offset_reset="earliest") as consumer:
+async def test_two_tasks_with_loops_over_one_consumer() -> None:
+    async with connected() as client, client.consumer("t", offset_reset="earliest") as consumer:
 
-            async def first() -> int:
-                async for record in consumer:
-                    return record.offset
-                return -1
-
+        async def first() -> int:
             async for record in consumer:
-                with pytest.raises(ConcurrentReadError):
-                    await asyncio.create_task(first())
-                if record.offset == 9:
-                    break
-            assert await asyncio.create_task(first()) == 9  # the loop did not complete it
+                return record.offset
+            return -1
 
-    _run(body)
-
-
-def test_another_task_continues_while_the_error_of_a_loop_is_handled() -> None:
-    async def body(client: AsyncClient) -> None:
-        async with client.consumer("t", offset_reset="none") as consumer:
-            consumer.seek(T0, 1000)
-            try:
-                async for _ in consumer:
-                    pass
-            except OffsetOutOfRangeError:  # its traceback refers to what the loop has called
-                consumer.seek(T0, 3)
-                batch = await asyncio.create_task(consumer.next_batch())
-                assert batch is not None
-                assert batch.offsets[0] == 3
-
-    _run(body)
+        async for record in consumer:
+            with pytest.raises(ConcurrentReadError):
+                await asyncio.create_task(first())
+            if record.offset == 9:
+                break
+        assert await asyncio.create_task(first()) == 9  # the loop did not complete it
 
 
-def test_timeouts_in_a_loop() -> None:
+async def test_another_task_continues_while_the_error_of_a_loop_is_handled() -> None:
+    async with connected() as client, client.consumer("t", offset_reset="none") as consumer:
+        consumer.seek(T0, 1000)
+        try:
+            async for _ in consumer:
+                pass
+        except OffsetOutOfRangeError:  # its traceback refers to what the loop has called
+            consumer.seek(T0, 3)
+            batch = await asyncio.create_task(consumer.next_batch())
+            assert batch is not None
+            assert batch.offsets[0] == 3
+
+
+async def test_timeouts_in_a_loop() -> None:
     """In Python 3.11, ``wait_for`` runs its awaitable in another task."""
-
-    async def body(client: AsyncClient) -> None:
-        async with client.consumer("t", offset_reset="earliest", max_records=2) as consumer:
-            offsets = []
-            async for record in consumer:
-                offsets.append(record.offset)
-                if record.offset % 2:  # the batch is at its end
-                    batch = await asyncio.wait_for(consumer.next_batch(), 20)
-                    assert batch is not None
-                    offsets += batch.offsets
-                if offsets[-1] == 9:
-                    break
-                inner = asyncio.wait_for(consumer.wait_for_assignment(), 20)
-                assert await asyncio.wait_for(inner, 20) == [T0]
-            assert sorted(set(offsets)) == list(range(10))
-
-    _run(body)
-
-
-def test_two_tasks_with_timeouts() -> None:
-    async def body(client: AsyncClient) -> None:
-        async with client.consumer("t", offset_reset="earliest") as consumer:
-
-            async def first() -> int:
-                inner = asyncio.wait_for(anext(aiter(consumer)), 20)
-                return (await asyncio.wait_for(inner, 20)).offset
-
-            records = aiter(consumer)
-            for offset in range(3):
-                assert (await asyncio.wait_for(anext(records), 20)).offset == offset
-                with pytest.raises(ConcurrentReadError):
-                    await asyncio.create_task(first())
-            del records
-            assert await asyncio.create_task(first()) == 2
-
-    _run(body)
+    async with (
+        connected() as client,
+        client.consumer("t", offset_reset="earliest", max_records=2) as consumer,
+    ):
+        offsets = []
+        async for record in consumer:
+            offsets.append(record.offset)
+            if record.offset % 2:  # the batch is at its end
+                batch = await asyncio.wait_for(consumer.next_batch(), 20)
+                assert batch is not None
+                offsets += batch.offsets
+            if offsets[-1] == 9:
+                break
+            inner = asyncio.wait_for(consumer.wait_for_assignment(), 20)
+            assert await asyncio.wait_for(inner, 20) == [T0]
+        assert sorted(set(offsets)) == list(range(10))
 
 
-def test_a_new_loop_for_each_batch_makes_no_progress_and_logs_a_warning(
+async def test_two_tasks_with_timeouts() -> None:
+    async with connected() as client, client.consumer("t", offset_reset="earliest") as consumer:
+
+        async def first() -> int:
+            inner = asyncio.wait_for(anext(aiter(consumer)), 20)
+            return (await asyncio.wait_for(inner, 20)).offset
+
+        records = aiter(consumer)
+        for offset in range(3):
+            assert (await asyncio.wait_for(anext(records), 20)).offset == offset
+            with pytest.raises(ConcurrentReadError):
+                await asyncio.create_task(first())
+        del records
+        assert await asyncio.create_task(first()) == 2
+
+
+async def test_a_new_loop_for_each_batch_makes_no_progress_and_logs_a_warning(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     """Otherwise a program could collect the same batch until its memory is full."""
-
-    async def body(client: AsyncClient) -> None:
-        async with client.consumer("t", offset_reset="earliest", max_records=5) as consumer:
-            for _ in range(300):
-                batch = await asyncio.wait_for(anext(aiter(consumer.batches())), 20)
-                assert batch.offsets[0] == 0
-            await consumer.next_batch()
-            assert (await anext(aiter(consumer.batches()))).offsets[0] == 5
-
-    _run(body)
+    async with (
+        connected() as client,
+        client.consumer("t", offset_reset="earliest", max_records=5) as consumer,
+    ):
+        for _ in range(300):
+            batch = await asyncio.wait_for(anext(aiter(consumer.batches())), 20)
+            assert batch.offsets[0] == 0
+        await consumer.next_batch()
+        assert (await anext(aiter(consumer.batches()))).offsets[0] == 5
     [message] = caplog.messages
     assert "t-0: 100 loops in a row began with offset 0" in message
 
 
-def test_stopping_an_asyncio_loop() -> None:
-    async def body(client: AsyncClient) -> None:
-        async with client.consumer("t", offset_reset="earliest") as consumer:
-            offsets = []
-            async for record in consumer:
-                offsets.append(record.offset)
-                if record.offset == 9:  # there are no more records: the loop waits
-                    asyncio.get_running_loop().call_later(0.05, consumer.stop)
-            assert offsets == list(range(10))
-            assert await consumer.position(T0) == 10
-
-    _run(body)
+async def test_stopping_an_asyncio_loop() -> None:
+    async with connected() as client, client.consumer("t", offset_reset="earliest") as consumer:
+        offsets = []
+        async for record in consumer:
+            offsets.append(record.offset)
+            if record.offset == 9:  # there are no more records: the loop waits
+                asyncio.get_running_loop().call_later(0.05, consumer.stop)
+        assert offsets == list(range(10))
+        assert await consumer.position(T0) == 10
 
 
 def test_a_client_in_another_event_loop_is_an_error_at_once() -> None:

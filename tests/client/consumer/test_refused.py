@@ -7,8 +7,6 @@ from contextlib import suppress
 
 import pytest
 
-from dev.support.fake_broker import FakeCluster
-from pegel.client import AsyncClient
 from pegel.errors import AuthorizationError, GroupError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -19,13 +17,12 @@ from pegel.protocol.messages.share_group_describe import (
     ShareGroupDescribeResponse,
 )
 from pegel.types import TopicPartition
-from tests.client.consumer.test_group import T, drain, fill, member, run
+from tests.client.consumer.test_group import T, connected, drain, fill, member
 
 
-def test_an_unauthorized_consumer_retries_less_and_less_often() -> None:
+async def test_an_unauthorized_consumer_retries_less_and_less_often() -> None:
     """Not thirty times a second for as long as it is open."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         cluster.script(ApiKey.FIND_COORDINATOR, *[ErrorCode.GROUP_AUTHORIZATION_FAILED] * 1000)
         async with member(client) as consumer:
             with pytest.raises(AuthorizationError):
@@ -33,26 +30,25 @@ def test_an_unauthorized_consumer_retries_less_and_less_often() -> None:
             await asyncio.sleep(1.0)
             assert len(cluster.requests(FindCoordinatorRequest)) <= 10
 
-    run(body)
-
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 def test_a_consumer_that_never_joined_does_not_say_that_it_could_not_leave(
     protocol: str, caplog: pytest.LogCaptureFixture
 ) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        cluster.script(ApiKey.FIND_COORDINATOR, *[ErrorCode.GROUP_AUTHORIZATION_FAILED] * 1000)
-        async with member(client, group_protocol=protocol) as consumer:
-            with pytest.raises(AuthorizationError):
-                await consumer.next_batch()
+    async def body() -> None:
+        async with connected() as (cluster, client):
+            cluster.script(ApiKey.FIND_COORDINATOR, *[ErrorCode.GROUP_AUTHORIZATION_FAILED] * 1000)
+            async with member(client, group_protocol=protocol) as consumer:
+                with pytest.raises(AuthorizationError):
+                    await consumer.next_batch()
 
-    run(body)
+    asyncio.run(body())
     assert "could not say that it leaves" not in caplog.text
 
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
-def test_a_group_that_belongs_to_a_queue(protocol: str) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_group_that_belongs_to_a_queue(protocol: str) -> None:
+    async with connected() as (cluster, client):
         cluster.versions[ApiKey.SHARE_GROUP_DESCRIBE] = 1
         cluster.script(ApiKey.JOIN_GROUP, ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
         described = ShareGroupDescribeResponse(groups=[DescribedGroup(group_id="g")])
@@ -66,16 +62,13 @@ def test_a_group_that_belongs_to_a_queue(protocol: str) -> None:
             with pytest.raises(GroupError, match="'g' does not belong to consumers, but to the w"):
                 await consumer.next_batch()
 
-    run(body)
-
 
 @pytest.mark.parametrize("answers", [1, 3])
-def test_a_topic_that_a_broker_does_not_know_yet_is_assigned_once_it_does(
+async def test_a_topic_that_a_broker_does_not_know_yet_is_assigned_once_it_does(
     answers: int,
 ) -> None:
     """Otherwise the leader assigns nothing, and nobody reads for up to five minutes."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
         async with member(client) as consumer:
             await consumer.start()
@@ -85,11 +78,9 @@ def test_a_topic_that_a_broker_does_not_know_yet_is_assigned_once_it_does(
             got: list[bytes | None] = []
             await drain(consumer, got, 40)
 
-    run(body)
 
-
-def test_partitions_whose_offsets_are_temporarily_unavailable_are_assigned_once() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_partitions_whose_offsets_are_temporarily_unavailable_are_assigned_once() -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
         told: list[list[TopicPartition]] = []
         cluster.script(ApiKey.OFFSET_FETCH, *[ErrorCode.GROUP_AUTHORIZATION_FAILED] * 3)
@@ -100,13 +91,10 @@ def test_partitions_whose_offsets_are_temporarily_unavailable_are_assigned_once(
                     await drain(consumer, got, 40)
             assert [sorted(partitions) for partitions in told] == [T]
 
-    run(body)
 
-
-def test_partitions_lost_while_they_are_being_added_are_reported_as_lost() -> None:
+async def test_partitions_lost_while_they_are_being_added_are_reported_as_lost() -> None:
     """They must not stay in the assignment, because another member may have them."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 10)
         told: list[str] = []
         cluster.script(ApiKey.OFFSET_FETCH, *[ErrorCode.GROUP_AUTHORIZATION_FAILED] * 1000)
@@ -126,5 +114,3 @@ def test_partitions_lost_while_they_are_being_added_are_reported_as_lost() -> No
                 with suppress(AuthorizationError):
                     await drain(consumer, got, 40)
             assert told == ["assigned 4", "lost 4", "assigned 4"]
-
-    run(body)

@@ -34,7 +34,7 @@ def test_after_an_interrupt_no_record_is_skipped():
 
 
 @pytest.mark.parametrize("seed", quick_first(range(20), 3))
-def test_readers_of_all_kinds_take_turns_and_get_each_record_once(seed):
+async def test_readers_of_all_kinds_take_turns_and_get_each_record_once(seed):
     rng = random.Random(seed)
 
     async def read(consumer, ends):
@@ -55,42 +55,35 @@ def test_readers_of_all_kinds_take_turns_and_get_each_record_once(seed):
             for offset in range(first, min(ends, first + rng.choice([1, 15, 400]))):
                 assert (await anext(consumer)).offset == offset
 
-    async def main():
-        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
-            [log], count = cluster.add_topic("t").partitions, 0
-            for size in rng.choices([1, 9, 200], k=60):
-                log.append(encode_batch([b""] * size, timestamps=0))
-                count += size
-            options = {"group": "g", "offset_reset": "earliest", "max_records": 20}
-            async with client.consumer("t", **options) as consumer:
-                await consumer.wait_for_assignment()
-                await read(consumer, count)
-                await consumer.commit()
-            assert (await client.admin.group_offsets("g"))[T0].offset == count
-
-    asyncio.run(main())
+    async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+        [log], count = cluster.add_topic("t").partitions, 0
+        for size in rng.choices([1, 9, 200], k=60):
+            log.append(encode_batch([b""] * size, timestamps=0))
+            count += size
+        options = {"group": "g", "offset_reset": "earliest", "max_records": 20}
+        async with client.consumer("t", **options) as consumer:
+            await consumer.wait_for_assignment()
+            await read(consumer, count)
+            await consumer.commit()
+        assert (await client.admin.group_offsets("g"))[T0].offset == count
 
 
-def test_an_aborted_transaction_goes_back_from_any_record():
-
-    async def main():
-        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
-            cluster.add_topic("t")
-            for _ in range(6):
-                await client.send_many("t", [b""] * 4)
-            for victim in range(16):
-                options = {"group": f"g{victim}", "offset_reset": "earliest", "max_records": 4}
-                async with (
-                    client.producer(transactional_id="x") as producer,
-                    client.consumer("t", **options) as consumer,
-                ):
-                    for offset in range(victim + 1):
-                        assert (await anext(consumer)).offset == offset
-                    await producer.begin_transaction(consumer)
-                    await producer.abort_transaction()
-                    assert (await anext(consumer)).offset == victim
-
-    asyncio.run(main())
+async def test_an_aborted_transaction_goes_back_from_any_record():
+    async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+        cluster.add_topic("t")
+        for _ in range(6):
+            await client.send_many("t", [b""] * 4)
+        for victim in range(16):
+            options = {"group": f"g{victim}", "offset_reset": "earliest", "max_records": 4}
+            async with (
+                client.producer(transactional_id="x") as producer,
+                client.consumer("t", **options) as consumer,
+            ):
+                for offset in range(victim + 1):
+                    assert (await anext(consumer)).offset == offset
+                await producer.begin_transaction(consumer)
+                await producer.abort_transaction()
+                assert (await anext(consumer)).offset == victim
 
 
 def test_a_cancellation_is_forwarded_in_one_argument():
@@ -106,16 +99,13 @@ def test_a_cancellation_is_forwarded_in_one_argument():
     assert Forwarded(Steps()).throw(error) is error
 
 
-def test_sizes_may_be_floats():
-    async def main():
-        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
-            cluster.add_topic("t")
-            await client.send("t", b"x")
-            sizes = dict.fromkeys(("partition_fetch_bytes", "prefetch_bytes"), 1e7)
-            async with client.consumer("t", offset_reset="earliest", **sizes) as one:
-                assert (await anext(one)).value == b"x"
-
-    asyncio.run(main())
+async def test_sizes_may_be_floats():
+    async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+        cluster.add_topic("t")
+        await client.send("t", b"x")
+        sizes = dict.fromkeys(("partition_fetch_bytes", "prefetch_bytes"), 1e7)
+        async with client.consumer("t", offset_reset="earliest", **sizes) as one:
+            assert (await anext(one)).value == b"x"
 
 
 def test_a_record_is_a_frozen_dataclass():

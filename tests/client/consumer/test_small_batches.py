@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import random
 
 import pytest
@@ -138,29 +137,25 @@ def test_the_epoch_that_is_committed_belongs_to_the_position():
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_a_reader_that_is_interrupted_again_and_again_gets_every_record(seed):
+async def test_a_reader_that_is_interrupted_again_and_again_gets_every_record(seed):
     rng = random.Random(seed)
-
-    async def main():
-        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
-            [log] = cluster.add_topic("t").partitions
-            for _ in range(2000):
-                log.append(encode_batch([b""] * 10, timestamps=0))
-            offsets = []
-            async with client.consumer("t", group="g", offset_reset="earliest") as consumer:
-                while len(offsets) < 20_000:
-                    left = rng.choice([1, 5, 300, 3000])
-                    async for record in consumer:
-                        assert record.offset == len(offsets)
-                        if not left:
-                            break
-                        offsets.append(record.offset)
-                        left -= 1
-                        if len(offsets) == 20_000:
-                            consumer.stop()
-                        elif rng.random() < 0.001:
-                            consumer.pause(T0)
-                            consumer.resume(T0)
-            assert (await client.admin.group_offsets("g"))[T0].offset == 20_000
-
-    asyncio.run(main())
+    async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+        [log] = cluster.add_topic("t").partitions
+        for _ in range(2000):
+            log.append(encode_batch([b""] * 10, timestamps=0))
+        offsets = []
+        async with client.consumer("t", group="g", offset_reset="earliest") as consumer:
+            while len(offsets) < 20_000:
+                left = rng.choice([1, 5, 300, 3000])
+                async for record in consumer:
+                    assert record.offset == len(offsets)
+                    if not left:
+                        break
+                    offsets.append(record.offset)
+                    left -= 1
+                    if len(offsets) == 20_000:
+                        consumer.stop()
+                    elif rng.random() < 0.001:
+                        consumer.pause(T0)
+                        consumer.resume(T0)
+        assert (await client.admin.group_offsets("g"))[T0].offset == 20_000

@@ -6,18 +6,16 @@ import asyncio
 
 import pytest
 
-from dev.support.fake_broker import FakeCluster, Fault
-from pegel.client import AsyncClient
+from dev.support.fake_broker import Fault
 from pegel.errors import AuthorizationError, ClosedError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
-from tests.client.consumer.test_group import T, drain, fill, member, run
+from tests.client.consumer.test_group import T, connected, drain, fill, member
 
 
-def test_a_failed_start_takes_no_records_from_the_next_one() -> None:
+async def test_a_failed_start_takes_no_records_from_the_next_one() -> None:
     """Its fetcher must not continue beside the new one."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 100)
         consumer = client.consumer(partitions=T, group="g", offset_reset="earliest")
         cluster.script(ApiKey.OFFSET_FETCH, ErrorCode.GROUP_AUTHORIZATION_FAILED)
@@ -29,11 +27,9 @@ def test_a_failed_start_takes_no_records_from_the_next_one() -> None:
             await drain(consumer, got, 400)
             assert len(set(got)) == 400
 
-    run(body)
 
-
-def test_two_simultaneous_first_calls_start_once() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_two_simultaneous_first_calls_start_once() -> None:
+    async with connected() as (cluster, client):
         fill(cluster, 100)
         consumer = client.consumer("t", offset_reset="earliest")
         ends, _ = await asyncio.gather(consumer.end_offsets(), consumer.start())
@@ -44,11 +40,9 @@ def test_two_simultaneous_first_calls_start_once() -> None:
         assert len(set(got)) == 400
         await consumer.close()
 
-    run(body)
 
-
-def test_a_consumer_closed_while_it_starts_does_not_join_its_group() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_consumer_closed_while_it_starts_does_not_join_its_group() -> None:
+    async with connected() as (cluster, client):
         cluster.script(ApiKey.METADATA, Fault.DROP)
         consumer = member(client)
         starting = asyncio.create_task(consumer.start())
@@ -57,5 +51,3 @@ def test_a_consumer_closed_while_it_starts_does_not_join_its_group() -> None:
         with pytest.raises(ClosedError):
             await starting
         assert not cluster.groups
-
-    run(body)

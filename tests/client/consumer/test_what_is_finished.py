@@ -8,13 +8,11 @@ from functools import partial
 
 import pytest
 
-from dev.support.fake_broker import FakeCluster
-from pegel.client import AsyncClient
 from pegel.consumer.consumer import Consumer
 from pegel.sync.client import Client
 from pegel.types import ConsumerBatch, ConsumerRecord
 from tests.client.consumer import test_group
-from tests.client.consumer.test_group import T, drain, fill, run
+from tests.client.consumer.test_group import T, connected, drain, fill
 from tests.client.sync.served import served
 
 member = partial(test_group.member, max_records=10)
@@ -54,10 +52,10 @@ async def leave(consumer: Consumer, read: Read, after: int) -> int:
 
 
 @pytest.mark.parametrize(("read", "turns", "in_hand"), [(by_batch, 3, 20), (by_record, 15, 14)])
-def test_a_record_whose_processing_failed_is_neither_committed_nor_skipped(
+async def test_a_record_whose_processing_failed_is_neither_committed_nor_skipped(
     read: Read, turns: int, in_hand: int
 ) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(partitions=1) as (cluster, client):
         fill(cluster, 50)
         async with member(client) as consumer:
             assert await leave(consumer, read, turns) == in_hand
@@ -79,25 +77,23 @@ def test_a_record_whose_processing_failed_is_neither_committed_nor_skipped(
             await consumer.next_batch(timeout=0.01)
         assert cluster.group("g").offsets[T[0]][0] == 50
 
-    run(body, partitions=1)
-
 
 @pytest.mark.parametrize("read", [by_batch, by_record])
-def test_without_a_group_a_new_loop_also_starts_with_it(read: Read) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_without_a_group_a_new_loop_also_starts_with_it(read: Read) -> None:
+    async with connected(partitions=1) as (cluster, client):
         fill(cluster, 20)
         async with client.consumer("t", offset_reset="earliest") as consumer:
             assert await leave(consumer, read, 2) == await leave(consumer, read, 1)
             consumer.seek(T[0], 15)  # after a seek it starts there
             assert await leave(consumer, read, 1) == 15
 
-    run(body, partitions=1)
-
 
 @pytest.mark.parametrize("mode", ["batch", "manual"])
 @pytest.mark.parametrize(("read", "turns", "done"), [(by_batch, 2, 20), (by_record, 5, 5)])
-def test_commit_completes_the_current_record(mode: str, read: Read, turns: int, done: int) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_commit_completes_the_current_record(
+    mode: str, read: Read, turns: int, done: int
+) -> None:
+    async with connected(partitions=1) as (cluster, client):
         fill(cluster, 50)
         left = turns
         async with member(client, commit=mode) as consumer:
@@ -110,13 +106,10 @@ def test_commit_completes_the_current_record(mode: str, read: Read, turns: int, 
             assert await leave(consumer, read, 1) == done
         assert cluster.group("g").offsets[T[0]][0] == done
 
-    run(body, partitions=1)
 
-
-def test_a_manual_commit_is_not_followed_by_an_older_one() -> None:
+async def test_a_manual_commit_is_not_followed_by_an_older_one() -> None:
     """The automatic commit of the previous batch, in flight or retried, must not undo it."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(partitions=1) as (cluster, client):
         fill(cluster, 30)
         async with member(client) as consumer:
             for batch in range(3):
@@ -126,11 +119,9 @@ def test_a_manual_commit_is_not_followed_by_an_older_one() -> None:
                 await asyncio.sleep(0.02)
                 assert cluster.group("g").offsets[T[0]][0] == 10 * batch + 5
 
-    run(body, partitions=1)
 
-
-def test_with_explicit_calls_each_one_completes_the_last_result() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_with_explicit_calls_each_one_completes_the_last_result() -> None:
+    async with connected(partitions=1) as (cluster, client):
         fill(cluster, 30)
         async with member(client) as consumer:
             assert [(await anext(consumer)).offset for _ in range(3)] == [0, 1, 2]
@@ -140,13 +131,10 @@ def test_with_explicit_calls_each_one_completes_the_last_result() -> None:
             assert await leave(consumer, by_record, 1) == 10
         assert cluster.group("g").offsets[T[0]][0] == 10
 
-    run(body, partitions=1)
 
-
-def test_a_repeated_record_is_not_lost_by_a_cancelled_call() -> None:
+async def test_a_repeated_record_is_not_lost_by_a_cancelled_call() -> None:
     """A cancelled call loses nothing."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(partitions=1) as (cluster, client):
         fill(cluster, 10)
         async with member(client) as consumer:
             await leave(consumer, by_record, 4)
@@ -155,8 +143,6 @@ def test_a_repeated_record_is_not_lost_by_a_cancelled_call() -> None:
             await asyncio.wait([task])
             assert await consumer.position(T[0]) in {3, 4}
             assert await leave(consumer, by_record, 1) == 3
-
-    run(body, partitions=1)
 
 
 def test_synchronous_loops_behave_the_same() -> None:

@@ -24,7 +24,7 @@ from pegel.metrics.users_file import REFRESH_INTERVAL, ListedUsers
 from pegel.runtime.disk import ThreadDiskQueue
 from pegel.runtime.network import RealNetwork
 from pegel.security.password_hashing import HashingLimiter
-from tests.client.metrics.test_http import Served, run, until
+from tests.client.metrics.test_http import Served, until
 
 
 def basic(user: str, password: str) -> bytes:
@@ -65,34 +65,28 @@ def shown(header: bytes, certificate: bytes | None = None) -> RequestCredentials
     return RequestCredentials(header, certificate, "10.0.0.9:5")
 
 
-def test_a_verified_password_is_remembered_until_it_is_changed() -> None:
-    async def work() -> None:
-        people, now = People(alice="größe:1"), Now()
-        door = authenticator(people, now)
-        for _ in range(5):
-            assert await door.admit(shown(basic("alice", "größe:1"))) == "alice"
-        assert people.hashed == 1
-        now.at += REMEMBER_SECONDS
+async def test_a_verified_password_is_remembered_until_it_is_changed() -> None:
+    people, now = People(alice="größe:1"), Now()
+    door = authenticator(people, now)
+    for _ in range(5):
+        assert await door.admit(shown(basic("alice", "größe:1"))) == "alice"
+    assert people.hashed == 1
+    now.at += REMEMBER_SECONDS
+    await door.admit(shown(basic("alice", "größe:1")))
+    assert people.hashed == 2
+    people.passwords["alice"] = "new"
+    with pytest.raises(AccessDeniedError):
         await door.admit(shown(basic("alice", "größe:1")))
-        assert people.hashed == 2
-        people.passwords["alice"] = "new"
-        with pytest.raises(AccessDeniedError):
-            await door.admit(shown(basic("alice", "größe:1")))
-        assert (door.successful, door.failed) == (6, 1)
-
-    run(work())
+    assert (door.successful, door.failed) == (6, 1)
 
 
-def test_the_number_of_remembered_passwords_is_limited() -> None:
-    async def work() -> None:
-        names = [f"u{i}" for i in range(MAX_REMEMBERED + 1)]
-        people = People(**dict.fromkeys(names, "p"))
-        door = authenticator(people)
-        for name in [*names, names[-1], names[0]]:
-            await door.admit(shown(basic(name, "p")))
-        assert people.hashed == len(names) + 1, "the first one was forgotten"
-
-    run(work())
+async def test_the_number_of_remembered_passwords_is_limited() -> None:
+    names = [f"u{i}" for i in range(MAX_REMEMBERED + 1)]
+    people = People(**dict.fromkeys(names, "p"))
+    door = authenticator(people)
+    for name in [*names, names[-1], names[0]]:
+        await door.admit(shown(basic(name, "p")))
+    assert people.hashed == len(names) + 1, "the first one was forgotten"
 
 
 @pytest.mark.parametrize(
@@ -114,31 +108,27 @@ def test_the_number_of_remembered_passwords_is_limited() -> None:
         (b"p", "no such way here"),
     ],
 )
-def test_rejected_visitors(header: bytes, why: str) -> None:
-    async def work() -> None:
-        with pytest.raises(AccessDeniedError, match=why) as raised:
-            await authenticator(People(alice="p")).admit(shown(header))
-        assert raised.value.status == 401
-
-    run(work())
+async def test_rejected_visitors(header: bytes, why: str) -> None:
+    with pytest.raises(AccessDeniedError, match=why) as raised:
+        await authenticator(People(alice="p")).admit(shown(header))
+    assert raised.value.status == 401
 
 
-def test_error_messages_name_the_missing_setting_of_prometheus() -> None:
-    async def work() -> None:
-        door = HttpAuthenticator(Now(), b"k", passwords=People(), certificates=bytes.decode)
-        for header, why in ((b"", "authentication is required"), (b"Bearer p", "no such way here")):
-            with pytest.raises(AccessDeniedError) as raised:
-                await door.admit(RequestCredentials(header, None, "10.0.0.9:5", scrapes=True))
-            assert str(raised.value) == (
-                f"{why}: a user and a password (basic_auth of Prometheus), or a certificate "
-                "(tls_config)"
-            )
-
-    run(work())
+async def test_error_messages_name_the_missing_setting_of_prometheus() -> None:
+    door = HttpAuthenticator(Now(), b"k", passwords=People(), certificates=bytes.decode)
+    for header, why in ((b"", "authentication is required"), (b"Bearer p", "no such way here")):
+        with pytest.raises(AccessDeniedError) as raised:
+            await door.admit(RequestCredentials(header, None, "10.0.0.9:5", scrapes=True))
+        assert str(raised.value) == (
+            f"{why}: a user and a password (basic_auth of Prometheus), or a certificate "
+            "(tls_config)"
+        )
 
 
-def test_many_failures_are_logged_as_one_line_and_counted(caplog: pytest.LogCaptureFixture) -> None:
-    async def work() -> None:
+async def test_many_failures_are_logged_as_one_line_and_counted(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    with caplog.at_level(logging.WARNING):
         now = Now()
         door = authenticator(People(), now)
         for _ in range(1000):
@@ -148,72 +138,54 @@ def test_many_failures_are_logged_as_one_line_and_counted(caplog: pytest.LogCapt
         with pytest.raises(AccessDeniedError):
             await door.admit(shown(b"Bearer hidden"))
         assert door.failed == 1001
-
-    with caplog.at_level(logging.WARNING):
-        run(work())
     first, second = caplog.messages
     assert "peer=10.0.0.9:5" in first
     assert "others_before=999" in second
     assert "hidden" not in caplog.text
 
 
-def test_a_certificate_identifies_visitors_without_other_credentials() -> None:
-    async def work() -> None:
-        door = HttpAuthenticator(
-            Now(), b"k", passwords=People(alice="p"), certificates=bytes.decode
-        )
-        assert await door.admit(shown(b"", b"prometheus")) == "prometheus"
-        assert await door.admit(shown(basic("alice", "p"), b"prometheus")) == "alice"
-        with pytest.raises(AccessDeniedError, match="or have your browser show a certificate"):
-            await door.admit(shown(b""))
-
-    run(work())
+async def test_a_certificate_identifies_visitors_without_other_credentials() -> None:
+    door = HttpAuthenticator(Now(), b"k", passwords=People(alice="p"), certificates=bytes.decode)
+    assert await door.admit(shown(b"", b"prometheus")) == "prometheus"
+    assert await door.admit(shown(basic("alice", "p"), b"prometheus")) == "alice"
+    with pytest.raises(AccessDeniedError, match="or have your browser show a certificate"):
+        await door.admit(shown(b""))
 
 
-def test_before_users_are_known_visitors_are_told_to_retry() -> None:
+async def test_before_users_are_known_visitors_are_told_to_retry() -> None:
     async def nobody(_user: str, _password: str) -> PasswordTest:
         raise NotKnownYetError("it is starting")
 
-    async def work() -> None:
-        with pytest.raises(AccessDeniedError, match="yet: it is starting") as raised:
-            await HttpAuthenticator(Now(), b"k", passwords=nobody).admit(shown(basic("alice", "p")))
-        assert raised.value.status == 503
-
-    run(work())
+    with pytest.raises(AccessDeniedError, match="yet: it is starting") as raised:
+        await HttpAuthenticator(Now(), b"k", passwords=nobody).admit(shown(basic("alice", "p")))
+    assert raised.value.status == 503
 
 
-def test_the_time_spent_on_hashing_is_limited() -> None:
+async def test_the_time_spent_on_hashing_is_limited() -> None:
     """Ten checks of 5 ms each, after which their slots pause twice as long."""
     import time
 
-    async def work() -> None:
-        places, began = HashingLimiter(1, 1 / 3), time.monotonic()
-        await asyncio.gather(*(places.run(lambda: time.sleep(0.005) is None) for _ in range(10)))
-        assert time.monotonic() - began >= 0.14
-
-    run(work())
+    places, began = HashingLimiter(1, 1 / 3), time.monotonic()
+    await asyncio.gather(*(places.run(lambda: time.sleep(0.005) is None) for _ in range(10)))
+    assert time.monotonic() - began >= 0.14
 
 
-def test_a_file_of_visitors_is_reloaded_when_it_changes(tmp_path: Path) -> None:
+async def test_a_file_of_visitors_is_reloaded_when_it_changes(tmp_path: Path) -> None:
     file, now = tmp_path / "tokens", Now()
-
-    async def work() -> None:
-        listed = ListedUsers(str(file), lambda path: Path(path).read_bytes(), now, "token")
-        assert await listed.of_token(b"t1") == "prometheus"
-        assert await listed.of_token(b"") is None
-        file.write_text("prometheus:t2\n")
-        assert await listed.of_token(b"t1") == "prometheus", "not looked at again yet"
-        now.at += REFRESH_INTERVAL
-        assert await listed.of_token(b"t1") is None
-        assert await listed.of_token(b"t2") == "prometheus"
-        file.write_text("half")
-        now.at += REFRESH_INTERVAL
-        assert await listed.of_token(b"t2") == "prometheus"
-        assert (await listed.password_test("prometheus", "t2")).run()
-        assert not (await listed.password_test("nobody", "")).run()
-
     file.write_text("# who may look\r\nprometheus:t1\r\n")
-    run(work())
+    listed = ListedUsers(str(file), lambda path: Path(path).read_bytes(), now, "token")
+    assert await listed.of_token(b"t1") == "prometheus"
+    assert await listed.of_token(b"") is None
+    file.write_text("prometheus:t2\n")
+    assert await listed.of_token(b"t1") == "prometheus", "not looked at again yet"
+    now.at += REFRESH_INTERVAL
+    assert await listed.of_token(b"t1") is None
+    assert await listed.of_token(b"t2") == "prometheus"
+    file.write_text("half")
+    now.at += REFRESH_INTERVAL
+    assert await listed.of_token(b"t2") == "prometheus"
+    assert (await listed.password_test("prometheus", "t2")).run()
+    assert not (await listed.password_test("nobody", "")).run()
     with pytest.raises(ValueError, match="cannot be read: No such file"):
         ListedUsers(str(tmp_path / "none"), lambda path: Path(path).read_bytes(), now, "token")
 
@@ -247,39 +219,33 @@ def get(path: bytes, header: bytes = b"") -> bytes:
     return b"GET " + path + b" HTTP/1.1\r\nhost: x\r\n" + more + b"\r\n"
 
 
-def test_pages_know_their_visitor_and_probes_are_public() -> None:
-    async def work() -> None:
-        async with Asked(authenticator(People(alice="p", bob="q"))) as served:
-            assert (await served.ask(get(b"/probe"))).endswith(b"<None>")
-            for path in (b"/who", b"/slow"):
-                assert (await served.ask(get(path, basic("alice", "p")))).endswith(b"<alice>")
-                assert (await served.ask(get(path, basic("bob", "q")))).endswith(b"<bob>")
-                refused = await served.ask(get(path))
-                assert refused.startswith(b"HTTP/1.1 401 ")
-                assert b'www-authenticate: Basic realm="pegel"' in refused
-                assert b"reload the page" in refused
-            assert b"(basic_auth of Prometheus)" in await served.ask(get(b"/metrics"))
-            assert b" 401 " in await served.ask(get(b"/nothing")), "nobody learns what there is"
-
-    run(work())
+async def test_pages_know_their_visitor_and_probes_are_public() -> None:
+    async with Asked(authenticator(People(alice="p", bob="q"))) as served:
+        assert (await served.ask(get(b"/probe"))).endswith(b"<None>")
+        for path in (b"/who", b"/slow"):
+            assert (await served.ask(get(path, basic("alice", "p")))).endswith(b"<alice>")
+            assert (await served.ask(get(path, basic("bob", "q")))).endswith(b"<bob>")
+            refused = await served.ask(get(path))
+            assert refused.startswith(b"HTTP/1.1 401 ")
+            assert b'www-authenticate: Basic realm="pegel"' in refused
+            assert b"reload the page" in refused
+        assert b"(basic_auth of Prometheus)" in await served.ask(get(b"/metrics"))
+        assert b" 401 " in await served.ask(get(b"/nothing")), "nobody learns what there is"
 
 
-def test_rejected_visitors_keep_nobody_out(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_rejected_visitors_keep_nobody_out(monkeypatch: pytest.MonkeyPatch) -> None:
     """Their responses are delayed, but their connections make room for others."""
     monkeypatch.setattr(http, "MAX_CONNECTIONS", 3)
 
-    async def work() -> None:
-        async with Asked(authenticator(People(alice="p"), delay=60.0)) as served:
-            waiting = [await served.connect() for _ in range(3)]
-            for _, writer in waiting:
-                writer.write(get(b"/who", basic("alice", "wrong")))
-            await until(lambda: all(c.is_turned_away for c in served.server.connections))
-            assert (await served.ask(get(b"/probe"))).endswith(b"<None>")
-            assert await waiting[0][0].read() == b""
-            for _, writer in waiting:
-                writer.close()
-
-    run(work())
+    async with Asked(authenticator(People(alice="p"), delay=60.0)) as served:
+        waiting = [await served.connect() for _ in range(3)]
+        for _, writer in waiting:
+            writer.write(get(b"/who", basic("alice", "wrong")))
+        await until(lambda: all(c.is_turned_away for c in served.server.connections))
+        assert (await served.ask(get(b"/probe"))).endswith(b"<None>")
+        assert await waiting[0][0].read() == b""
+        for _, writer in waiting:
+            writer.close()
 
 
 def test_until_rights_are_known_a_token_opens_only_the_own_pages_of_a_server() -> None:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from typing import Any
 
 import pytest
@@ -16,17 +17,13 @@ from pegel.errors import PegelError
 from pegel.producer.checks import _tell_seconds, check_timestamps
 from pegel.protocol.record_batch.encode import encode_batch
 
-Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 
-
-def _run(body: Body) -> None:
-    async def main() -> None:
-        async with FakeCluster() as cluster:
-            cluster.add_topic("t")
-            async with AsyncClient(cluster.bootstrap) as client, asyncio.timeout(120):
-                await body(cluster, client)
-
-    asyncio.run(main())
+@asynccontextmanager
+async def connected() -> AsyncIterator[tuple[FakeCluster, AsyncClient]]:
+    async with FakeCluster() as cluster:
+        cluster.add_topic("t")
+        async with AsyncClient(cluster.bootstrap) as client, asyncio.timeout(120):
+            yield cluster, client
 
 
 @pytest.mark.parametrize(
@@ -43,13 +40,11 @@ def test_a_level_that_the_codec_does_not_have(compression: Any, level: Any) -> N
     ("compression", "level"),
     [("gzip", 0), ("gzip", 9), ("lz4", 0), ("lz4", 17), ("zstd", -131_072), ("zstd", 22)],
 )
-def test_the_first_and_the_last_level_of_each_codec(compression: Any, level: int) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_the_first_and_the_last_level_of_each_codec(compression: Any, level: int) -> None:
+    async with connected() as (cluster, client):
         async with client.producer(compression=compression, compression_level=level) as producer:
             await producer.send_many("t", [b"value"] * 100)
         assert cluster.topics["t"].partitions[0].values() == [b"value"] * 100
-
-    _run(body)
 
 
 @pytest.mark.parametrize(
@@ -66,7 +61,7 @@ def test_a_setting_that_makes_no_sense_says_what_does(setting: Any, message: str
         ProducerOptions(**setting)
 
 
-def test_a_batch_that_nobody_foresaw_fails_alone_and_at_once(
+async def test_a_batch_that_nobody_foresaw_fails_alone_and_at_once(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """The partition goes on behind it, whose sequence the broker never sees."""
@@ -78,7 +73,7 @@ def test_a_batch_that_nobody_foresaw_fails_alone_and_at_once(
 
     monkeypatch.setattr(pegel.producer.batch, "encode_batch", fragile)
 
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         cluster.add_topic("u")
         assert (await client.send("t", b"1")).offset == 0
         async with client.producer(batch_bytes=100, linger_ms=5.0) as producer:
@@ -95,11 +90,9 @@ def test_a_batch_that_nobody_foresaw_fails_alone_and_at_once(
         values = [v[:1] for v in cluster.topics["t"].partitions[0].values() if v]
         assert values == [b"1", b"a", b"b", b"c"]
 
-    _run(body)
 
-
-def test_columns_may_be_anything_to_go_through() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_columns_may_be_anything_to_go_through() -> None:
+    async with connected() as (cluster, client):
         many = range(3)
         result = await client.send_many(
             "t",
@@ -112,16 +105,12 @@ def test_columns_may_be_anything_to_go_through() -> None:
         assert (await client.send_many("t", iter(()))).count == 0
         assert cluster.topics["t"].partitions[0].values() == [b"0", b"1", b"2"]
 
-    _run(body)
-
 
 @pytest.mark.parametrize("values", [b"bytes", "text", {b"a": 1}, 5, None])
-def test_values_that_are_no_list_are_refused(values: Any) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_values_that_are_no_list_are_refused(values: Any) -> None:
+    async with connected() as (_, client):
         with pytest.raises(TypeError, match="give a list, or what can be gone through, not"):
             await client.send_many("t", values)
-
-    _run(body)
 
 
 @pytest.mark.parametrize(
@@ -134,14 +123,12 @@ def test_values_that_are_no_list_are_refused(values: Any) -> None:
         ([5], "a header is a pair"),
     ],
 )
-def test_headers_that_are_no_pairs_are_refused(headers: Any, message: str) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_headers_that_are_no_pairs_are_refused(headers: Any, message: str) -> None:
+    async with connected() as (_, client):
         with pytest.raises(TypeError, match=message):
             await client.send("t", b"v", headers=headers)
         with pytest.raises(TypeError, match=message):
             await client.send_many("t", [b"v"], headers=[headers])
-
-    _run(body)
 
 
 def test_seconds_in_the_place_of_milliseconds_are_told_once(

@@ -7,17 +7,15 @@ import types
 
 import pytest
 
-from dev.support.fake_broker import FakeCluster
-from pegel.client import AsyncClient
 from pegel.errors import BrokerError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.types import RecordMetadata
-from tests.client.producer.test_producer import _run, _values
+from tests.client.producer.test_producer import _client, _values
 
 
-def test_an_async_callback_sends_a_failed_record_again() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_an_async_callback_sends_a_failed_record_again() -> None:
+    async with _client() as (cluster, client):
         told: list[Exception | None] = []
         ended = asyncio.Event()
         async with client.producer() as producer:
@@ -34,10 +32,8 @@ def test_an_async_callback_sends_a_failed_record_again() -> None:
         assert [type(error) for error in told] == [BrokerError]
         assert _values(cluster) == [b"again"]
 
-    _run(body)
 
-
-def test_a_callback_may_be_a_coroutine_that_is_made_of_a_generator() -> None:
+async def test_a_callback_may_be_a_coroutine_that_is_made_of_a_generator() -> None:
     told = []
 
     @types.coroutine
@@ -45,21 +41,20 @@ def test_a_callback_may_be_a_coroutine_that_is_made_of_a_generator() -> None:
         yield
         told.append(error)
 
-    async def body(_cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.producer() as producer:
-            await producer.send_soon("t", b"1", on_delivery=note)
-
-    _run(body)
+    async with _client() as (_, client), client.producer() as producer:
+        await producer.send_soon("t", b"1", on_delivery=note)
     assert told == [None]
 
 
 def test_an_error_of_an_async_callback_is_logged(caplog: pytest.LogCaptureFixture) -> None:
-    async def body(_cluster: FakeCluster, client: AsyncClient) -> None:
-        async def fail(_error: Exception | None, _where: RecordMetadata | None) -> None:
-            raise ZeroDivisionError
+    async def body() -> None:
+        async with _client() as (_, client):
 
-        async with client.producer() as producer:
-            await producer.send_soon("t", b"1", on_delivery=fail)
+            async def fail(_error: Exception | None, _where: RecordMetadata | None) -> None:
+                raise ZeroDivisionError
 
-    _run(body)
+            async with client.producer() as producer:
+                await producer.send_soon("t", b"1", on_delivery=fail)
+
+    asyncio.run(body())
     assert [record.message for record in caplog.records] == ["on_delivery failed"]

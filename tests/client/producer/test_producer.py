@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import AsyncIterator, Callable, Coroutine
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 import pytest
@@ -34,7 +34,6 @@ from pegel.protocol.record_batch import encode_batch, read_header
 from pegel.protocol.schema import Message
 from pegel.runtime.clock import RealClock
 
-Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 OPTIONS = ClientOptions(request_timeout=2.0, connect_timeout=2.0, topic_grace=0.05, stall=0.05)
 
 
@@ -49,28 +48,18 @@ async def _client(
     await assert_no_task_is_left()
 
 
-def _run(body: Body, brokers: int = 1, options: ClientOptions = OPTIONS) -> None:
-    async def main() -> None:
-        async with _client(brokers, options) as (cluster, client):
-            await body(cluster, client)
-
-    asyncio.run(main())
-
-
 def _values(cluster: FakeCluster, partition: int = 0) -> list[bytes | None]:
     return cluster.topics["t"].partitions[partition].values()
 
 
-def test_a_record_with_all_that_it_may_have() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_record_with_all_that_it_may_have() -> None:
+    async with _client() as (_, client):
         where = await client.send("t", b"v", key=b"k", headers=[("h", b"1")], timestamp=1234)
         assert where == ("t", 0, 0, 1234)
         assert (await client.send("t", None, key=b"k")).offset == 1
 
-    _run(body)
 
-
-def test_a_program_that_sends_without_a_pause_lets_others_work() -> None:
+async def test_a_program_that_sends_without_a_pause_lets_others_work() -> None:
     class Clock(RealClock):
         """Each look at it takes longer than one program may keep the event loop."""
 
@@ -80,26 +69,23 @@ def test_a_program_that_sends_without_a_pause_lets_others_work() -> None:
             self.now += 0.02
             return self.now
 
-    async def main() -> None:
-        async with FakeCluster(1) as cluster:
-            cluster.add_topic("t")
-            async with (
-                AsyncClient(cluster.bootstrap, clock=Clock()) as client,
-                client.producer() as producer,
-            ):
-                await producer.send("t", b"the topic is known")
-                other = asyncio.create_task(asyncio.sleep(0))
-                for _ in range(10):
-                    await producer.send_soon("t", b"v")
-                assert other.done()
-
-    asyncio.run(main())
+    async with FakeCluster(1) as cluster:
+        cluster.add_topic("t")
+        async with (
+            AsyncClient(cluster.bootstrap, clock=Clock()) as client,
+            client.producer() as producer,
+        ):
+            await producer.send("t", b"the topic is known")
+            other = asyncio.create_task(asyncio.sleep(0))
+            for _ in range(10):
+                await producer.send_soon("t", b"v")
+            assert other.done()
 
 
 @pytest.mark.parametrize("acks", [0, 1, "all"])
 @pytest.mark.parametrize("compression", ["none", "gzip", "snappy", "lz4", "zstd"])
-def test_many_records_with_keys(acks: int, compression: str) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_many_records_with_keys(acks: int, compression: str) -> None:
+    async with _client() as (cluster, client):
         values: list[bytes | None] = [b"value %d" % i for i in range(500)]
         keys: list[bytes | None] = [b"key %d" % (i % 7) for i in range(500)]
         async with client.producer(acks=acks, compression=compression) as producer:  # type: ignore[arg-type]
@@ -110,10 +96,8 @@ def test_many_records_with_keys(acks: int, compression: str) -> None:
             v for v in values if v
         )
 
-    _run(body)
 
-
-def test_long_columns_leave_the_event_loop_to_others() -> None:
+async def test_long_columns_leave_the_event_loop_to_others() -> None:
     turns = 0
 
     async def count() -> None:
@@ -122,7 +106,7 @@ def test_long_columns_leave_the_event_loop_to_others() -> None:
             turns += 1
             await asyncio.sleep(0)
 
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with _client(brokers=2) as (cluster, client):
         keys = [b"%d" % n for n in range(50_000)]
         producer = client.producer()
         await producer.send("t", b"")
@@ -132,14 +116,12 @@ def test_long_columns_leave_the_event_loop_to_others() -> None:
         await sent
         found = sum(len(partition.values()) for partition in cluster.topics["t"].partitions)
         assert found == 50_001
-
-    _run(body, brokers=2)
     assert turns >= 20
 
 
 @pytest.mark.parametrize("is_known", [True, False])
-def test_later_calls_do_not_overtake_long_columns(is_known: bool) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_later_calls_do_not_overtake_long_columns(is_known: bool) -> None:
+    async with _client() as (cluster, client):
         producer = client.producer()
         if is_known:
             for _ in range(3):  # the last one reserves space for others
@@ -159,8 +141,6 @@ def test_later_calls_do_not_overtake_long_columns(is_known: bool) -> None:
         found = cluster.topics["t"].partitions[0].values()[3 * is_known :]
         assert found == [*[b"0"] * 6_000, b"1", b"3", b"3", b"last"]
 
-    _run(body)
-
 
 @pytest.mark.parametrize(
     "interceptors", [[], [ProducerInterceptor()]], ids=["plain", "intercepted"]
@@ -174,8 +154,10 @@ def test_later_calls_do_not_overtake_long_columns(is_known: bool) -> None:
     ],
     ids=["several batches", "more than the buffer holds", "several portions"],
 )
-def test_concurrent_calls_keep_their_order_in_every_partition(size, options, interceptors) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_concurrent_calls_keep_their_order_in_every_partition(
+    size, options, interceptors
+) -> None:
+    async with _client(brokers=2, options=ClientOptions()) as (cluster, client):
         keys = [b"%d" % (n % 10) for n in range(size)]
         async with client.producer(interceptors=interceptors, **options) as producer:
             await producer.send("t", b"0", key=b"0")
@@ -190,11 +172,9 @@ def test_concurrent_calls_keep_their_order_in_every_partition(size, options, int
             assert values == sorted(values)
             assert {b"1", b"2", b"3"} <= set(values)
 
-    _run(body, brokers=2, options=ClientOptions())
 
-
-def test_a_call_behind_one_that_waits_for_the_buffer_says_that_the_buffer_is_full() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_call_behind_one_that_waits_for_the_buffer_says_that_the_buffer_is_full() -> None:
+    async with _client() as (cluster, client):
         producer = client.producer(batch_bytes=1000, buffer_bytes=2000)
         await producer.send("t", b"")
         cluster.brokers[1].stop()
@@ -209,10 +189,10 @@ def test_a_call_behind_one_that_waits_for_the_buffer_says_that_the_buffer_is_ful
         with pytest.raises(ClosedError):
             await first
 
-    _run(body)
 
-
-def test_one_iteration_of_the_event_loop_encodes_a_bounded_number_of_records(monkeypatch) -> None:
+async def test_one_iteration_of_the_event_loop_encodes_a_bounded_number_of_records(
+    monkeypatch,
+) -> None:
     encoded = [0]
 
     def encode(values, **more):
@@ -224,7 +204,8 @@ def test_one_iteration_of_the_event_loop_encodes_a_bounded_number_of_records(mon
             encoded.append(0)
             await asyncio.sleep(0)
 
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    monkeypatch.setattr("pegel.producer.batch.encode_batch", encode)
+    async with _client(options=ClientOptions()) as (cluster, client):
         cluster.add_topic("wide", partitions=20)
         async with client.producer(linger_ms=60_000, batch_bytes=60_000) as producer:
             for partition in range(20):
@@ -232,15 +213,12 @@ def test_one_iteration_of_the_event_loop_encodes_a_bounded_number_of_records(mon
             counting = asyncio.create_task(count())
             await producer.flush()
             counting.cancel()
-
-    monkeypatch.setattr("pegel.producer.batch.encode_batch", encode)
-    _run(body, options=ClientOptions())
     assert sum(encoded) == 80_000
     assert max(encoded) <= 32_000  # the sender may run twice between two turns of ``count``
 
 
-def test_a_value_that_cannot_be_serialized_is_named_by_its_place_in_a_long_call() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_value_that_cannot_be_serialized_is_named_by_its_place_in_a_long_call() -> None:
+    async with _client() as (cluster, client):
         async with client.producer(value_serializer=str.encode) as producer:
             with pytest.raises(TypeError) as caught:
                 await producer.send_many("t", ["text"] * 7000 + [7])
@@ -248,26 +226,22 @@ def test_a_value_that_cannot_be_serialized_is_named_by_its_place_in_a_long_call(
             await producer.send_many("t", list(map(str, range(7000))))
         assert _values(cluster) == [b"%d" % n for n in range(7000)]
 
-    _run(body)
 
-
-def test_a_generator_may_yield_the_same_object_again_and_again() -> None:
+async def test_a_generator_may_yield_the_same_object_again_and_again() -> None:
     def changing():
         value = bytearray(1)
         for value[0] in b"abc":
             yield value
 
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with _client() as (cluster, client):
         async with client.producer(value_serializer=bytes) as producer:
             await producer.send_many("t", changing())
         assert _values(cluster) == [b"a", b"b", b"c"]
 
-    _run(body)
-
 
 @pytest.mark.parametrize("turns", [2, 3, 4])
-def test_calls_that_arrive_at_any_moment_of_a_long_one_keep_their_order(turns) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_calls_that_arrive_at_any_moment_of_a_long_one_keep_their_order(turns) -> None:
+    async with _client(options=ClientOptions()) as (cluster, client):
         async with client.producer() as producer:
             await producer.send("t", b"")
             calls = [asyncio.create_task(producer.send_many("t", [b""] * 5000 * turns))]
@@ -278,11 +252,9 @@ def test_calls_that_arrive_at_any_moment_of_a_long_one_keep_their_order(turns) -
             await asyncio.gather(*calls)
         assert _values(cluster) == sorted(_values(cluster))
 
-    _run(body, options=ClientOptions())
 
-
-def test_calls_that_wait_in_line_use_partitions_that_were_added_meanwhile() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_calls_that_wait_in_line_use_partitions_that_were_added_meanwhile() -> None:
+    async with _client() as (cluster, client):
         async with client.producer() as producer:
             await producer.send("t", b"")
             async with producer._lookups.turn("t", 60):
@@ -298,11 +270,9 @@ def test_calls_that_wait_in_line_use_partitions_that_were_added_meanwhile() -> N
             await calls
         assert _values(cluster, 1) == [b"many", b"one"]
 
-    _run(body)
 
-
-def test_a_producer_closed_during_a_call_takes_no_more_of_its_records() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_producer_closed_during_a_call_takes_no_more_of_its_records() -> None:
+    async with _client() as (_, client):
         keys = [b"%d" % n for n in range(20_000)]
         for turns in range(1, 16):  # the call has to wait for the buffer again and again
             producer = client.producer(batch_bytes=16384, buffer_bytes=32768)
@@ -314,23 +284,18 @@ def test_a_producer_closed_during_a_call_takes_no_more_of_its_records() -> None:
             with pytest.raises(ClosedError):
                 await asyncio.wait_for(call, 5)
 
-    _run(body)
 
-
-def test_the_order_in_an_only_partition_does_not_depend_on_keys() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_the_order_in_an_only_partition_does_not_depend_on_keys() -> None:
+    async with _client() as (cluster, client):
         async with client.producer() as producer:
             values = [b"%d" % i for i in range(5)]
             await producer.send_many("t", values, keys=[b"a", None, b"b", None, b"a"])
         assert _values(cluster) == values
 
-    _run(body)
 
-
-def test_headers_are_those_of_the_call() -> None:
+async def test_headers_are_those_of_the_call() -> None:
     """A program may change its list, to use it again, before the records are sent."""
-
-    async def body(_: FakeCluster, client: AsyncClient) -> None:
+    async with _client() as (_, client):
         headers = [("h", b"1")]
         async with client.producer(linger_ms=1) as producer:
             await producer.send_soon("t", b"", headers=headers)
@@ -339,24 +304,19 @@ def test_headers_are_those_of_the_call() -> None:
         async with client.consumer("t", offset_reset="earliest") as consumer:
             assert [(await anext(consumer)).headers for _ in range(2)] == [(("h", b"1"),)] * 2
 
-    _run(body)
 
-
-def test_calls_of_one_turn_share_a_batch_and_a_request() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_calls_of_one_turn_share_a_batch_and_a_request() -> None:
+    async with _client() as (cluster, client):
         async with client.producer() as producer:
             soon = [await producer.send_soon("t", b"%d" % i) for i in range(100)]
             offsets = [(await delivery).offset for delivery in soon]
         assert offsets == list(range(100))
         assert len(cluster.requests(ProduceRequest)) == 1
 
-    _run(body)
 
-
-def test_calls_before_the_topic_is_known_are_written_in_their_order() -> None:
+async def test_calls_before_the_topic_is_known_are_written_in_their_order() -> None:
     """Also a call that comes when the answer is there and the first have not gone on yet."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with _client() as (cluster, client):
         async with client.producer() as producer:
             calls = [asyncio.create_task(producer.send("t", b"%03d" % i)) for i in range(100)]
             view = client._cluster.metadata.view
@@ -368,11 +328,9 @@ def test_calls_before_the_topic_is_known_are_written_in_their_order() -> None:
             await asyncio.gather(*calls)
         assert _values(cluster) == [b"%03d" % i for i in range(110)]
 
-    _run(body)
 
-
-def test_who_waits_for_a_topic_may_be_cancelled_and_hears_that_there_is_none() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_who_waits_for_a_topic_may_be_cancelled_and_hears_that_there_is_none() -> None:
+    async with _client() as (cluster, client):
         async with client.producer() as producer:
             calls = [asyncio.create_task(producer.send("t", b"%d" % i)) for i in range(4)]
             await asyncio.sleep(0)
@@ -384,8 +342,6 @@ def test_who_waits_for_a_topic_may_be_cancelled_and_hears_that_there_is_none() -
             for error in await asyncio.gather(*lost, return_exceptions=True):
                 assert isinstance(error, TopicNotFoundError)
         assert _values(cluster) == [b"1", b"3"]
-
-    _run(body)
 
 
 RETRIED = [
@@ -401,31 +357,27 @@ RETRIED = [
 
 
 @pytest.mark.parametrize("fault", RETRIED)
-def test_what_can_be_retried_is_written_once(fault: Fault | ErrorCode) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_what_can_be_retried_is_written_once(fault: Fault | ErrorCode) -> None:
+    async with _client() as (cluster, client):
         cluster.script(ApiKey.PRODUCE, fault, fault)
         assert (await client.send("t", b"v")).offset == 0
         assert _values(cluster) == [b"v"]
 
-    _run(body)
 
-
-def test_a_request_without_an_answer_is_sent_again_with_its_sequence() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_request_without_an_answer_is_sent_again_with_its_sequence() -> None:
+    async with _client(options=ClientOptions(request_timeout=0.2)) as (cluster, client):
         cluster.script(ApiKey.PRODUCE, Fault.SILENCE_AFTER)
         assert (await client.send("t", b"v")).offset == 0
         assert _values(cluster) == [b"v"]
         assert len(cluster.requests(ProduceRequest)) == 2
 
-    _run(body, options=ClientOptions(request_timeout=0.2))
-
 
 @pytest.mark.parametrize("seed", range(12))
-def test_any_weather_keeps_every_record_once_and_in_order(seed: int) -> None:
+async def test_any_weather_keeps_every_record_once_and_in_order(seed: int) -> None:
     """Five requests in flight, random faults: the log is what was sent."""
     rng = random.Random(seed)
 
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with _client() as (cluster, client):
         faults = [*RETRIED, None, None, None, None]
         for _ in range(30):
             fault = rng.choice(faults)
@@ -440,14 +392,11 @@ def test_any_weather_keeps_every_record_once_and_in_order(seed: int) -> None:
         assert _values(cluster) == sent
         assert offsets == list(range(400))
 
-    _run(body)
-
 
 @pytest.mark.parametrize("seed", range(6))
-def test_leaders_that_move_and_die(seed: int) -> None:
+async def test_leaders_that_move_and_die(seed: int) -> None:
     rng = random.Random(seed)
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with _client(brokers=3) as (cluster, client):
         sent: list[bytes | None] = [b"%d" % i for i in range(300)]
 
         async def chaos() -> None:
@@ -476,11 +425,12 @@ def test_leaders_that_move_and_die(seed: int) -> None:
             await asyncio.wait([trouble])
         assert _values(cluster) == sent
 
-    _run(body, brokers=3)
 
-
-def test_a_broker_that_hangs_is_left_once_another_leads() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_broker_that_hangs_is_left_once_another_leads() -> None:
+    async with _client(brokers=2, options=ClientOptions(request_timeout=1000.0, stall=0.05)) as (
+        cluster,
+        client,
+    ):
         await client.send("t", b"before", partition=0)
         cluster.brokers[1].hung = True
         sending = asyncio.create_task(client.send("t", b"after", partition=0))
@@ -492,32 +442,28 @@ def test_a_broker_that_hangs_is_left_once_another_leads() -> None:
         assert asyncio.get_running_loop().time() - started < 60.0
         assert _values(cluster) == [b"before", b"after"]
 
-    _run(body, brokers=2, options=ClientOptions(request_timeout=1000.0, stall=0.05))
 
-
-def test_a_broker_that_hangs_does_not_keep_a_new_producer_from_its_id() -> None:
+async def test_a_broker_that_hangs_does_not_keep_a_new_producer_from_its_id() -> None:
     """It was waited for as long as for any request: 30 s by default."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with _client(brokers=2, options=ClientOptions(request_timeout=1000.0, stall=0.05)) as (
+        cluster,
+        client,
+    ):
         cluster.script(ApiKey.INIT_PRODUCER_ID, Fault.SILENCE)
         async with asyncio.timeout(120):
             await client.send("t", b"v", partition=0)
         asked = [node for node, m in cluster.log if isinstance(m, InitProducerIdRequest)]
         assert set(asked[:2]) == {1, 2}
 
-    _run(body, brokers=2, options=ClientOptions(request_timeout=1000.0, stall=0.05))
 
-
-def test_a_new_leader_named_in_the_answer_is_asked_at_once() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_new_leader_named_in_the_answer_is_asked_at_once() -> None:
+    async with _client(brokers=2, options=ClientOptions(stall=60.0)) as (cluster, client):
         await client.send("t", b"1", partition=0)
         cluster.move("t", 0, 2)
         seen = len(cluster.log)
         await client.send("t", b"2", partition=0)
         kinds = [type(m).__name__ for _, m in cluster.log[seen:]]
         assert kinds == ["ProduceRequest", "ProduceRequest"]  # no Metadata between (KIP-951)
-
-    _run(body, brokers=2, options=ClientOptions(stall=60.0))
 
 
 def _epochs(cluster: FakeCluster) -> list[tuple[int, int]]:
@@ -533,8 +479,8 @@ def _epochs(cluster: FakeCluster) -> list[tuple[int, int]]:
         ErrorCode.INVALID_PRODUCER_EPOCH,
     ],
 )
-def test_a_broker_that_lost_the_producers_state_sees_a_new_epoch(code: ErrorCode) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_broker_that_lost_the_producers_state_sees_a_new_epoch(code: ErrorCode) -> None:
+    async with _client() as (cluster, client):
         await client.send("t", b"1")
         cluster.script(ApiKey.PRODUCE, code)
         await client.send("t", b"2")
@@ -542,11 +488,9 @@ def test_a_broker_that_lost_the_producers_state_sees_a_new_epoch(code: ErrorCode
         assert _values(cluster) == [b"1", b"2", b"3"]
         assert _epochs(cluster) == [(0, 0), (1, 0), (1, 1)]
 
-    _run(body)
 
-
-def test_records_lost_by_an_unclean_election_do_not_stop_the_producer() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_records_lost_by_an_unclean_election_do_not_stop_the_producer() -> None:
+    async with _client() as (cluster, client):
         for i in range(4):
             await client.send("t", b"%d" % i)
         partition = cluster.topics["t"].partitions[0]
@@ -556,11 +500,9 @@ def test_records_lost_by_an_unclean_election_do_not_stop_the_producer() -> None:
         await client.send("t", b"on")
         assert _values(cluster) == [b"0", b"1", b"on"]
 
-    _run(body)
 
-
-def test_a_record_that_is_refused_fails_alone() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_record_that_is_refused_fails_alone() -> None:
+    async with _client() as (cluster, client):
         cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD)
         with pytest.raises(BrokerError) as caught:
             await client.send("t", b"bad")
@@ -570,11 +512,9 @@ def test_a_record_that_is_refused_fails_alone() -> None:
         assert _values(cluster) == [b"good"]
         assert _epochs(cluster) == [(1, 0)], "else a new leader would wait for what is missing"
 
-    _run(body)
 
-
-def test_a_batch_that_is_too_large_is_split_until_it_fits() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_batch_that_is_too_large_is_split_until_it_fits() -> None:
+    async with _client() as (cluster, client):
         cluster.topics["t"].partitions[0].max_message_bytes = 400
         sent: list[bytes | None] = [b"%050d" % i for i in range(100)]
         result = await client.send_many("t", sent)
@@ -587,11 +527,9 @@ def test_a_batch_that_is_too_large_is_split_until_it_fits() -> None:
         with pytest.raises(RecordTooLargeError):
             await client.send("t", b"x" * 500)
 
-    _run(body)
 
-
-def test_deadlines() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_deadlines() -> None:
+    async with _client() as (cluster, client):
         async with client.producer(delivery_timeout=0.5) as producer:
             await producer.send("t", b"1")
             cluster.brokers[1].stop()
@@ -602,11 +540,9 @@ def test_deadlines() -> None:
             await producer.send("t", b"3")
         assert _values(cluster) == [b"1", b"3"]
 
-    _run(body)
 
-
-def test_memory_stays_within_its_bound() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_memory_stays_within_its_bound() -> None:
+    async with _client() as (_, client):
         async with client.producer(batch_bytes=1000, buffer_bytes=5000) as producer:
             memory = producer._sender.memory
             most = 0
@@ -620,11 +556,9 @@ def test_memory_stays_within_its_bound() -> None:
                 await delivery
         assert memory.used == 0
 
-    _run(body)
 
-
-def test_a_failure_that_nobody_awaited_is_told_by_flush_and_by_close() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_failure_that_nobody_awaited_is_told_by_flush_and_by_close() -> None:
+    async with _client() as (cluster, client):
         producer = client.producer()
         cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD, ErrorCode.INVALID_RECORD)
         await producer.send_soon("t", b"1")
@@ -638,11 +572,9 @@ def test_a_failure_that_nobody_awaited_is_told_by_flush_and_by_close() -> None:
         with pytest.raises(ClosedError):
             await producer.send("t", b"3")
 
-    _run(body)
 
-
-def test_closing_is_bounded_and_fails_what_is_left() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_closing_is_bounded_and_fails_what_is_left() -> None:
+    async with _client() as (cluster, client):
         producer = client.producer()
         await producer.send("t", b"1")
         cluster.brokers[1].hung = True
@@ -652,11 +584,9 @@ def test_closing_is_bounded_and_fails_what_is_left() -> None:
         with pytest.raises(ClosedError):
             await delivery
 
-    _run(body)
 
-
-def test_errors_of_the_caller() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_errors_of_the_caller() -> None:
+    async with _client() as (_, client):
         with pytest.raises(TopicNotFoundError, match="pegel topics create"):
             await client.send("nope", b"v")
         with pytest.raises(TypeError, match="encode"):
@@ -669,21 +599,16 @@ def test_errors_of_the_caller() -> None:
             await client.send("t", b"v", partition=5)
         assert client._default_producer()._sender.memory.used == 0
 
-    _run(body)
+
+async def test_nobody_there_is_an_error_within_the_time_out_that_names_the_address() -> None:
+    options = ClientOptions(request_timeout=0.2)
+    async with AsyncClient("127.0.0.1:1", options=options) as client:
+        with pytest.raises(ConnectionFailedError, match=r"127\.0\.0\.1:1"):
+            await client.send("t", b"v")
 
 
-def test_nobody_there_is_an_error_within_the_time_out_that_names_the_address() -> None:
-    async def main() -> None:
-        options = ClientOptions(request_timeout=0.2)
-        async with AsyncClient("127.0.0.1:1", options=options) as client:
-            with pytest.raises(ConnectionFailedError, match=r"127\.0\.0\.1:1"):
-                await client.send("t", b"v")
-
-    asyncio.run(main())
-
-
-def test_cancelling_a_send_leaves_the_others_alone() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_cancelling_a_send_leaves_the_others_alone() -> None:
+    async with _client() as (cluster, client):
         async with client.producer() as producer:
             await producer.send("t", b"0")
             sends = [asyncio.create_task(producer.send("t", b"%d" % i)) for i in range(1, 9)]
@@ -693,11 +618,9 @@ def test_cancelling_a_send_leaves_the_others_alone() -> None:
         assert sum(isinstance(r, BaseException) for r in results) == 1
         assert len(_values(cluster)) in {8, 9}
 
-    _run(body)
 
-
-def test_old_brokers_are_spoken_to_in_their_versions() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_old_brokers_are_spoken_to_in_their_versions() -> None:
+    async with _client() as (cluster, client):
         cluster.versions |= {
             ApiKey.PRODUCE: 7,
             ApiKey.METADATA: 5,
@@ -708,13 +631,14 @@ def test_old_brokers_are_spoken_to_in_their_versions() -> None:
         header = read_header(cluster.topics["t"].partitions[0].batches[0][1])
         assert header.has_producer_id
 
-    _run(body)
 
-
-def test_a_record_that_comes_while_the_producer_closes_fails() -> None:
+async def test_a_record_that_comes_while_the_producer_closes_fails() -> None:
     """It waited for metadata; nobody sends it any more, and nobody waits for ever."""
 
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async def _send_many(producer: Producer) -> None:
+        await producer.send_many("late", [b"many"])
+
+    async with _client() as (cluster, client):
         cluster.add_topic("late")
         producer = client.producer()
         sending = [
@@ -729,15 +653,10 @@ def test_a_record_that_comes_while_the_producer_closes_fails() -> None:
         assert not waiting
         assert all(isinstance(task.exception(), ClosedError) for task in done)
 
-    async def _send_many(producer: Producer) -> None:
-        await producer.send_many("late", [b"many"])
-
-    _run(body)
-
 
 @pytest.mark.parametrize("first", ["awaited at once", "awaited after it failed"])
-def test_an_error_that_the_caller_had_is_not_raised_again(first: str) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_an_error_that_the_caller_had_is_not_raised_again(first: str) -> None:
+    async with _client() as (cluster, client):
         producer = client.producer()
         cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD, ErrorCode.INVALID_RECORD)
         one = await producer.send_soon("t", b"1", partition=0)
@@ -751,11 +670,9 @@ def test_an_error_that_the_caller_had_is_not_raised_again(first: str) -> None:
         await producer.flush()
         await producer.close()
 
-    _run(body)
-
 
 @pytest.mark.parametrize("waits", [True, False])
-def test_of_a_batch_that_was_split_only_what_nobody_awaited_is_told(waits: bool) -> None:
+async def test_of_a_batch_that_was_split_only_what_nobody_awaited_is_told(waits: bool) -> None:
     """One of eight records is too large; who has its delivery is told, and nobody else."""
 
     def refuse_large(broker: FakeBroker, message: Message, version: int) -> Message | None:
@@ -769,7 +686,7 @@ def test_of_a_batch_that_was_split_only_what_nobody_awaited_is_told(waits: bool)
         error = ErrorCode.MESSAGE_TOO_LARGE
         return HANDLERS[ApiKey.PRODUCE](cluster, 1, message, version, error=error)  # type: ignore[no-any-return]
 
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with _client() as (cluster, client):
         cluster.script(ApiKey.PRODUCE, refuse_large)
         producer = client.producer(linger_ms=5)
         sizes = [10, 10, 10, 2000, 10, 10, 10, 10]
@@ -792,5 +709,3 @@ def test_of_a_batch_that_was_split_only_what_nobody_awaited_is_told(waits: bool)
                 await producer.close()
             assert "2 records" in caught.value.__notes__[-1]
         assert handled == waits
-
-    _run(body)

@@ -7,8 +7,9 @@ import gc
 import os
 import random
 import sys
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import asynccontextmanager
 from contextvars import ContextVar
 from functools import partial
 from itertools import count
@@ -27,7 +28,6 @@ from pegel.runtime.clock import RealClock
 from pegel.types import Headers, RecordMetadata
 
 PARTITIONS = 3
-Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 
 
 class Clock(RealClock):
@@ -41,17 +41,15 @@ class Clock(RealClock):
         return self.now
 
 
-def _run(body: Body, step: int = 0) -> None:
-    async def main() -> None:
-        async with FakeCluster(1) as cluster:
-            cluster.add_topic("t", partitions=PARTITIONS)
-            async with AsyncClient(
-                cluster.bootstrap, clock=Clock(step), rng=random.Random(3)
-            ) as client:
-                await client.send("t", b"makes the topic known")
-                await body(cluster, client)
-
-    asyncio.run(main())
+@asynccontextmanager
+async def connected(step: int = 0) -> AsyncIterator[tuple[FakeCluster, AsyncClient]]:
+    async with FakeCluster(1) as cluster:
+        cluster.add_topic("t", partitions=PARTITIONS)
+        async with AsyncClient(
+            cluster.bootstrap, clock=Clock(step), rng=random.Random(3)
+        ) as client:
+            await client.send("t", b"makes the topic known")
+            yield cluster, client
 
 
 def _log(cluster: FakeCluster, partition: int) -> list[Record]:
@@ -64,12 +62,11 @@ def _log(cluster: FakeCluster, partition: int) -> list[Record]:
 
 @pytest.mark.parametrize("share", [0.05, 0.5])
 @pytest.mark.parametrize("seed", range(6))
-def test_whatever_is_between_them_records_are_written_in_the_order_of_the_calls(
+async def test_whatever_is_between_them_records_are_written_in_the_order_of_the_calls(
     seed: int, share: float
 ) -> None:
     rng = random.Random(seed)
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         sent: list[tuple[Delivery, bytes, bytes | None, Headers, int | None]] = []
         batch_bytes = (300, 3_000, 500_000)[seed % 3]
         async with client.producer(batch_bytes=batch_bytes, buffer_bytes=10_000) as producer:
@@ -100,36 +97,29 @@ def test_whatever_is_between_them_records_are_written_in_the_order_of_the_calls(
             assert where.offset >= ends[where.partition]
             ends[where.partition] = where.offset + 1
 
-    _run(body)
-
 
 @pytest.mark.parametrize(("stay", "visited"), [(1e-9, PARTITIONS), (1e9, 1)])
-def test_who_waits_for_each_record_stays_with_a_partition_for_a_moment(
+async def test_who_waits_for_each_record_stays_with_a_partition_for_a_moment(
     monkeypatch: pytest.MonkeyPatch, stay: float, visited: int
 ) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (_, client):
         monkeypatch.setattr("pegel.producer.partitioner.STAY", stay)
         async with client.producer() as producer:
             found = [(await producer.send("t", b"v")).partition for _ in range(PARTITIONS)]
         assert len(set(found)) == visited
 
-    _run(body)
 
-
-def test_records_that_come_slowly_have_each_its_own_time() -> None:
+async def test_records_that_come_slowly_have_each_its_own_time() -> None:
     """Also where nothing else had its turn meanwhile, as in a loop that waits for its input."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(step=1_000) as (_, client):
         async with client.producer() as producer:
             soon = [await producer.send_soon("t", b"v") for _ in range(20)]
         times = [(await delivery).timestamp for delivery in soon]
         assert times == list(range(times[0], times[0] + 20_000, 1_000))
 
-    _run(body, step=1_000)
 
-
-def test_a_row_ends_with_its_producer_and_with_what_no_record_holds() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_row_ends_with_its_producer_and_with_what_no_record_holds() -> None:
+    async with connected() as (cluster, client):
         producer = client.producer()
 
         async def row() -> None:
@@ -156,14 +146,12 @@ def test_a_row_ends_with_its_producer_and_with_what_no_record_holds() -> None:
         await asyncio.gather(row(), too_late())  # in one turn of the loop
         assert sum(len(_log(cluster, partition)) for partition in range(PARTITIONS)) == 21
 
-    _run(body)
 
-
-def test_each_callback_runs_in_the_context_of_its_own_call() -> None:
+async def test_each_callback_runs_in_the_context_of_its_own_call() -> None:
     request: ContextVar[int] = ContextVar("request")
     told = []
 
-    async def body(_cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (_, client):
         headers = [("h", b"")]
         async with client.producer() as producer:
             for number in range(50):
@@ -178,78 +166,67 @@ def test_each_callback_runs_in_the_context_of_its_own_call() -> None:
         first = told[0][1]
         assert told == [(number, first + number) for number in range(50)]
 
-    _run(body)
-
 
 @pytest.mark.process
-def test_a_row_belongs_to_the_producers_own_event_loop() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.producer() as producer:
+async def test_a_row_belongs_to_the_producers_own_event_loop() -> None:
+    async with connected() as (_, client), client.producer() as producer:
 
-            async def send() -> None:
-                await producer.send_soon("t", b"v")
+        async def send() -> None:
+            await producer.send_soon("t", b"v")
 
-            for _ in range(10):
+        for _ in range(10):
+            await send()
+        with ThreadPoolExecutor() as threads, pytest.raises(ClosedError, match="event loop"):
+            threads.submit(asyncio.run, send()).result()
+        child = os.fork()
+        if child == 0:
+            try:
                 await send()
-            with ThreadPoolExecutor() as threads, pytest.raises(ClosedError, match="event loop"):
-                threads.submit(asyncio.run, send()).result()
-            child = os.fork()
-            if child == 0:
-                try:
-                    await send()
-                except RuntimeError:  # there is no running event loop
-                    os._exit(0)
-                finally:
-                    os._exit(1)
-            assert os.waitpid(child, 0)[1] == 0
-
-    _run(body)
+            except RuntimeError:  # there is no running event loop
+                os._exit(0)
+            finally:
+                os._exit(1)
+        assert os.waitpid(child, 0)[1] == 0
 
 
-def test_a_users_partitioner_is_asked_once_for_each_record() -> None:
+async def test_a_users_partitioner_is_asked_once_for_each_record() -> None:
     """It may choose another partition for the same key."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (_, client):
         turns = count()
         async with client.producer(partitioner=lambda _, n: next(turns) % n) as producer:
             soon = [await producer.send_soon("t", b"v", key=b"k") for _ in range(30)]
         assert [(await delivery).partition for delivery in soon] == [*range(PARTITIONS)] * 10
 
-    _run(body)
 
-
-def test_records_that_a_users_partitioner_refuses_take_no_memory() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.producer(
+async def test_records_that_a_users_partitioner_refuses_take_no_memory() -> None:
+    async with (
+        connected() as (_, client),
+        client.producer(
             partitioner=lambda key, _: {b"k": 1}[key],
             batch_bytes=50_000,
             buffer_bytes=50_000,
             delivery_timeout=10,
-        ) as producer:
-            for send in (producer.send, producer.send_soon) * 2:
-                with pytest.raises(KeyError):
-                    await send("t", bytes(40_000), key=b"unknown")
-
-    _run(body)
-
-
-def test_what_was_written_is_not_kept() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.producer() as producer:
-            value = bytes(100)
-            before = sys.getrefcount(value)
-            for _ in range(3):
-                await producer.send_soon("t", value, key=b"k")
-            await producer.send_soon("t", value, key=b"k", headers=[("h", b"")])
-            await producer.flush()
-            gc.collect()
-            assert sys.getrefcount(value) == before
-
-    _run(body)
+        ) as producer,
+    ):
+        for send in (producer.send, producer.send_soon) * 2:
+            with pytest.raises(KeyError):
+                await send("t", bytes(40_000), key=b"unknown")
 
 
-def test_what_an_interrupted_call_leaves_in_a_batch_is_ignored() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_what_was_written_is_not_kept() -> None:
+    async with connected() as (_, client), client.producer() as producer:
+        value = bytes(100)
+        before = sys.getrefcount(value)
+        for _ in range(3):
+            await producer.send_soon("t", value, key=b"k")
+        await producer.send_soon("t", value, key=b"k", headers=[("h", b"")])
+        await producer.flush()
+        gc.collect()
+        assert sys.getrefcount(value) == before
+
+
+async def test_what_an_interrupted_call_leaves_in_a_batch_is_ignored() -> None:
+    async with connected() as (cluster, client):
         async with client.producer() as producer:
             soon = []
             for value in (b"0", b"1", b"2", b"3"):
@@ -258,20 +235,16 @@ def test_what_an_interrupted_call_leaves_in_a_batch_is_ignored() -> None:
         records = _log(cluster, (await soon[0]).partition)[-4:]
         assert [(r.key, r.value) for r in records] == [(b"k", b"%d" % i) for i in range(4)]
 
-    _run(body)
 
-
-def test_sizes_may_be_floats() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_sizes_may_be_floats() -> None:
+    async with connected() as (_, client):
         async with client.producer(batch_bytes=1e5, buffer_bytes=1e6) as producer:  # type: ignore[arg-type]
             soon = [await producer.send_soon("t", bytes(1000)) for _ in range(300)]
         assert len({await delivery for delivery in soon}) == 300
 
-    _run(body)
 
-
-def test_of_a_row_that_failed_those_are_told_that_nobody_awaited() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_of_a_row_that_failed_those_are_told_that_nobody_awaited() -> None:
+    async with connected() as (cluster, client):
         cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD)
         producer = client.producer()
         row = [await producer.send_soon("t", b"v") for _ in range(20)]
@@ -282,52 +255,43 @@ def test_of_a_row_that_failed_those_are_told_that_nobody_awaited() -> None:
             await producer.close()
         assert "15 records that nobody awaited" in caught.value.__notes__[0]
 
-    _run(body)
 
-
-def test_many_records_without_keys_are_spread_over_the_partitions() -> None:
+async def test_many_records_without_keys_are_spread_over_the_partitions() -> None:
     """All 10,000 went to a single partition, because they fitted into one batch."""
-
-    async def main() -> None:
-        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
-            cluster.add_topic("t", partitions=4)
-            values = [b"%d euros" % i for i in range(10_000)]
-            result = await client.send_many("t", values)
-            counts = [r.count for r in result.ranges]
-            assert {r.partition for r in result.ranges} == {0, 1, 2, 3}
-            assert max(counts) < 2 * min(counts)
-            some = await client.send_many("t", values, keys=[None, b"k"] * 5000)
-            assert len({r.partition for r in some.ranges}) == 4
-            few = await client.send_many("t", values[:100])
-            assert len(few.ranges) == 1  # one batch costs less than four
-
-    asyncio.run(main())
+    async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+        cluster.add_topic("t", partitions=4)
+        values = [b"%d euros" % i for i in range(10_000)]
+        result = await client.send_many("t", values)
+        counts = [r.count for r in result.ranges]
+        assert {r.partition for r in result.ranges} == {0, 1, 2, 3}
+        assert max(counts) < 2 * min(counts)
+        some = await client.send_many("t", values, keys=[None, b"k"] * 5000)
+        assert len({r.partition for r in some.ranges}) == 4
+        few = await client.send_many("t", values[:100])
+        assert len(few.ranges) == 1  # one batch costs less than four
 
 
-def test_a_callback_of_each_record_in_a_batch_that_the_broker_finds_too_large() -> None:
-    async def main() -> None:
-        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
-            cluster.add_topic("t")
-            told: dict[int, int] = {}
+async def test_a_callback_of_each_record_in_a_batch_that_the_broker_finds_too_large() -> None:
+    async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+        cluster.add_topic("t")
+        told: dict[int, int] = {}
 
-            def note(number: int, error: Exception | None, where: RecordMetadata | None) -> None:
-                assert error is None
-                assert where is not None
-                told[number] = where.offset
+        def note(number: int, error: Exception | None, where: RecordMetadata | None) -> None:
+            assert error is None
+            assert where is not None
+            told[number] = where.offset
 
-            async with client.producer(linger_ms=60_000) as producer:
-                await producer.send_soon("t", b"")
-                await producer.flush()
-                cluster.script(ApiKey.PRODUCE, ErrorCode.MESSAGE_TOO_LARGE)
-                for i in range(20):
-                    await producer.send_soon("t", b"x", on_delivery=partial(note, i))
-                await producer.flush()
-            assert told == {i: i + 1 for i in range(20)}
-
-    asyncio.run(main())
+        async with client.producer(linger_ms=60_000) as producer:
+            await producer.send_soon("t", b"")
+            await producer.flush()
+            cluster.script(ApiKey.PRODUCE, ErrorCode.MESSAGE_TOO_LARGE)
+            for i in range(20):
+                await producer.send_soon("t", b"x", on_delivery=partial(note, i))
+            await producer.flush()
+        assert told == {i: i + 1 for i in range(20)}
 
 
-def test_each_callback_has_the_very_variables_of_its_call_and_keeps_its_changes() -> None:
+async def test_each_callback_has_the_very_variables_of_its_call_and_keeps_its_changes() -> None:
     state: ContextVar[list[int]] = ContextVar("state")
     given: list[list[int]] = [[], [], []]  # equal, but not the same
     seen: list[list[int]] = []
@@ -336,14 +300,11 @@ def test_each_callback_has_the_very_variables_of_its_call_and_keeps_its_changes(
         seen.append(state.get())
         state.set([0])
 
-    async def main() -> None:
-        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
-            cluster.add_topic("t")
-            async with client.producer() as producer:
-                for each in given:
-                    state.set(each)
-                    for _ in range(3):
-                        await producer.send_soon("t", b"", on_delivery=on_delivery)
-
-    asyncio.run(main())
+    async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+        cluster.add_topic("t")
+        async with client.producer() as producer:
+            for each in given:
+                state.set(each)
+                for _ in range(3):
+                    await producer.send_soon("t", b"", on_delivery=on_delivery)
     assert list(map(id, seen)) == [id(each) for each in given for _ in range(3)]

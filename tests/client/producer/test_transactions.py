@@ -6,7 +6,8 @@ import asyncio
 import gc
 import random
 import warnings
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 
 import pytest
 
@@ -33,26 +34,23 @@ from pegel.protocol.messages.end_txn import EndTxnRequest
 from pegel.protocol.messages.init_producer_id import InitProducerIdRequest
 from pegel.types import TopicPartition
 
-Body = Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]]
 OPTIONS = ClientOptions(request_timeout=5.0, connect_timeout=5.0, stall=0.05)
 LEVELS = pytest.mark.parametrize("level", [0, 2])
 
 
-def run(body: Body, level: int = 2, **versions: int) -> None:
-    async def main() -> None:
-        async with FakeCluster(2) as cluster:
-            cluster.add_topic("in", partitions=2)
-            cluster.add_topic("t", partitions=4)
-            cluster.transaction_version = level
-            cluster.versions = {ApiKey[name.upper()]: highest for name, highest in versions.items()}
-            async with AsyncClient(
-                cluster.bootstrap, options=OPTIONS, rng=random.Random(3)
-            ) as client:
-                async with asyncio.timeout(120):
-                    await body(cluster, client)
-        await assert_no_task_is_left()
-
-    asyncio.run(main())
+@asynccontextmanager
+async def connected(
+    level: int = 2, **versions: int
+) -> AsyncIterator[tuple[FakeCluster, AsyncClient]]:
+    async with FakeCluster(2) as cluster:
+        cluster.add_topic("in", partitions=2)
+        cluster.add_topic("t", partitions=4)
+        cluster.transaction_version = level
+        cluster.versions = {ApiKey[name.upper()]: highest for name, highest in versions.items()}
+        async with AsyncClient(cluster.bootstrap, options=OPTIONS, rng=random.Random(3)) as client:
+            async with asyncio.timeout(120):
+                yield cluster, client
+    await assert_no_task_is_left()
 
 
 def seen(cluster: FakeCluster, topic: str = "t") -> list[bytes | None]:
@@ -75,8 +73,8 @@ async def one_more(producer: Producer, value: bytes) -> None:
 
 
 @LEVELS
-def test_all_is_seen_or_nothing(level: int) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_all_is_seen_or_nothing(level: int) -> None:
+    async with connected(level) as (cluster, client):
         async with client.producer(transactional_id="x") as producer:
             for i in range(3):
                 async with producer.transaction():
@@ -91,14 +89,11 @@ def test_all_is_seen_or_nothing(level: int) -> None:
         assert len(cluster.requests(InitProducerIdRequest)) == 1
         assert bool(cluster.requests(AddPartitionsToTxnRequest)) is (level < 2)
 
-    run(body, level)
-
 
 @LEVELS
-def test_what_was_read_is_committed_with_what_is_written(level: int) -> None:
+async def test_what_was_read_is_committed_with_what_is_written(level: int) -> None:
     """And after an abort it is read again, in the same loop."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(level) as (cluster, client):
         await client.send_many("in", [b"%d" % i for i in range(10)], partition=0)
         done: list[int] = []
         async with (
@@ -123,11 +118,9 @@ def test_what_was_read_is_committed_with_what_is_written(level: int) -> None:
             assert cluster.group("g").offsets == {TopicPartition("in", 0): (10, -1, "")}
         assert seen(cluster) == [b"%d" % i for i in range(10)]
 
-    run(body, level)
 
-
-def test_by_record_nothing_is_skipped_or_repeated() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_by_record_nothing_is_skipped_or_repeated() -> None:
+    async with connected() as (cluster, client):
         await client.send_many("in", [b"%d" % i for i in range(6)], partition=0)
         tp = TopicPartition("in", 0)
         async with (
@@ -153,8 +146,6 @@ def test_by_record_nothing_is_skipped_or_repeated() -> None:
             assert turns == 7
         assert seen(cluster) == [b"0", b"2", b"3", b"4", b"5"]
 
-    run(body)
-
 
 @LEVELS
 @pytest.mark.parametrize(
@@ -169,10 +160,10 @@ def test_by_record_nothing_is_skipped_or_repeated() -> None:
         (ApiKey.INIT_PRODUCER_ID, [ErrorCode.CONCURRENT_TRANSACTIONS, Fault.DROP_AFTER]),
     ],
 )
-def test_trouble_that_passes_is_not_noticed(
+async def test_trouble_that_passes_is_not_noticed(
     level: int, api: ApiKey, faults: list[Fault | ErrorCode]
 ) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(level) as (cluster, client):
         await client.send("in", b"0", partition=0)
         async with client.consumer(
             partitions=[("in", 0)], group="g", offset_reset="earliest"
@@ -186,12 +177,10 @@ def test_trouble_that_passes_is_not_noticed(
         assert seen(cluster) == [b"a", b"b", b"c"]
         assert cluster.group("g").offsets[TopicPartition("in", 0)][0] == 1
 
-    run(body, level)
-
 
 @LEVELS
-def test_a_coordinator_that_dies_is_replaced(level: int) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_coordinator_that_dies_is_replaced(level: int) -> None:
+    async with connected(level) as (cluster, client):
         async with client.producer(transactional_id="x") as producer:
             await producer.begin_transaction()
             await producer.send("t", b"a", partition=1)
@@ -202,12 +191,10 @@ def test_a_coordinator_that_dies_is_replaced(level: int) -> None:
             await producer.commit_transaction()
         assert seen(cluster) == [b"a", b"b"]
 
-    run(body, level)
-
 
 @LEVELS
-def test_a_record_that_is_refused_costs_its_transaction_and_no_other(level: int) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_record_that_is_refused_costs_its_transaction_and_no_other(level: int) -> None:
+    async with connected(level) as (cluster, client):
         async with client.producer(transactional_id="x") as producer:
             await one_more(producer, b"a")
             with pytest.raises(RecordTooLargeError):
@@ -223,12 +210,10 @@ def test_a_record_that_is_refused_costs_its_transaction_and_no_other(level: int)
         assert seen(cluster) == [b"a", *[b"b"] * 4]
         assert len(cluster.requests(InitProducerIdRequest)) == 1
 
-    run(body, level)
-
 
 @LEVELS
-def test_who_swallows_an_error_does_not_commit(level: int) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_who_swallows_an_error_does_not_commit(level: int) -> None:
+    async with connected(level) as (cluster, client):
         async with client.producer(transactional_id="x") as producer:
             await producer.begin_transaction()
             with pytest.raises(RecordTooLargeError):
@@ -240,12 +225,10 @@ def test_who_swallows_an_error_does_not_commit(level: int) -> None:
             await one_more(producer, b"a")
         assert seen(cluster) == [b"a"]
 
-    run(body, level)
-
 
 @LEVELS
-def test_a_fenced_producer_says_by_whom_and_what_to_do(level: int) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_fenced_producer_says_by_whom_and_what_to_do(level: int) -> None:
+    async with connected(level) as (cluster, client):
         async with client.producer(transactional_id="x") as old:
             await old.begin_transaction()
             await old.send("t", b"lost", partition=0)
@@ -261,27 +244,24 @@ def test_a_fenced_producer_says_by_whom_and_what_to_do(level: int) -> None:
                 await one_more(new, b"b")
         assert seen(cluster) == [b"a", b"b"]
 
-    run(body, level)
 
-
-def test_an_old_broker_that_gives_no_new_epoch_ends_a_producer_in_doubt() -> None:
+async def test_an_old_broker_that_gives_no_new_epoch_ends_a_producer_in_doubt() -> None:
     """Before Apache Kafka 2.5 a sequence that is in doubt stays so."""
+    async with (
+        connected(0, init_producer_id=1) as (cluster, client),
+        client.producer(transactional_id="x", delivery_timeout=1.0) as producer,
+    ):
+        await one_more(producer, b"a")
+        cluster.script(ApiKey.PRODUCE, *[Fault.SILENCE] * 50)
+        with pytest.raises(PegelError):
+            await one_more(producer, b"lost")
+        cluster.clear_scripts()
+        with pytest.raises(UnsupportedVersionError):
+            await one_more(producer, b"lost")
 
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.producer(transactional_id="x", delivery_timeout=1.0) as producer:
-            await one_more(producer, b"a")
-            cluster.script(ApiKey.PRODUCE, *[Fault.SILENCE] * 50)
-            with pytest.raises(PegelError):
-                await one_more(producer, b"lost")
-            cluster.clear_scripts()
-            with pytest.raises(UnsupportedVersionError):
-                await one_more(producer, b"lost")
 
-    run(body, 0, init_producer_id=1)
-
-
-def test_after_doubt_a_new_epoch_begins() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_after_doubt_a_new_epoch_begins() -> None:
+    async with connected(0) as (cluster, client):
         async with client.producer(transactional_id="x", delivery_timeout=1.0) as producer:
             async with producer.transaction():
                 await producer.send("t", b"a", partition=1)
@@ -294,11 +274,9 @@ def test_after_doubt_a_new_epoch_begins() -> None:
         assert seen(cluster) == [b"a", b"b"]
         assert len(cluster.requests(InitProducerIdRequest)) == 2
 
-    run(body, 0)
 
-
-def test_a_member_that_lost_its_partitions_does_not_commit() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_member_that_lost_its_partitions_does_not_commit() -> None:
+    async with connected() as (cluster, client):
         await client.send("in", b"0", partition=0)
         async with (
             client.producer(transactional_id="x") as producer,
@@ -319,11 +297,9 @@ def test_a_member_that_lost_its_partitions_does_not_commit() -> None:
                 await producer.send_many("t", batch.values)
         assert seen(cluster) == [b"0"]
 
-    run(body)
 
-
-def test_use_that_makes_no_sense_is_told_so() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_use_that_makes_no_sense_is_told_so() -> None:
+    async with connected() as (cluster, client):
         async with client.producer() as plain:
             with pytest.raises(TransactionError, match="transactional_id="):
                 plain.transaction()
@@ -356,26 +332,27 @@ def test_use_that_makes_no_sense_is_told_so() -> None:
         with pytest.raises(BrokerError, match=r"transaction_timeout=901 is more than.*give less"):
             await client.producer(transactional_id="y", transaction_timeout=901).begin_transaction()
 
-    run(body)
-
 
 def test_a_producer_that_gets_no_identity_leaves_nothing_behind() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        refusal = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
-        cluster.script(ApiKey.INIT_PRODUCER_ID, refusal)
-        with pytest.raises(AuthorizationError):
-            async with client.producer(transactional_id="x"):
-                pass
-        gc.collect()
+    async def body() -> None:
+        async with connected() as (cluster, client):
+            refusal = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+            cluster.script(ApiKey.INIT_PRODUCER_ID, refusal)
+            with pytest.raises(AuthorizationError):
+                async with client.producer(transactional_id="x"):
+                    pass
+            gc.collect()
 
     with warnings.catch_warnings():
         warnings.simplefilter("error")
-        run(body)
+        asyncio.run(body())
 
 
 @pytest.mark.parametrize(("level", "api"), [(0, ApiKey.ADD_PARTITIONS_TO_TXN), (2, ApiKey.PRODUCE)])
-def test_a_transactional_id_whose_right_was_taken_away_is_named(level: int, api: ApiKey) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_transactional_id_whose_right_was_taken_away_is_named(
+    level: int, api: ApiKey
+) -> None:
+    async with connected(level) as (cluster, client):
         producer = client.producer(transactional_id="x")
         await producer.begin_transaction()
         refusal = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
@@ -383,11 +360,9 @@ def test_a_transactional_id_whose_right_was_taken_away_is_named(level: int, api:
         with pytest.raises(AuthorizationError, match="allow <user> write --transaction x"):
             await producer.send("t", b"a")
 
-    run(body, level)
 
-
-def test_whoever_gives_up_waiting_for_the_end_does_not_change_it() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_whoever_gives_up_waiting_for_the_end_does_not_change_it() -> None:
+    async with connected() as (cluster, client):
         async with client.producer(transactional_id="x") as producer:
             await producer.begin_transaction()
             await producer.send("t", b"a")
@@ -398,22 +373,18 @@ def test_whoever_gives_up_waiting_for_the_end_does_not_change_it() -> None:
             await one_more(producer, b"b")
         assert seen(cluster) == [b"a", b"b"]
 
-    run(body)
 
-
-def test_a_producer_that_is_closed_aborts_what_is_open() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_producer_that_is_closed_aborts_what_is_open() -> None:
+    async with connected() as (cluster, client):
         async with client.producer(transactional_id="x") as producer:
             await producer.begin_transaction()
             await producer.send("t", b"lost")
         assert cluster.transactions["x"].ended == [False]
 
-    run(body)
-
 
 @pytest.mark.parametrize("done", [True, False])
-def test_where_nobody_says_how_it_ended_the_group_does(done: bool) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_where_nobody_says_how_it_ended_the_group_does(done: bool) -> None:
+    async with connected() as (cluster, client):
         await client.send("in", b"0", partition=0)
         async with client.consumer("in", group="g", offset_reset="earliest") as consumer:
             async with client.producer(transactional_id="x", delivery_timeout=1.0) as producer:
@@ -433,5 +404,3 @@ def test_where_nobody_says_how_it_ended_the_group_does(done: bool) -> None:
                         async with producer.transaction(consumer):
                             await producer.send_many("t", batch.values)
         assert seen(cluster) == [b"0"]
-
-    run(body)

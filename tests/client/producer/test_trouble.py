@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from unittest import mock
 
 import pytest
@@ -24,25 +25,21 @@ NOBODY = -1
 PATIENT = ClientOptions(request_timeout=60.0, connect_timeout=60.0, stall=0.05)
 
 
-def _run(
-    body: Callable[[FakeCluster, AsyncClient], Coroutine[None, None, None]],
+@asynccontextmanager
+async def connected(
     options: ClientOptions | None = None,
-) -> None:
-    async def main() -> None:
-        async with FakeCluster(2) as cluster:
-            cluster.add_topic("t", partitions=4)
-            rng = random.Random(3)
-            async with AsyncClient(cluster.bootstrap, options=options, rng=rng) as client:
-                async with asyncio.timeout(120):
-                    await body(cluster, client)
-
-    asyncio.run(main())
+) -> AsyncIterator[tuple[FakeCluster, AsyncClient]]:
+    async with FakeCluster(2) as cluster:
+        cluster.add_topic("t", partitions=4)
+        rng = random.Random(3)
+        async with AsyncClient(cluster.bootstrap, options=options, rng=rng) as client:
+            async with asyncio.timeout(120):
+                yield cluster, client
 
 
-def test_a_producer_that_gets_no_id_asks_once_for_each_send() -> None:
+async def test_a_producer_that_gets_no_id_asks_once_for_each_send() -> None:
     """It asked thousands of times a second, with nothing to send, until it was closed."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         cluster.script(ApiKey.INIT_PRODUCER_ID, *[ErrorCode.CLUSTER_AUTHORIZATION_FAILED] * 1000)
         for sends in (1, 2):
             with pytest.raises(AuthorizationError):
@@ -50,13 +47,10 @@ def test_a_producer_that_gets_no_id_asks_once_for_each_send() -> None:
             await asyncio.sleep(0.3)
             assert len(cluster.requests(InitProducerIdRequest)) == sends
 
-    _run(body)
 
-
-def test_records_without_a_key_go_where_somebody_leads() -> None:
+async def test_records_without_a_key_go_where_somebody_leads() -> None:
     """One send in four waited for the leader, to the end of its time-out."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         cluster.move("t", 1, NOBODY)
         for _ in range(8):
             await client.send("t", b"x")
@@ -75,35 +69,29 @@ def test_records_without_a_key_go_where_somebody_leads() -> None:
             cluster.move("t", queue.partition, 1)
             assert (await one).partition == queue.partition
 
-    _run(body)
 
-
-def test_where_nobody_leads_another_partition_is_looked_for_with_new_metadata_only() -> None:
+async def test_where_nobody_leads_another_partition_is_looked_for_with_new_metadata_only() -> None:
     """Each record without a key shuffled all partitions anew: 3 ms for each of ten thousand."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.producer() as producer:
-            await producer.send("t", b"x")
-            for partition in range(len(cluster.topics["t"].partitions)):
-                cluster.move("t", partition, NOBODY)
-            await client._cluster.metadata.refresh()
-            sending = [await producer.send_soon("t", b"x")]
-            while not all(queue.attempts for queue in producer._sender.queues.values()):
-                await asyncio.sleep(0.005)
-                sending.append(await producer.send_soon("t", b"x"))
-            sticky = producer._appender._sticky
-            with mock.patch.object(sticky, "switch", wraps=sticky.switch) as switch:
-                sending += [await producer.send_soon("t", b"x") for _ in range(200)]
-            assert switch.call_count <= 1
-            for partition in range(len(cluster.topics["t"].partitions)):
-                cluster.move("t", partition, 1)
-            await asyncio.gather(*sending)
-
-    _run(body)
+    async with connected() as (cluster, client), client.producer() as producer:
+        await producer.send("t", b"x")
+        for partition in range(len(cluster.topics["t"].partitions)):
+            cluster.move("t", partition, NOBODY)
+        await client._cluster.metadata.refresh()
+        sending = [await producer.send_soon("t", b"x")]
+        while not all(queue.attempts for queue in producer._sender.queues.values()):
+            await asyncio.sleep(0.005)
+            sending.append(await producer.send_soon("t", b"x"))
+        sticky = producer._appender._sticky
+        with mock.patch.object(sticky, "switch", wraps=sticky.switch) as switch:
+            sending += [await producer.send_soon("t", b"x") for _ in range(200)]
+        assert switch.call_count <= 1
+        for partition in range(len(cluster.topics["t"].partitions)):
+            cluster.move("t", partition, 1)
+        await asyncio.gather(*sending)
 
 
-def test_a_broker_that_hangs_before_it_is_connected_is_left_once_another_leads() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_broker_that_hangs_before_it_is_connected_is_left_once_another_leads() -> None:
+    async with connected(PATIENT) as (cluster, client):
         await client.send("t", b"x", partition=1)  # by the other broker
         cluster.brokers[1].hung = True
         sending = asyncio.create_task(client.send("t", b"x", partition=0))
@@ -111,29 +99,22 @@ def test_a_broker_that_hangs_before_it_is_connected_is_left_once_another_leads()
         cluster.move("t", 0, 2)
         assert (await sending).partition == 0
 
-    _run(body, PATIENT)
+
+async def test_a_broker_that_reads_no_more_is_left_without_acknowledgements_too() -> None:
+    async with connected(PATIENT) as (cluster, client), client.producer(acks=0) as producer:
+        await producer.send("t", b"x", partition=0)
+        for connection in cluster.brokers[1].connections:
+            assert connection.transport is not None
+            connection.transport.pause_reading()
+        sending = asyncio.create_task(producer.send_many("t", [bytes(500_000)] * 100, partition=0))
+        await asyncio.sleep(0.3)
+        assert not sending.done()
+        cluster.move("t", 0, 2)
+        await sending
 
 
-def test_a_broker_that_reads_no_more_is_left_without_acknowledgements_too() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
-        async with client.producer(acks=0) as producer:
-            await producer.send("t", b"x", partition=0)
-            for connection in cluster.brokers[1].connections:
-                assert connection.transport is not None
-                connection.transport.pause_reading()
-            sending = asyncio.create_task(
-                producer.send_many("t", [bytes(500_000)] * 100, partition=0)
-            )
-            await asyncio.sleep(0.3)
-            assert not sending.done()
-            cluster.move("t", 0, 2)
-            await sending
-
-    _run(body, PATIENT)
-
-
-def test_a_record_reaches_a_topic_that_is_created_again_although_others_gave_it_up() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_a_record_reaches_a_topic_that_is_created_again_although_others_gave_it_up() -> None:
+    async with connected(ClientOptions(topic_grace=0.05)) as (cluster, client):
         await client._cluster.metadata.topic("t")
         del cluster.topics["t"]
         sending = asyncio.create_task(client.send("t", b"x", partition=0))
@@ -144,13 +125,10 @@ def test_a_record_reaches_a_topic_that_is_created_again_although_others_gave_it_
         cluster.add_topic("t")
         assert (await sending).offset == 0
 
-    _run(body, ClientOptions(topic_grace=0.05))
 
-
-def test_a_record_for_a_partition_without_a_leader_fails_with_the_reason() -> None:
+async def test_a_record_for_a_partition_without_a_leader_fails_with_the_reason() -> None:
     """It was "connection refused" by the address of the broker that had led it."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected() as (cluster, client):
         await client.send("t", b"1", partition=1)
         cluster.brokers[2].stop()
         cluster.topics["t"].partitions[1].leader = NOBODY
@@ -159,13 +137,10 @@ def test_a_record_for_a_partition_without_a_leader_fails_with_the_reason() -> No
             with pytest.raises(DeliveryTimeoutError, match="no leader: of its replicas"):
                 await producer.send("t", b"2", partition=1)
 
-    _run(body)
 
-
-def test_a_batch_that_is_found_too_large_after_its_time_is_not_sent_again() -> None:
+async def test_a_batch_that_is_found_too_large_after_its_time_is_not_sent_again() -> None:
     """Its halves were written after all, and their memory was given back twice."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+    async with connected(PATIENT) as (cluster, client):
         answer: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
         asked: list[tuple[Message, int]] = []
 
@@ -184,5 +159,3 @@ def test_a_batch_that_is_found_too_large_after_its_time_is_not_sent_again() -> N
             await producer.flush()
             assert producer._sender.memory.used == 0
         assert cluster.topics["t"].partitions[0].values() == []
-
-    _run(body, PATIENT)

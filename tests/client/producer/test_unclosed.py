@@ -25,7 +25,7 @@ class _Sender:
             asyncio.get_running_loop().call_soon(setattr, self, "handed_over", 5)
 
 
-def test_what_callbacks_send_at_the_end_is_flushed_as_well() -> None:
+async def test_what_callbacks_send_at_the_end_is_flushed_as_well() -> None:
     sender = _Sender()
-    asyncio.run(unclosed._flush(cast(Any, sender)))
+    await unclosed._flush(cast(Any, sender))
     assert (sender.flushes, sender.handed_over) == (3, 0)

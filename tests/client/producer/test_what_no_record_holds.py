@@ -6,9 +6,7 @@ from typing import Any
 
 import pytest
 
-from dev.support.fake_broker import FakeCluster
-from pegel.client import AsyncClient
-from tests.client.producer.test_producer import _run, _values
+from tests.client.producer.test_producer import _client, _values
 
 IMPOSSIBLE = [
     ({"headers": [("h", "text")]}, TypeError, "header's value is bytes, not str; encode text"),
@@ -22,8 +20,8 @@ IMPOSSIBLE = [
 
 
 @pytest.mark.parametrize(("bad", "error", "text"), IMPOSSIBLE)
-def test_it_fails_alone(bad: dict[str, Any], error: type[Exception], text: str) -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient) -> None:
+async def test_it_fails_alone(bad: dict[str, Any], error: type[Exception], text: str) -> None:
+    async with _client() as (cluster, client):
         cluster.add_topic("u", partitions=1)
         columns = {"headers" if "headers" in bad else "timestamps": [v] for v in bad.values()}
         async with client.producer(delivery_timeout=1.0) as producer:
@@ -41,5 +39,3 @@ def test_it_fails_alone(bad: dict[str, Any], error: type[Exception], text: str) 
             await producer.flush(timeout=60)
             assert _values(cluster)[-1] == b"after"
             assert b"bad" not in _values(cluster)
-
-    _run(body)

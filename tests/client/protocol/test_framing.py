@@ -92,209 +92,176 @@ def connected(protocol: Collector) -> Transport:
     return transport
 
 
-def run(main: object) -> None:
-    asyncio.run(main)  # type: ignore[arg-type]
-
-
 @pytest.mark.parametrize("step", [1, 2, 3, 4, 5, 7, 61, 1000, 1 << 20])
-def test_frames_are_complete_however_the_stream_is_split(step: int) -> None:
-    async def main() -> None:
-        rng = random.Random(step)
-        sizes = [0, 1, 5, 4000, 16384, 16385, 70_000, 3, 0, 9000]
-        bodies = [rng.randbytes(size) for size in sizes]
+async def test_frames_are_complete_however_the_stream_is_split(step: int) -> None:
+    rng = random.Random(step)
+    sizes = [0, 1, 5, 4000, 16384, 16385, 70_000, 3, 0, 9000]
+    bodies = [rng.randbytes(size) for size in sizes]
+    protocol = Collector()
+    connected(protocol)
+    feed(protocol, framed(*bodies), step)
+    assert protocol.received == bodies
+    assert protocol.partial_since is None
+
+
+async def test_every_split_of_two_frames() -> None:
+    data = framed(b"first", b"second frame")
+    for cut in range(len(data) + 1):
         protocol = Collector()
         connected(protocol)
-        feed(protocol, framed(*bodies), step)
-        assert protocol.received == bodies
-        assert protocol.partial_since is None
-
-    run(main())
+        feed(protocol, data[:cut], 1 << 16)
+        feed(protocol, data[cut:], 1 << 16)
+        assert protocol.received == [b"first", b"second frame"], cut
 
 
-def test_every_split_of_two_frames() -> None:
-    async def main() -> None:
-        data = framed(b"first", b"second frame")
-        for cut in range(len(data) + 1):
-            protocol = Collector()
-            connected(protocol)
-            feed(protocol, data[:cut], 1 << 16)
-            feed(protocol, data[cut:], 1 << 16)
-            assert protocol.received == [b"first", b"second frame"], cut
-
-    run(main())
-
-
-def test_a_delivered_frame_never_changes_and_is_writable() -> None:
-    async def main() -> None:
-        rng = random.Random(1)
-        protocol = Collector()
-        connected(protocol)
-        bodies = [rng.randbytes(rng.choice((10, 500, 20_000))) for _ in range(500)]
-        feed(protocol, framed(*bodies), 30_000)
-        assert protocol.received == bodies
-        assert all(not frame.readonly for frame in protocol.frames)
-        protocol.frames[0][:] = b"\xff" * len(bodies[0])
-        assert protocol.received[1:] == bodies[1:]
-
-    run(main())
+async def test_a_delivered_frame_never_changes_and_is_writable() -> None:
+    rng = random.Random(1)
+    protocol = Collector()
+    connected(protocol)
+    bodies = [rng.randbytes(rng.choice((10, 500, 20_000))) for _ in range(500)]
+    feed(protocol, framed(*bodies), 30_000)
+    assert protocol.received == bodies
+    assert all(not frame.readonly for frame in protocol.frames)
+    protocol.frames[0][:] = b"\xff" * len(bodies[0])
+    assert protocol.received[1:] == bodies[1:]
 
 
 @pytest.mark.parametrize("size", [-1, 1001, 0x7FFFFFFF])
-def test_an_oversized_frame_closes_the_connection_before_memory_is_allocated(size: int) -> None:
-    async def main() -> None:
-        protocol = Collector(max_frame_bytes=1000)
-        transport = connected(protocol)
-        feed(protocol, framed(b"x" * 1000) + size.to_bytes(4, "big", signed=True) + b"more", 4096)
-        assert len(protocol.frames) == 1
-        assert protocol.oversized == [size]
-        assert transport.aborted
-
-    run(main())
-
-
-def test_an_incomplete_frame_times_out_and_pauses_do_not_count() -> None:
-    async def main() -> None:
-        protocol = Collector(max_frame_bytes=200 << 20)
-        connected(protocol)
-        feed(protocol, (150 << 20).to_bytes(4, "big") + b"begin", 4096)
-        assert protocol.partial_since is not None
-        protocol.pause_reading()
-        assert protocol.partial_since is None
-        protocol.resume_reading()
-        await asyncio.sleep(0)
-        assert protocol.partial_since is not None
-
-    run(main())
+async def test_an_oversized_frame_closes_the_connection_before_memory_is_allocated(
+    size: int,
+) -> None:
+    protocol = Collector(max_frame_bytes=1000)
+    transport = connected(protocol)
+    feed(protocol, framed(b"x" * 1000) + size.to_bytes(4, "big", signed=True) + b"more", 4096)
+    assert len(protocol.frames) == 1
+    assert protocol.oversized == [size]
+    assert transport.aborted
 
 
-def test_no_frame_is_delivered_while_reading_is_paused() -> None:
+async def test_an_incomplete_frame_times_out_and_pauses_do_not_count() -> None:
+    protocol = Collector(max_frame_bytes=200 << 20)
+    connected(protocol)
+    feed(protocol, (150 << 20).to_bytes(4, "big") + b"begin", 4096)
+    assert protocol.partial_since is not None
+    protocol.pause_reading()
+    assert protocol.partial_since is None
+    protocol.resume_reading()
+    await asyncio.sleep(0)
+    assert protocol.partial_since is not None
+
+
+async def test_no_frame_is_delivered_while_reading_is_paused() -> None:
     class OneAtATime(Collector):
         def on_frame(self, frame: memoryview) -> None:
             super().on_frame(frame)
             self.pause_reading()
 
-    async def main() -> None:
-        bodies = [b"one", b"two", b"x" * 30_000, b"four"]
-        protocol = OneAtATime()
-        transport = connected(protocol)
-        feed(protocol, framed(*bodies), 1 << 16)
-        for expected in range(1, 5):
-            assert protocol.received == bodies[:expected]
-            assert not transport.reading
-            protocol.resume_reading()
-            assert protocol.received == bodies[:expected], "not from within resume_reading"
-            await asyncio.sleep(0)
-        assert protocol.received == bodies
-
-    run(main())
+    bodies = [b"one", b"two", b"x" * 30_000, b"four"]
+    protocol = OneAtATime()
+    transport = connected(protocol)
+    feed(protocol, framed(*bodies), 1 << 16)
+    for expected in range(1, 5):
+        assert protocol.received == bodies[:expected]
+        assert not transport.reading
+        protocol.resume_reading()
+        assert protocol.received == bodies[:expected], "not from within resume_reading"
+        await asyncio.sleep(0)
+    assert protocol.received == bodies
 
 
-def test_other_work_runs_between_many_small_frames(
+async def test_other_work_runs_between_many_small_frames(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """A broker that handles a thousand requests in one iteration misses its heartbeats and its
     lease."""
     monkeypatch.setattr(time_slice, "HAND_OUT_SECONDS", 0.0)  # every frame takes longer than that
 
-    async def main() -> None:
-        bodies = [b"%d" % n for n in range(10)]
-        protocol = Collector()
-        transport = connected(protocol)
-        feed(protocol, framed(*bodies) + b"\0", 1 << 16)
-        seen = [len(protocol.frames)]
-        while len(protocol.frames) < len(bodies):
-            assert not transport.reading, "what else the peer sends waits in its kernel"
-            assert protocol.partial_since is None, "it is not the peer who is slow"
-            await asyncio.sleep(0)
-            seen.append(len(protocol.frames))
-        assert protocol.received == bodies
-        assert max(after - before for before, after in pairwise([0, *seen])) <= 2
+    bodies = [b"%d" % n for n in range(10)]
+    protocol = Collector()
+    transport = connected(protocol)
+    feed(protocol, framed(*bodies) + b"\0", 1 << 16)
+    seen = [len(protocol.frames)]
+    while len(protocol.frames) < len(bodies):
+        assert not transport.reading, "what else the peer sends waits in its kernel"
+        assert protocol.partial_since is None, "it is not the peer who is slow"
         await asyncio.sleep(0)
-        assert transport.reading
-        assert protocol.partial_since is not None
+        seen.append(len(protocol.frames))
+    assert protocol.received == bodies
+    assert max(after - before for before, after in pairwise([0, *seen])) <= 2
+    await asyncio.sleep(0)
+    assert transport.reading
+    assert protocol.partial_since is not None
 
-    run(main())
 
-
-def test_busy_connections_share_the_time_and_a_quiet_one_does_not_wait(
+async def test_busy_connections_share_the_time_and_a_quiet_one_does_not_wait(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Hundreds of them, with a moment for each, delay a broker's heartbeats as much as a single
     one."""
     monkeypatch.setattr(time_slice, "HAND_OUT_SECONDS", 0.0)
 
-    async def main() -> None:
-        busy = [Collector() for _ in range(20)]
-        for protocol in busy:
-            connected(protocol)
-            feed(protocol, framed(*[b"x"] * 10), 1 << 16)
+    busy = [Collector() for _ in range(20)]
+    for protocol in busy:
+        connected(protocol)
+        feed(protocol, framed(*[b"x"] * 10), 1 << 16)
 
-        def taken() -> int:
-            return sum(len(protocol.frames) for protocol in busy)
+    def taken() -> int:
+        return sum(len(protocol.frames) for protocol in busy)
 
-        before, turns = taken(), 0
-        while taken() < 200:
-            await asyncio.sleep(0)
-            assert taken() - before <= 3
-            counts = [len(protocol.frames) for protocol in busy]
-            assert max(counts) - min(counts) <= 2, "one after the other"
-            before, turns = taken(), turns + 1
-            if turns == 10:
-                quiet = Collector()
-                connected(quiet)
-                feed(quiet, framed(b"heartbeat"), 1 << 16)
-                assert quiet.received == [b"heartbeat"]
-        assert turns > 50
-        assert min(len(protocol.frames) for protocol in busy) == 10
-
-    run(main())
+    before, turns = taken(), 0
+    while taken() < 200:
+        await asyncio.sleep(0)
+        assert taken() - before <= 3
+        counts = [len(protocol.frames) for protocol in busy]
+        assert max(counts) - min(counts) <= 2, "one after the other"
+        before, turns = taken(), turns + 1
+        if turns == 10:
+            quiet = Collector()
+            connected(quiet)
+            feed(quiet, framed(b"heartbeat"), 1 << 16)
+            assert quiet.received == [b"heartbeat"]
+    assert turns > 50
+    assert min(len(protocol.frames) for protocol in busy) == 10
 
 
 @pytest.mark.parametrize("size", [1, 20_000])
-def test_many_quiet_connections_share_the_time_and_nodes_do_not_wait(
+async def test_many_quiet_connections_share_the_time_and_nodes_do_not_wait(
     monkeypatch: pytest.MonkeyPatch, size: int
 ) -> None:
     """A thousand clients with one request each would delay a broker's heartbeats."""
     monkeypatch.setattr(time_slice, "QUIET_SECONDS", 0.0)
 
-    async def main() -> None:
-        clients = [Collector() for _ in range(100)]
-        for client in clients:
-            client.is_patient = True
-            connected(client)
-            feed(client, framed(b"x" * size), 1 << 16)
+    clients = [Collector() for _ in range(100)]
+    for client in clients:
+        client.is_patient = True
+        connected(client)
+        feed(client, framed(b"x" * size), 1 << 16)
 
-        def taken() -> int:
-            return sum(len(client.frames) for client in clients)
+    def taken() -> int:
+        return sum(len(client.frames) for client in clients)
 
-        before = 0
-        while taken() < 100:
-            assert taken() - before <= 3
-            before = taken()
-            node = Collector()
-            connected(node)
-            feed(node, framed(b"heartbeat"), 1 << 16)
-            assert node.received == [b"heartbeat"]
-            await asyncio.sleep(0)
-        assert [client.received for client in clients] == [[b"x" * size]] * 100
-
-    run(main())
+    before = 0
+    while taken() < 100:
+        assert taken() - before <= 3
+        before = taken()
+        node = Collector()
+        connected(node)
+        feed(node, framed(b"heartbeat"), 1 << 16)
+        assert node.received == [b"heartbeat"]
+        await asyncio.sleep(0)
+    assert [client.received for client in clients] == [[b"x" * size]] * 100
 
 
-def test_a_complete_request_that_waits_does_not_time_out(
+async def test_a_complete_request_that_waits_does_not_time_out(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(time_slice, "QUIET_SECONDS", -1.0)
-
-    async def main() -> None:
-        client = Collector()
-        client.is_patient = True
-        connected(client)
-        feed(client, framed(b"in two pieces"), 8)
-        assert client.frames == []
-        assert client.partial_since is None
-
-    run(main())
+    client = Collector()
+    client.is_patient = True
+    connected(client)
+    feed(client, framed(b"in two pieces"), 8)
+    assert client.frames == []
+    assert client.partial_since is None
 
 
 def test_slow_requests_of_one_connection_leave_time_for_quiet_ones(
@@ -329,93 +296,79 @@ def test_slow_requests_of_one_connection_leave_time_for_quiet_ones(
 
 
 @pytest.mark.parametrize("resumed_first", [False, True])
-def test_a_pause_while_others_are_served_is_respected(
+async def test_a_pause_while_others_are_served_is_respected(
     monkeypatch: pytest.MonkeyPatch, *, resumed_first: bool
 ) -> None:
     monkeypatch.setattr(time_slice, "HAND_OUT_SECONDS", 0.0)
-
-    async def main() -> None:
-        protocol = Collector()
-        transport = connected(protocol)
-        feed(protocol, framed(*[b"x"] * 10), 1 << 16)
-        there = len(protocol.frames)
-        assert there < 10
-        protocol.pause_reading()
-        if resumed_first:
-            protocol.resume_reading()
-            assert not transport.reading, "its turn has not come yet"
-        for _ in range(20):
-            await asyncio.sleep(0)
-        assert len(protocol.frames) == (10 if resumed_first else there)
-        assert transport.reading == resumed_first
+    protocol = Collector()
+    transport = connected(protocol)
+    feed(protocol, framed(*[b"x"] * 10), 1 << 16)
+    there = len(protocol.frames)
+    assert there < 10
+    protocol.pause_reading()
+    if resumed_first:
         protocol.resume_reading()
-        for _ in range(20):
-            await asyncio.sleep(0)
-        assert (len(protocol.frames), transport.reading) == (10, True)
+        assert not transport.reading, "its turn has not come yet"
+    for _ in range(20):
+        await asyncio.sleep(0)
+    assert len(protocol.frames) == (10 if resumed_first else there)
+    assert transport.reading == resumed_first
+    protocol.resume_reading()
+    for _ in range(20):
+        await asyncio.sleep(0)
+    assert (len(protocol.frames), transport.reading) == (10, True)
 
-    run(main())
 
-
-def test_nothing_is_delivered_after_a_close_in_on_frame() -> None:
+async def test_nothing_is_delivered_after_a_close_in_on_frame() -> None:
     class Closer(Collector):
         def on_frame(self, frame: memoryview) -> None:
             super().on_frame(frame)
             self.close()
 
-    async def main() -> None:
-        protocol = Closer()
-        connected(protocol)
-        feed(protocol, framed(b"one", b"two"), 100)
-        assert protocol.received == [b"one"]
-        protocol.write([b"ignored"])
-
-    run(main())
+    protocol = Closer()
+    connected(protocol)
+    feed(protocol, framed(b"one", b"two"), 100)
+    assert protocol.received == [b"one"]
+    protocol.write([b"ignored"])
 
 
-def test_drain_waits_for_the_transport_and_fails_if_it_is_lost() -> None:
-    async def main() -> None:
-        protocol = Collector()
-        connected(protocol)
-        await protocol.drain()
-        protocol.pause_writing()
-        assert protocol.paused
-        waiting = asyncio.ensure_future(protocol.drain())
-        await asyncio.sleep(0)
-        assert not waiting.done()
-        protocol.resume_writing()
+async def test_drain_waits_for_the_transport_and_fails_if_it_is_lost() -> None:
+    protocol = Collector()
+    connected(protocol)
+    await protocol.drain()
+    protocol.pause_writing()
+    assert protocol.paused
+    waiting = asyncio.ensure_future(protocol.drain())
+    await asyncio.sleep(0)
+    assert not waiting.done()
+    protocol.resume_writing()
+    await waiting
+    protocol.pause_writing()
+    waiting = asyncio.ensure_future(protocol.drain())
+    await asyncio.sleep(0)
+    protocol.connection_lost(None)
+    with pytest.raises(ConnectionResetError):
         await waiting
-        protocol.pause_writing()
-        waiting = asyncio.ensure_future(protocol.drain())
-        await asyncio.sleep(0)
-        protocol.connection_lost(None)
-        with pytest.raises(ConnectionResetError):
-            await waiting
-        with pytest.raises(ConnectionResetError):
-            await protocol.drain()
-
-    run(main())
+    with pytest.raises(ConnectionResetError):
+        await protocol.drain()
 
 
 @pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop])
-def test_over_a_real_socket(new_loop: object) -> None:
-    async def main() -> None:
-        loop = asyncio.get_running_loop()
-        left, right = socket.socketpair()
-        sender, receiver = Collector(), Collector(max_frame_bytes=8 << 20)
-        await loop.create_connection(lambda: sender, sock=left)
-        await loop.create_connection(lambda: receiver, sock=right)
-        rng = random.Random(3)
-        bodies = [rng.randbytes(size) for size in (10, 100, 3 << 20, 7, 200_000, 0)]
-        bodies += [b"%d" % i for i in range(2000)]
-        for body in bodies:
-            sender.write([len(body).to_bytes(4, "big"), body])
-            await sender.drain()
-        sender.close()
-        await receiver.lost.wait()
-        assert receiver.received == bodies
-
-    with asyncio.Runner(loop_factory=new_loop) as runner:  # type: ignore[arg-type]
-        runner.run(main())
+async def test_over_a_real_socket(new_loop: object) -> None:
+    loop = asyncio.get_running_loop()
+    left, right = socket.socketpair()
+    sender, receiver = Collector(), Collector(max_frame_bytes=8 << 20)
+    await loop.create_connection(lambda: sender, sock=left)
+    await loop.create_connection(lambda: receiver, sock=right)
+    rng = random.Random(3)
+    bodies = [rng.randbytes(size) for size in (10, 100, 3 << 20, 7, 200_000, 0)]
+    bodies += [b"%d" % i for i in range(2000)]
+    for body in bodies:
+        sender.write([len(body).to_bytes(4, "big"), body])
+        await sender.drain()
+    sender.close()
+    await receiver.lost.wait()
+    assert receiver.received == bodies
 
 
 def _chunk_after(reads: int, size: int, step: int) -> int:
@@ -433,42 +386,32 @@ def _chunk_after(reads: int, size: int, step: int) -> int:
     return len(protocol._chunk)
 
 
-def test_a_connection_with_one_request_at_a_time_keeps_a_small_buffer() -> None:
+async def test_a_connection_with_one_request_at_a_time_keeps_a_small_buffer() -> None:
     """A thousand of them must not use a thousand times the memory of one busy connection."""
-
-    async def main() -> None:
-        assert _chunk_after(2000, 100, 100) == framing._FIRST_CHUNK_BYTES
-        assert _chunk_after(2000, 10_000, 10_000) <= 4 * framing._FIRST_CHUNK_BYTES
-
-    run(main())
+    assert _chunk_after(2000, 100, 100) == framing._FIRST_CHUNK_BYTES
+    assert _chunk_after(2000, 10_000, 10_000) <= 4 * framing._FIRST_CHUNK_BYTES
 
 
-def test_the_buffer_grows_when_it_is_full_and_shrinks_when_idle() -> None:
-    async def main() -> None:
-        assert _chunk_after(20_000, 100, 1 << 20) == framing._LARGEST_CHUNK_BYTES
-        protocol = Collector()
-        connected(protocol)
-        feed(protocol, framed(*[bytes(100)] * 20_000), 1 << 20)
-        for _ in range(10_000):
-            feed(protocol, framed(bytes(100)), 1000)
-        assert len(protocol._chunk) == framing._FIRST_CHUNK_BYTES
-
-    run(main())
+async def test_the_buffer_grows_when_it_is_full_and_shrinks_when_idle() -> None:
+    assert _chunk_after(20_000, 100, 1 << 20) == framing._LARGEST_CHUNK_BYTES
+    protocol = Collector()
+    connected(protocol)
+    feed(protocol, framed(*[bytes(100)] * 20_000), 1 << 20)
+    for _ in range(10_000):
+        feed(protocol, framed(bytes(100)), 1000)
+    assert len(protocol._chunk) == framing._FIRST_CHUNK_BYTES
 
 
 @pytest.mark.parametrize(("over", "kind"), [(0, bytearray), (1, mmap.mmap)])
-def test_a_large_frame_uses_memory_only_as_its_bytes_arrive(
+async def test_a_large_frame_uses_memory_only_as_its_bytes_arrive(
     over: int, kind: type, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     limit = 256 * 1024
     monkeypatch.setattr(framing, "_MAP_BYTES", limit)
     body = random.Random(over).randbytes(limit + over)
 
-    async def main() -> None:
-        protocol = Collector()
-        connected(protocol)
-        feed(protocol, framed(b"before", body, b"after"), 50_000)
-        assert protocol.received == [b"before", body, b"after"]
-        assert isinstance(protocol.frames[1].obj, kind)
-
-    run(main())
+    protocol = Collector()
+    connected(protocol)
+    feed(protocol, framed(b"before", body, b"after"), 50_000)
+    assert protocol.received == [b"before", body, b"after"]
+    assert isinstance(protocol.frames[1].obj, kind)

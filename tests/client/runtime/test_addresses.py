@@ -31,24 +31,18 @@ async def _attempt(address: Address) -> socket.socket:
     "addresses",
     [[SILENT, ANSWERS], [SILENT, REFUSES, SILENT, ANSWERS], [REFUSES, ANSWERS], [ANSWERS, TOO]],
 )
-def test_the_first_address_that_accepts_is_used(addresses: list[Address]) -> None:
-    async def main() -> None:
-        (await first_to_connect(addresses, _attempt, delay=0.001)).close()
-        await asyncio.sleep(0)
-        assert len(asyncio.all_tasks()) == 1
-
-    asyncio.run(main())
+async def test_the_first_address_that_accepts_is_used(addresses: list[Address]) -> None:
+    (await first_to_connect(addresses, _attempt, delay=0.001)).close()
+    await asyncio.sleep(0)
+    assert len(asyncio.all_tasks()) == 1
 
 
-def test_connection_refused_is_reported_only_if_every_address_refuses() -> None:
-    async def main() -> None:
-        with pytest.raises(ConnectionRefusedError):
-            await first_to_connect([REFUSES, REFUSES], _attempt)
-        with pytest.raises(OSError, match="refused; no route") as caught:
-            await first_to_connect([REFUSES, UNREACHABLE], _attempt)
-        assert not isinstance(caught.value, ConnectionRefusedError)
-
-    asyncio.run(main())
+async def test_connection_refused_is_reported_only_if_every_address_refuses() -> None:
+    with pytest.raises(ConnectionRefusedError):
+        await first_to_connect([REFUSES, REFUSES], _attempt)
+    with pytest.raises(OSError, match="refused; no route") as caught:
+        await first_to_connect([REFUSES, UNREACHABLE], _attempt)
+    assert not isinstance(caught.value, ConnectionRefusedError)
 
 
 def test_ipv4_and_ipv6_addresses_alternate() -> None:
@@ -58,22 +52,18 @@ def test_ipv4_and_ipv6_addresses_alternate() -> None:
 
 
 @pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop])
-def test_a_host_name_is_connected_at_its_reachable_address(
+async def test_a_host_name_is_connected_at_its_reachable_address(
     new_loop: Callable[[], asyncio.AbstractEventLoop], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def main() -> None:
-        network = RealNetwork()
-        listener = await network.listen(asyncio.Protocol, "127.0.0.1", 0)
-        port = listener.address[1]
+    network = RealNetwork()
+    listener = await network.listen(asyncio.Protocol, "127.0.0.1", 0)
+    port = listener.address[1]
 
-        async def resolve(name: str, port: int) -> list[Address]:
-            return [Address(socket.AF_INET, (host, port)) for host in ("127.0.0.2", "127.0.0.1")]
+    async def resolve(name: str, port: int) -> list[Address]:
+        return [Address(socket.AF_INET, (host, port)) for host in ("127.0.0.2", "127.0.0.1")]
 
-        monkeypatch.setattr("pegel.runtime.network.resolve", resolve)
-        transport, _ = await network.connect(asyncio.Protocol, "broker.example", port)
-        assert transport.get_extra_info("peername") == ("127.0.0.1", port)
-        transport.close()
-        listener.close()
-
-    with asyncio.Runner(loop_factory=new_loop) as runner:
-        runner.run(main())
+    monkeypatch.setattr("pegel.runtime.network.resolve", resolve)
+    transport, _ = await network.connect(asyncio.Protocol, "broker.example", port)
+    assert transport.get_extra_info("peername") == ("127.0.0.1", port)
+    transport.close()
+    listener.close()

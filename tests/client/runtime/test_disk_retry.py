@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import os
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -15,14 +15,6 @@ from dev.support.memory_disk import MemoryDisk
 from pegel.runtime.disk import DiskResult, RealDisk, SyncError
 from pegel.runtime.disk_retry import TEMPORARY, RetryingDiskQueue, is_temporary, lacks_room
 from pegel.runtime.reserved_space import RESERVED_SPACE_FILE, ReservedSpace
-
-
-def run(main: Callable[[], Awaitable[None]]) -> None:
-    async def body() -> None:
-        async with asyncio.timeout(120):
-            await main()
-
-    asyncio.run(body())
 
 
 class Calls:
@@ -56,62 +48,53 @@ class Calls:
 
 
 @pytest.mark.parametrize("lack", sorted(TEMPORARY))
-def test_a_call_that_lacks_space_is_retried_and_those_behind_it_wait(lack: int) -> None:
-    async def main() -> None:
-        calls = Calls()
-        queue = calls.queue
-        calls.lack = lack
-        queue.insist(calls.needy("write"), calls.note("write"))
-        queue.insist(calls.modest("close"), calls.note("close"))
-        queue.run(calls.modest("read"), calls.note("read"))
-        queue.insist(calls.modest("remove"), calls.note("remove"), makes_room=True)
-        while "remove done" not in calls.made or len(calls.shortages) < 3:
-            await asyncio.sleep(0)
-        assert calls.made == ["remove", "remove done"]
-        calls.lack = None
-        while len(calls.made) < 8:
-            await asyncio.sleep(0)
-        order = ["write", "close", "read"]
-        assert calls.made[2:] == order + [f"{name} done" for name in order]
-        assert calls.shortages[-1] is None
-        assert not calls.errors
-        queue.insist(calls.needy("next"), calls.note("next"))
-        while calls.made[-1] != "next done":
-            await asyncio.sleep(0)
-
-    run(main)
+async def test_a_call_that_lacks_space_is_retried_and_those_behind_it_wait(lack: int) -> None:
+    calls = Calls()
+    queue = calls.queue
+    calls.lack = lack
+    queue.insist(calls.needy("write"), calls.note("write"))
+    queue.insist(calls.modest("close"), calls.note("close"))
+    queue.run(calls.modest("read"), calls.note("read"))
+    queue.insist(calls.modest("remove"), calls.note("remove"), makes_room=True)
+    while "remove done" not in calls.made or len(calls.shortages) < 3:
+        await asyncio.sleep(0)
+    assert calls.made == ["remove", "remove done"]
+    calls.lack = None
+    while len(calls.made) < 8:
+        await asyncio.sleep(0)
+    order = ["write", "close", "read"]
+    assert calls.made[2:] == order + [f"{name} done" for name in order]
+    assert calls.shortages[-1] is None
+    assert not calls.errors
+    queue.insist(calls.needy("next"), calls.note("next"))
+    while calls.made[-1] != "next done":
+        await asyncio.sleep(0)
 
 
-def test_permanent_errors_and_optional_calls_fail_at_once() -> None:
-    async def main() -> None:
-        calls = Calls()
-        calls.lack = errno.EIO
-        calls.queue.insist(calls.needy("broken"), calls.note("broken"))
-        while "broken" not in calls.errors:
-            await asyncio.sleep(0)
-        calls.lack = errno.EMFILE
-        calls.queue.run(calls.needy("asked once"), calls.note("asked once"))
-        while "asked once" not in calls.errors:
-            await asyncio.sleep(0)
-        assert not calls.shortages
-
-    run(main)
+async def test_permanent_errors_and_optional_calls_fail_at_once() -> None:
+    calls = Calls()
+    calls.lack = errno.EIO
+    calls.queue.insist(calls.needy("broken"), calls.note("broken"))
+    while "broken" not in calls.errors:
+        await asyncio.sleep(0)
+    calls.lack = errno.EMFILE
+    calls.queue.run(calls.needy("asked once"), calls.note("asked once"))
+    while "asked once" not in calls.errors:
+        await asyncio.sleep(0)
+    assert not calls.shortages
 
 
-def test_urgent_calls_learn_what_is_missing() -> None:
-    async def main() -> None:
-        calls = Calls()
-        calls.lack = errno.ENOSPC
-        calls.queue.insist(calls.needy("write"), calls.note("write"))
-        while not calls.shortages:
-            await asyncio.sleep(0)
-        calls.queue.stop_retrying()
-        while "write" not in calls.errors:
-            await asyncio.sleep(0)
-        assert lacks_room(calls.errors["write"])
-        calls.queue.close()
-
-    run(main)
+async def test_urgent_calls_learn_what_is_missing() -> None:
+    calls = Calls()
+    calls.lack = errno.ENOSPC
+    calls.queue.insist(calls.needy("write"), calls.note("write"))
+    while not calls.shortages:
+        await asyncio.sleep(0)
+    calls.queue.stop_retrying()
+    while "write" not in calls.errors:
+        await asyncio.sleep(0)
+    assert lacks_room(calls.errors["write"])
+    calls.queue.close()
 
 
 def test_a_failed_sync_is_permanent() -> None:
@@ -208,25 +191,22 @@ def test_no_space_is_reserved_on_a_full_disk() -> None:
     assert held.hold()
 
 
-def test_the_queue_is_idle_while_no_call_runs_or_waits() -> None:
-    async def main() -> None:
-        calls = Calls()
-        queue = calls.queue
-        assert queue.is_idle
-        queue.run(calls.modest("first"), calls.note("first"))
+async def test_the_queue_is_idle_while_no_call_runs_or_waits() -> None:
+    calls = Calls()
+    queue = calls.queue
+    assert queue.is_idle
+    queue.run(calls.modest("first"), calls.note("first"))
+    assert not queue.is_idle
+    while "first done" not in calls.made:
+        await asyncio.sleep(0)
+    assert queue.is_idle
+    calls.lack = errno.ENOSPC
+    queue.insist(calls.needy("second"), calls.note("second"))
+    while not calls.shortages:
         assert not queue.is_idle
-        while "first done" not in calls.made:
-            await asyncio.sleep(0)
-        assert queue.is_idle
-        calls.lack = errno.ENOSPC
-        queue.insist(calls.needy("second"), calls.note("second"))
-        while not calls.shortages:
-            assert not queue.is_idle
-            await asyncio.sleep(0)
-        calls.lack = None
-        while "second done" not in calls.made:
-            assert not queue.is_idle
-            await asyncio.sleep(0)
-        assert queue.is_idle
-
-    run(main)
+        await asyncio.sleep(0)
+    calls.lack = None
+    while "second done" not in calls.made:
+        assert not queue.is_idle
+        await asyncio.sleep(0)
+    assert queue.is_idle

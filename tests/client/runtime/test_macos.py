@@ -79,25 +79,24 @@ def test_a_connection_that_was_reset_can_be_discarded(monkeypatch: pytest.Monkey
     refusing.assert_called_once()
 
 
-def test_accepted_connections_get_their_own_keepalives(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def main() -> int:
-        found: asyncio.Future[int] = asyncio.get_running_loop().create_future()
+async def test_accepted_connections_get_their_own_keepalives(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    found: asyncio.Future[int] = asyncio.get_running_loop().create_future()
 
-        class Accepted(asyncio.Protocol):
-            def connection_made(self, transport: Any) -> None:
-                accepted = transport.get_extra_info("socket")
-                found.set_result(accepted.getsockopt(socket.IPPROTO_TCP, IDLE))
-                transport.close()
+    class Accepted(asyncio.Protocol):
+        def connection_made(self, transport: Any) -> None:
+            accepted = transport.get_extra_info("socket")
+            found.set_result(accepted.getsockopt(socket.IPPROTO_TCP, IDLE))
+            transport.close()
 
-        monkeypatch.setattr(sys, "platform", "darwin")
-        # Without options that could be inherited.
-        listener = network.accept_at(Accepted, [socket.create_server(("127.0.0.1", 0))])
-        with socket.create_connection(listener.address):
-            await found
-        listener.close()
-        return found.result()
-
-    assert asyncio.run(main()) == network.KEEPALIVE_IDLE
+    monkeypatch.setattr(sys, "platform", "darwin")
+    # Without options that could be inherited.
+    listener = network.accept_at(Accepted, [socket.create_server(("127.0.0.1", 0))])
+    with socket.create_connection(listener.address):
+        await found
+    listener.close()
+    assert found.result() == network.KEEPALIVE_IDLE
 
 
 @pytest.mark.parametrize(

@@ -15,34 +15,29 @@ from pegel.runtime.network import KEEPALIVE_IDLE, RealNetwork
 
 
 @pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop])
-def test_both_ends_detect_a_host_that_lost_power(
+async def test_both_ends_detect_a_host_that_lost_power(
     new_loop: Callable[[], asyncio.AbstractEventLoop],
 ) -> None:
     """Nothing is sent then, and nothing reports it: only the kernels can probe each other."""
+    accepted: asyncio.Future[asyncio.BaseTransport] = asyncio.get_running_loop().create_future()
 
-    async def main() -> None:
-        accepted: asyncio.Future[asyncio.BaseTransport] = asyncio.get_running_loop().create_future()
+    class Server(asyncio.Protocol):
+        def connection_made(self, transport: asyncio.BaseTransport) -> None:
+            accepted.set_result(transport)
 
-        class Server(asyncio.Protocol):
-            def connection_made(self, transport: asyncio.BaseTransport) -> None:
-                accepted.set_result(transport)
-
-        network = RealNetwork()
-        listener = await network.listen(Server, "127.0.0.1", 0)
-        client, _ = await network.connect(asyncio.Protocol, *listener.address)
-        for transport in (client, await accepted):
-            with socket.socket(fileno=transport.get_extra_info("socket").fileno()) as sock:
-                assert sock.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE)
-                if hasattr(socket, "TCP_KEEPIDLE"):
-                    idle = sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE)
-                    assert idle == KEEPALIVE_IDLE
-                assert sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY)
-                sock.detach()  # it belongs to the transport
-            transport.close()
-        listener.close()
-
-    with asyncio.Runner(loop_factory=new_loop) as runner:
-        runner.run(main())
+    network = RealNetwork()
+    listener = await network.listen(Server, "127.0.0.1", 0)
+    client, _ = await network.connect(asyncio.Protocol, *listener.address)
+    for transport in (client, await accepted):
+        with socket.socket(fileno=transport.get_extra_info("socket").fileno()) as sock:
+            assert sock.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE)
+            if hasattr(socket, "TCP_KEEPIDLE"):
+                idle = sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE)
+                assert idle == KEEPALIVE_IDLE
+            assert sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY)
+            sock.detach()  # it belongs to the transport
+        transport.close()
+    listener.close()
 
 
 @pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop])
@@ -85,17 +80,14 @@ def test_a_listener_continues_once_files_are_available_again(
     assert len(caplog.records) == 1, "once, not at each try"
 
 
-def test_an_address_in_use_is_reported() -> None:
-    async def main() -> None:
-        network = RealNetwork()
-        listener = await network.listen(asyncio.Protocol, "localhost", 0)
-        with pytest.raises(OSError, match="in use"):
-            await network.listen(asyncio.Protocol, *listener.address)
-        listener.close()
-        again = await network.listen(asyncio.Protocol, *listener.address)
-        again.close()
-
-    asyncio.run(main())
+async def test_an_address_in_use_is_reported() -> None:
+    network = RealNetwork()
+    listener = await network.listen(asyncio.Protocol, "localhost", 0)
+    with pytest.raises(OSError, match="in use"):
+        await network.listen(asyncio.Protocol, *listener.address)
+    listener.close()
+    again = await network.listen(asyncio.Protocol, *listener.address)
+    again.close()
 
 
 def _has_ipv6() -> bool:
@@ -130,36 +122,30 @@ async def _greeting(host: str, port: int) -> str:
 
 @needs_ipv6
 @pytest.mark.parametrize("wildcard", ["0.0.0.0", "::"])
-def test_a_wildcard_accepts_both_families_on_one_port(wildcard: str) -> None:
-    async def main() -> None:
-        listener = await RealNetwork().listen(lambda: _Greeter("all"), wildcard, 0)
-        host, port = listener.address
-        assert host == wildcard
-        assert await _greeting("127.0.0.1", port) == "all greets 127.0.0.1"
-        assert await _greeting("::1", port) == "all greets ::1"
-        listener.close()
-
-    asyncio.run(main())
+async def test_a_wildcard_accepts_both_families_on_one_port(wildcard: str) -> None:
+    listener = await RealNetwork().listen(lambda: _Greeter("all"), wildcard, 0)
+    host, port = listener.address
+    assert host == wildcard
+    assert await _greeting("127.0.0.1", port) == "all greets 127.0.0.1"
+    assert await _greeting("::1", port) == "all greets ::1"
+    listener.close()
 
 
 @needs_ipv6
-def test_each_family_can_have_its_own_listener_on_a_port() -> None:
-    async def main() -> None:
-        first = await RealNetwork().listen(lambda: _Greeter("first"), "0.0.0.0", 0)
-        port = first.address[1]
-        second = await RealNetwork().listen(lambda: _Greeter("second"), "::", port)
-        assert await _greeting("127.0.0.1", port) == "first greets 127.0.0.1"
-        assert await _greeting("::1", port) == "second greets ::1"
-        with pytest.raises(OSError, match="in use"):
-            await RealNetwork().listen(asyncio.Protocol, "::", port)
-        first.close()
-        second.close()
-
-    asyncio.run(main())
+async def test_each_family_can_have_its_own_listener_on_a_port() -> None:
+    first = await RealNetwork().listen(lambda: _Greeter("first"), "0.0.0.0", 0)
+    port = first.address[1]
+    second = await RealNetwork().listen(lambda: _Greeter("second"), "::", port)
+    assert await _greeting("127.0.0.1", port) == "first greets 127.0.0.1"
+    assert await _greeting("::1", port) == "second greets ::1"
+    with pytest.raises(OSError, match="in use"):
+        await RealNetwork().listen(asyncio.Protocol, "::", port)
+    first.close()
+    second.close()
 
 
 @pytest.mark.parametrize("wildcard", ["0.0.0.0", "::"])
-def test_a_wildcard_works_on_a_host_without_ipv6(
+async def test_a_wildcard_works_on_a_host_without_ipv6(
     wildcard: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     create = socket.socket.__init__
@@ -169,12 +155,9 @@ def test_a_wildcard_works_on_a_host_without_ipv6(
             raise OSError(errno.EAFNOSUPPORT, "Address family not supported by protocol")
         create(self, family, *more, **named)
 
-    async def main() -> None:
-        listener = await RealNetwork().listen(lambda: _Greeter("all"), wildcard, 0)
-        assert await _greeting("127.0.0.1", listener.address[1]) == "all greets 127.0.0.1"
-        listener.close()
-        with pytest.raises(OSError, match="not supported"):
-            await RealNetwork().listen(asyncio.Protocol, "::1", 0)
-
     monkeypatch.setattr(socket.socket, "__init__", without_ipv6)
-    asyncio.run(main())
+    listener = await RealNetwork().listen(lambda: _Greeter("all"), wildcard, 0)
+    assert await _greeting("127.0.0.1", listener.address[1]) == "all greets 127.0.0.1"
+    listener.close()
+    with pytest.raises(OSError, match="not supported"):
+        await RealNetwork().listen(asyncio.Protocol, "::1", 0)

@@ -10,43 +10,34 @@ import pytest
 from pegel.runtime.timeouts import BroadcastEvent, unless, within
 
 
-def test_a_result_in_time_is_returned_and_leaves_no_timer() -> None:
-    async def main() -> None:
-        loop = asyncio.get_running_loop()
-        future: asyncio.Future[int] = loop.create_future()
-        loop.call_soon(future.set_result, 7)
-        assert await within(future, 60.0) == 7
-        assert all(timer.cancelled() for timer in loop._scheduled)  # type: ignore[attr-defined]
-
-    asyncio.run(main())
+async def test_a_result_in_time_is_returned_and_leaves_no_timer() -> None:
+    loop = asyncio.get_running_loop()
+    future: asyncio.Future[int] = loop.create_future()
+    loop.call_soon(future.set_result, 7)
+    assert await within(future, 60.0) == 7
+    assert all(timer.cancelled() for timer in loop._scheduled)  # type: ignore[attr-defined]
 
 
-def test_a_timeout_cancels_the_future() -> None:
-    async def main() -> None:
-        future: asyncio.Future[int] = asyncio.get_running_loop().create_future()
-        with pytest.raises(TimeoutError):
-            await within(future, 0.0)
-        assert future.done()
-
-    asyncio.run(main())
+async def test_a_timeout_cancels_the_future() -> None:
+    future: asyncio.Future[int] = asyncio.get_running_loop().create_future()
+    with pytest.raises(TimeoutError):
+        await within(future, 0.0)
+    assert future.done()
 
 
-def test_a_notification_wakes_everybody_who_waits_and_nobody_later() -> None:
-    async def main() -> None:
-        event = BroadcastEvent()
-        waiting = [asyncio.ensure_future(event.wait()) for _ in range(3)]
-        await asyncio.sleep(0)
-        event.notify_all()
-        await asyncio.gather(*waiting)
-        with pytest.raises(TimeoutError):
-            await event.wait(0.0)
-        late = asyncio.ensure_future(event.wait())
-        await asyncio.sleep(0)
-        late.cancel()
-        await asyncio.gather(late, return_exceptions=True)
-        assert not event._waiters
-
-    asyncio.run(main())
+async def test_a_notification_wakes_everybody_who_waits_and_nobody_later() -> None:
+    event = BroadcastEvent()
+    waiting = [asyncio.ensure_future(event.wait()) for _ in range(3)]
+    await asyncio.sleep(0)
+    event.notify_all()
+    await asyncio.gather(*waiting)
+    with pytest.raises(TimeoutError):
+        await event.wait(0.0)
+    late = asyncio.ensure_future(event.wait())
+    await asyncio.sleep(0)
+    late.cancel()
+    await asyncio.gather(late, return_exceptions=True)
+    assert not event._waiters
 
 
 def test_a_task_cancelled_twice_leaves_no_error_behind() -> None:

@@ -77,36 +77,32 @@ class Heard(asyncio.Protocol):
         self.news.set()
 
 
-def test_what_is_under_way_when_a_link_is_cut_arrives_later(tmp_path: Path) -> None:
+async def test_what_is_under_way_when_a_link_is_cut_arrives_later(tmp_path: Path) -> None:
     switches = Switches(tmp_path)
-
-    async def main() -> None:
-        network = BreakableNetwork(RealNetwork(), switches)
-        listener = await network.listen(Echo, "127.0.0.1", 0)
-        port = listener.address[1]
-        transport, heard = await network.connect(Heard, "127.0.0.1", port)
-        transport.write(b"1")
+    network = BreakableNetwork(RealNetwork(), switches)
+    listener = await network.listen(Echo, "127.0.0.1", 0)
+    port = listener.address[1]
+    transport, heard = await network.connect(Heard, "127.0.0.1", port)
+    transport.write(b"1")
+    await heard.news.wait()
+    switches.set_delay_to(port, None)
+    heard.news.clear()
+    transport.writelines([b"2", b"3"])
+    connecting = asyncio.ensure_future(network.connect(Heard, "127.0.0.1", port))
+    await asyncio.sleep(0.05)
+    assert heard.data == b"1"
+    assert not connecting.done()
+    switches.set_delay_to(port, 0.01)
+    while heard.data != b"123":
         await heard.news.wait()
-        switches.set_delay_to(port, None)
         heard.news.clear()
-        transport.writelines([b"2", b"3"])
-        connecting = asyncio.ensure_future(network.connect(Heard, "127.0.0.1", port))
-        await asyncio.sleep(0.05)
-        assert heard.data == b"1"
-        assert not connecting.done()
-        switches.set_delay_to(port, 0.01)
-        while heard.data != b"123":
-            await heard.news.wait()
-            heard.news.clear()
-        other, its = await connecting
-        switches.set_delay_to(port, None)
-        other.abort()
-        await its.news.wait()
-        assert its.lost, "who gives up is told at once"
-        transport.close()
-        listener.close()
-
-    asyncio.run(main())
+    other, its = await connecting
+    switches.set_delay_to(port, None)
+    other.abort()
+    await its.news.wait()
+    assert its.lost, "who gives up is told at once"
+    transport.close()
+    listener.close()
 
 
 def test_a_link_has_a_limit(tmp_path: Path) -> None:

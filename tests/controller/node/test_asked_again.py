@@ -14,7 +14,7 @@ from pegel_controller.rpc.reassignment_messages import (
     AlterReassignmentsRequest,
     ReassignablePartition,
 )
-from tests.controller.node.test_node import CREATE, Cluster, run, until
+from tests.controller.node.test_node import CREATE, running_cluster, until
 
 # In this order each of them succeeds once; a second time it would fail or do something else.
 CHANGES: tuple[Change, ...] = (
@@ -39,10 +39,10 @@ def _errors(answer: object) -> list[int]:
     return found
 
 
-def test_every_change_is_made_once_even_if_another_controller_gets_the_retry(
+async def test_every_change_is_made_once_even_if_another_controller_gets_the_retry(
     tmp_path: Path,
 ) -> None:
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         for node_id in (7, 8):
             await cluster.broker(node_id)
         old = await cluster.active()
@@ -67,13 +67,10 @@ def test_every_change_is_made_once_even_if_another_controller_gets_the_retry(
         again = await new.requests.dispatch(CHANGES[-2].under(b"new"))
         assert _errors(again) == [0, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
 
-    run(tmp_path, test)
 
-
-def test_a_change_that_failed_has_no_effect_when_it_arrives_again(tmp_path: Path) -> None:
+async def test_a_change_that_failed_has_no_effect_when_it_arrives_again(tmp_path: Path) -> None:
     """The first attempt can arrive seconds after the second, if a link between nodes was broken."""
-
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         await cluster.broker(7)
         active = await cluster.active()
         delete = m.DeleteTopicsRequest((m.DeletableTopic("t"),)).under(b"delete")
@@ -83,11 +80,9 @@ def test_a_change_that_failed_has_no_effect_when_it_arrives_again(tmp_path: Path
         assert await active.requests.dispatch(delete) == answer
         assert "t" in active.image.topics_by_name
 
-    run(tmp_path, test)
 
-
-def test_a_retry_during_the_change_waits_for_the_same_response(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_a_retry_during_the_change_waits_for_the_same_response(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         await cluster.broker(7)
         active = await cluster.active()
         asked = [active.requests.dispatch(CREATE.under(b"one")) for _ in range(3)]
@@ -95,15 +90,12 @@ def test_a_retry_during_the_change_waits_for_the_same_response(tmp_path: Path) -
         assert _errors(first) == [0, 0]
         assert others == [first, first]
 
-    run(tmp_path, test)
 
-
-def test_a_broker_learns_the_result_of_a_create_after_losing_its_controller(
+async def test_a_broker_learns_the_result_of_a_create_after_losing_its_controller(
     tmp_path: Path,
 ) -> None:
     """Not TOPIC_ALREADY_EXISTS for its own topic, or an unknown result."""
-
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         broker = await cluster.broker(7)
         old = await cluster.active()
         broker.tasks[0].cancel()  # it applies nothing: the topic is created, and the response waits
@@ -118,13 +110,11 @@ def test_a_broker_learns_the_result_of_a_create_after_losing_its_controller(
         assert answer.topics[0].error == 0
         assert answer.topics[0].topic_id == old.image.topics_by_name["t"].topic_id
 
-    run(tmp_path, test)
 
-
-def test_removing_a_voter_again_with_another_controller_succeeds(
+async def test_removing_a_voter_again_with_another_controller_succeeds(
     tmp_path: Path,
 ) -> None:
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         old = await cluster.active()
         await until(lambda: old.raft.lease_valid(old.world.clock.monotonic()), "heard by others")
         gone, successor = [n for n in cluster.nodes if n != old.node_id]
@@ -137,5 +127,3 @@ def test_removing_a_voter_again_with_another_controller_succeeds(
         other = await new.requests.dispatch(request.under(b"two"))
         assert isinstance(other, ChangeVoterResponse)
         assert other.error == ErrorCode.VOTER_NOT_FOUND
-
-    run(tmp_path, test)

@@ -26,36 +26,28 @@ from pegel_controller.rpc.framing import (
 )
 
 
-def test_a_connection_lost_before_a_waiting_call_runs_is_awaited_again() -> None:
+async def test_a_connection_lost_before_a_waiting_call_runs_is_awaited_again() -> None:
     """It was made and lost between the wake-up of a waiting call and its turn: no reason to give
     up."""
-
-    async def main() -> None:
-        world = World(RealClock(), None, None, None, random.Random(1))  # type: ignore[arg-type]
-        channel = ControllerChannel(world, 1, {1: ("localhost", 1)}, lambda: "")
-        request = m.MetadataFetchRequest(1, 0)
-        call = asyncio.create_task(channel.call("metadata_fetch", request, 0.05))
-        await asyncio.sleep(0)
-        channel._connected.set()
-        channel._connected.clear()
-        with pytest.raises(ControllerUnavailableError):
-            await call
-
-    asyncio.run(main())
+    world = World(RealClock(), None, None, None, random.Random(1))  # type: ignore[arg-type]
+    channel = ControllerChannel(world, 1, {1: ("localhost", 1)}, lambda: "")
+    request = m.MetadataFetchRequest(1, 0)
+    call = asyncio.create_task(channel.call("metadata_fetch", request, 0.05))
+    await asyncio.sleep(0)
+    channel._connected.set()
+    channel._connected.clear()
+    with pytest.raises(ControllerUnavailableError):
+        await call
 
 
-def test_a_call_in_a_closed_channel_times_out() -> None:
+async def test_a_call_in_a_closed_channel_times_out() -> None:
     """It must not use the old connection again and again, in a busy loop."""
-
-    async def main() -> None:
-        world = World(RealClock(), None, None, None, random.Random(1))  # type: ignore[arg-type]
-        channel = ControllerChannel(world, 1, {1: ("localhost", 1)}, lambda: "")
-        channel._connected.set()  # the state after a lost connection
-        await channel.close()
-        with pytest.raises(ControllerUnavailableError):
-            await channel.call("metadata_fetch", m.MetadataFetchRequest(1, 0), 0.05)
-
-    asyncio.run(main())
+    world = World(RealClock(), None, None, None, random.Random(1))  # type: ignore[arg-type]
+    channel = ControllerChannel(world, 1, {1: ("localhost", 1)}, lambda: "")
+    channel._connected.set()  # the state after a lost connection
+    await channel.close()
+    with pytest.raises(ControllerUnavailableError):
+        await channel.call("metadata_fetch", m.MetadataFetchRequest(1, 0), 0.05)
 
 
 def _search(
@@ -80,39 +72,31 @@ def _search(
     return ControllerChannel(world, 1, addresses, lambda: ""), timeouts
 
 
-def test_only_a_long_search_gives_busy_controllers_more_time(
+async def test_only_a_long_search_gives_busy_controllers_more_time(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """A controller whose host is gone must not delay finding the new leader."""
-
-    async def main() -> None:
-        channel, timeouts = _search(monkeypatch, {})
-        channel.start()
-        async with asyncio.timeout(60):
-            while len(timeouts) < 21:
-                await asyncio.sleep(0.01)
-        await channel.close()
-        assert timeouts[:21] == [0.5] * 12 + [1.5] * 3 + [0.5] * 3 + [1.5] * 3
-
-    asyncio.run(main())
+    channel, timeouts = _search(monkeypatch, {})
+    channel.start()
+    async with asyncio.timeout(60):
+        while len(timeouts) < 21:
+            await asyncio.sleep(0.01)
+    await channel.close()
+    assert timeouts[:21] == [0.5] * 12 + [1.5] * 3 + [0.5] * 3 + [1.5] * 3
 
 
-def test_the_next_search_is_quick_again(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_the_next_search_is_quick_again(monkeypatch: pytest.MonkeyPatch) -> None:
     """Even if the last one succeeded when it gave controllers more time."""
-
-    async def main() -> None:
-        found = Mock(closed=False), Mock(active=True, cluster_id="c")
-        channel, timeouts = _search(monkeypatch, {14: found})
-        channel.start()
-        async with asyncio.timeout(60):
-            await channel.wait_connected()
-            channel.drop()
-            while len(timeouts) < 17:
-                await asyncio.sleep(0.01)
-        await channel.close()
-        assert timeouts[12:17] == [1.5, 1.5, 0.5, 0.5, 0.5]
-
-    asyncio.run(main())
+    found = Mock(closed=False), Mock(active=True, cluster_id="c")
+    channel, timeouts = _search(monkeypatch, {14: found})
+    channel.start()
+    async with asyncio.timeout(60):
+        await channel.wait_connected()
+        channel.drop()
+        while len(timeouts) < 17:
+            await asyncio.sleep(0.01)
+    await channel.close()
+    assert timeouts[12:17] == [1.5, 1.5, 0.5, 0.5, 0.5]
 
 
 class Wire(RpcConnection):
@@ -144,35 +128,28 @@ class Wire(RpcConnection):
         self.on_frame(memoryview(frame)[4:])
 
 
-def test_an_abandoned_connection_stays_open_for_requests_that_must_not_be_repeated() -> None:
+async def test_an_abandoned_connection_stays_open_for_requests_that_must_not_be_repeated() -> None:
     """A slow controller may yet respond: otherwise a create that succeeded would be reported as
     a timeout."""
-
-    async def main() -> None:
-        wire = Wire()
-        poll = wire.call("metadata_fetch", [])
-        create = wire.call("create_topics", [], once=True)
-        wire.retire("looking for the active controller")
-        with pytest.raises(RpcClosedError):
-            await poll
-        assert not create.done()
-        assert not wire.aborted
-        wire.answer(2, "create_topics")
-        assert await create == ["done"]
-        assert wire.aborted
-
-    asyncio.run(main())
+    wire = Wire()
+    poll = wire.call("metadata_fetch", [])
+    create = wire.call("create_topics", [], once=True)
+    wire.retire("looking for the active controller")
+    with pytest.raises(RpcClosedError):
+        await poll
+    assert not create.done()
+    assert not wire.aborted
+    wire.answer(2, "create_topics")
+    assert await create == ["done"]
+    assert wire.aborted
 
 
-def test_an_abandoned_connection_without_such_requests_is_closed_at_once() -> None:
-    async def main() -> None:
-        wire = Wire()
-        given_up = wire.call("create_topics", [], once=True)
-        given_up.cancel()  # its timeout expired
-        wire.retire("looking for the active controller")
-        assert wire.aborted
-
-    asyncio.run(main())
+async def test_an_abandoned_connection_without_such_requests_is_closed_at_once() -> None:
+    wire = Wire()
+    given_up = wire.call("create_topics", [], once=True)
+    given_up.cancel()  # its timeout expired
+    wire.retire("looking for the active controller")
+    assert wire.aborted
 
 
 CREATE = m.CreateTopicsRequest((m.CreatableTopic("t"),))
@@ -193,79 +170,63 @@ class Led:
         return wire
 
 
-def test_requests_rejected_by_a_controller_are_sent_to_the_next_one() -> None:
+async def test_requests_rejected_by_a_controller_are_sent_to_the_next_one() -> None:
     """After NOT_CONTROLLER, even those that must not be executed twice."""
-
-    async def main() -> None:
-        led = Led()
-        first = led.connect()
-        call = asyncio.create_task(
-            led.channel.call("create_topics", CREATE, 20.0, retry_sent=False)
-        )
-        await asyncio.sleep(0)
-        assert first.asked == ["create_topics"]
-        first.refuse_next(1, "create_topics", ErrorCode.NOT_CONTROLLER)
-        await asyncio.sleep(0)
-        await asyncio.sleep(0)
-        assert not call.done()
-        second = led.connect()
-        await asyncio.sleep(0)
-        await asyncio.sleep(0)
-        assert second.asked == ["create_topics"]
-        frame = encode_frame(Kind.RESPONSE, 1, "create_topics", m.CreateTopicsResponse().to_wire())
-        second.on_frame(memoryview(frame)[4:])
-        assert await call == m.CreateTopicsResponse()
-
-    asyncio.run(main())
+    led = Led()
+    first = led.connect()
+    call = asyncio.create_task(led.channel.call("create_topics", CREATE, 20.0, retry_sent=False))
+    await asyncio.sleep(0)
+    assert first.asked == ["create_topics"]
+    first.refuse_next(1, "create_topics", ErrorCode.NOT_CONTROLLER)
+    await asyncio.sleep(0)
+    await asyncio.sleep(0)
+    assert not call.done()
+    second = led.connect()
+    await asyncio.sleep(0)
+    await asyncio.sleep(0)
+    assert second.asked == ["create_topics"]
+    frame = encode_frame(Kind.RESPONSE, 1, "create_topics", m.CreateTopicsResponse().to_wire())
+    second.on_frame(memoryview(frame)[4:])
+    assert await call == m.CreateTopicsResponse()
 
 
-def test_a_change_is_retried_with_its_id_if_the_controller_remembers_ids() -> None:
+async def test_a_change_is_retried_with_its_id_if_the_controller_remembers_ids() -> None:
     """But not with one of an older release, which would execute it again."""
-
-    async def main() -> None:
-        led = Led()
-        wires = []
-        call = asyncio.create_task(
-            led.channel.call("create_topics", CREATE, 20.0, retry_sent=False)
-        )
-        for remembers in (True, True, False):
-            wires.append(led.connect())
-            led.channel._remembers = remembers
-            for _ in range(5):
-                await asyncio.sleep(0)
-            wires[-1].on_disconnected(None)
-        assert [len(wire.asked) for wire in wires] == [1, 1, 0]
-        ids = {m.CreateTopicsRequest.from_wire(wire.bodies[0]).request_id for wire in wires[:2]}
-        assert len(ids) == 1
-        assert b"" not in ids
-        with pytest.raises(ControllerUnavailableError, match="broke during create_topics"):
-            await call
-
-    asyncio.run(main())
+    led = Led()
+    wires = []
+    call = asyncio.create_task(led.channel.call("create_topics", CREATE, 20.0, retry_sent=False))
+    for remembers in (True, True, False):
+        wires.append(led.connect())
+        led.channel._remembers = remembers
+        for _ in range(5):
+            await asyncio.sleep(0)
+        wires[-1].on_disconnected(None)
+    assert [len(wire.asked) for wire in wires] == [1, 1, 0]
+    ids = {m.CreateTopicsRequest.from_wire(wire.bodies[0]).request_id for wire in wires[:2]}
+    assert len(ids) == 1
+    assert b"" not in ids
+    with pytest.raises(ControllerUnavailableError, match="broke during create_topics"):
+        await call
 
 
 @pytest.mark.parametrize("may_be_repeated", [False, True])
-def test_after_a_lost_connection_only_idempotent_requests_are_retried(
+async def test_after_a_lost_connection_only_idempotent_requests_are_retried(
     may_be_repeated: bool,
 ) -> None:
     """The connection closed without a response."""
-
-    async def main() -> None:
-        led = Led()
-        first = led.connect()
-        call = asyncio.create_task(
-            led.channel.call("create_topics", CREATE, 20.0, retry_sent=may_be_repeated)
-        )
+    led = Led()
+    first = led.connect()
+    call = asyncio.create_task(
+        led.channel.call("create_topics", CREATE, 20.0, retry_sent=may_be_repeated)
+    )
+    await asyncio.sleep(0)
+    first.on_disconnected(None)
+    second = led.connect()
+    for _ in range(5):
         await asyncio.sleep(0)
-        first.on_disconnected(None)
-        second = led.connect()
-        for _ in range(5):
-            await asyncio.sleep(0)
-        assert second.asked == (["create_topics"] if may_be_repeated else [])
-        if may_be_repeated:
-            call.cancel()
-        else:
-            with pytest.raises(ControllerUnavailableError, match="broke during create_topics"):
-                await call
-
-    asyncio.run(main())
+    assert second.asked == (["create_topics"] if may_be_repeated else [])
+    if may_be_repeated:
+        call.cancel()
+    else:
+        with pytest.raises(ControllerUnavailableError, match="broke during create_topics"):
+            await call

@@ -21,7 +21,7 @@ from pegel_controller.rpc.quorum_messages import (
     ChangeVoterResponse,
     RemoveVoterRequest,
 )
-from tests.controller.node.test_node import Cluster, run, until
+from tests.controller.node.test_node import Cluster, running_cluster, until
 
 WAIT = 30.0
 
@@ -63,8 +63,10 @@ def voters(found: m.StatusResponse) -> list[int]:
     return sorted(voter.node_id for voter in found.voters)
 
 
-def test_a_controller_joins_votes_and_leads_after_the_others_have_left(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_a_controller_joins_votes_and_leads_after_the_others_have_left(
+    tmp_path: Path,
+) -> None:
+    async with running_cluster(tmp_path) as cluster:
         broker = await cluster.broker(10)
         channel = broker.channel
         port = free_port()
@@ -96,11 +98,9 @@ def test_a_controller_joins_votes_and_leads_after_the_others_have_left(tmp_path:
         unknown = await change(channel, RemoveVoterRequest(1))
         assert unknown.error == ErrorCode.VOTER_NOT_FOUND
 
-    run(tmp_path, test)
 
-
-def test_a_controller_that_does_not_run_cannot_be_added(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_a_controller_that_does_not_run_cannot_be_added(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         active = await cluster.active()
         channel = (await cluster.broker(10)).channel
         port = free_port()
@@ -114,11 +114,11 @@ def test_a_controller_that_does_not_run_cannot_be_added(tmp_path: Path) -> None:
         other = await change(channel, RemoveVoterRequest(2, cluster_id="another"))
         assert other.error == ErrorCode.INCONSISTENT_CLUSTER_ID
 
-    run(tmp_path, test)
 
-
-def test_a_removal_that_would_lose_the_quorum_names_the_voter_to_remove(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_a_removal_that_would_lose_the_quorum_names_the_voter_to_remove(
+    tmp_path: Path,
+) -> None:
+    async with running_cluster(tmp_path) as cluster:
         active = await cluster.active()
         channel = (await cluster.broker(10)).channel
         dead, alive = sorted({1, 2, 3} - {active.node_id})
@@ -131,14 +131,13 @@ def test_a_removal_that_would_lose_the_quorum_names_the_voter_to_remove(tmp_path
         assert answer.error == 0
         assert voters(await status(channel)) == sorted({active.node_id, alive})
 
-    run(tmp_path, test)
 
-
-def test_a_controller_that_just_died_does_not_count_when_another_is_removed(tmp_path: Path) -> None:
+async def test_a_controller_that_just_died_does_not_count_when_another_is_removed(
+    tmp_path: Path,
+) -> None:
     """It responded a moment ago, and its connection is still open, but the rest would have no
     quorum."""
-
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         active = await cluster.active()
         channel = (await cluster.broker(10)).channel
         dead, alive = sorted({1, 2, 3} - {active.node_id})
@@ -150,13 +149,10 @@ def test_a_controller_that_just_died_does_not_count_when_another_is_removed(tmp_
         assert f"remove {dead} instead" in answer.message
         assert not (await change(channel, RemoveVoterRequest(dead))).error
 
-    run(tmp_path, test)
 
-
-def test_an_added_voter_is_known_after_all_have_restarted(tmp_path: Path) -> None:
+async def test_an_added_voter_is_known_after_all_have_restarted(tmp_path: Path) -> None:
     """Three of four are then needed: the configuration names only three."""
-
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         cluster.options = RaftOptions()
         channel = (await cluster.broker(10)).channel
         port = free_port()
@@ -173,18 +169,17 @@ def test_an_added_voter_is_known_after_all_have_restarted(tmp_path: Path) -> Non
         active = await cluster.active()
         assert sorted(active.status().voters) == [1, 2, 3, 4]
 
-    run(tmp_path, test)
-
 
 async def _lead(cluster: Cluster, node_id: int) -> None:
     await (await cluster.active()).raft.transfer_leadership(node_id)
     await until(lambda: cluster.nodes[node_id].active, f"{node_id} leads")
 
 
-def test_a_returning_controller_follows_a_leader_that_joined_meanwhile(tmp_path: Path) -> None:
+async def test_a_returning_controller_follows_a_leader_that_joined_meanwhile(
+    tmp_path: Path,
+) -> None:
     """It must not reject the leader as a stranger, and has to learn its address."""
-
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         active = await cluster.active()
         channel = (await cluster.broker(10)).channel
         away = min({1, 2, 3} - {active.node_id})
@@ -199,14 +194,11 @@ def test_a_returning_controller_follows_a_leader_that_joined_meanwhile(tmp_path:
         await until(lambda: leader.links.connected(away), "they are connected")
         assert back.raft.leader_id == 4
 
-    run(tmp_path, test)
 
-
-def test_messages_from_strangers_are_rejected(tmp_path: Path) -> None:
+async def test_messages_from_strangers_are_rejected(tmp_path: Path) -> None:
     """From another cluster or none: by every controller. From this one: by the leader, which
     knows all members."""
-
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         active = await cluster.active()
         await until(lambda: bool(active.image.cluster_id), "the cluster has an id")
         ours = active.image.cluster_id
@@ -219,13 +211,10 @@ def test_messages_from_strangers_are_rejected(tmp_path: Path) -> None:
         assert (told.leader_id, told.active) == (active.node_id, False)
         assert (told.leader_host, told.leader_port) == cluster.voters[active.node_id]
 
-    run(tmp_path, test)
 
-
-def test_a_returning_broker_learns_the_address_of_the_leader(tmp_path: Path) -> None:
+async def test_a_returning_broker_learns_the_address_of_the_leader(tmp_path: Path) -> None:
     """It knows only one controller, which does not lead."""
-
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         active = await cluster.active()
         other = min({1, 2, 3} - {active.node_id})
         known = {other: cluster.voters[other]}
@@ -234,15 +223,12 @@ def test_a_returning_broker_learns_the_address_of_the_leader(tmp_path: Path) -> 
         assert (await status(channel)).leader_id == active.node_id
         await channel.close()
 
-    run(tmp_path, test)
 
-
-def test_a_broker_tries_the_initial_controllers_if_no_other_responds(
+async def test_a_broker_tries_the_initial_controllers_if_no_other_responds(
     tmp_path: Path,
 ) -> None:
     """They left and returned while it was down."""
-
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         active = await cluster.active()
         nobody = free_port()
         channel = ControllerChannel(real_world(11), 11, cluster.voters, lambda: "")
@@ -250,5 +236,3 @@ def test_a_broker_tries_the_initial_controllers_if_no_other_responds(
         channel.start()
         assert (await status(channel)).leader_id == active.node_id
         await channel.close()
-
-    run(tmp_path, test)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import uuid
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 from pathlib import Path
 
 import pytest
@@ -155,24 +156,22 @@ class Cluster:
         await node._server.close()
 
 
-def run(path: Path, test: Callable[[Cluster], Awaitable[None]]) -> None:
-    async def main() -> None:
-        cluster = Cluster(path)
-        try:
-            for node_id in (1, 2, 3):
-                await cluster.start(node_id)
-            await test(cluster)
-        finally:
-            for broker in cluster.brokers.values():
-                await broker.die()
-            for node in cluster.nodes.values():
-                await node.close()
-
-    asyncio.run(main())
+@asynccontextmanager
+async def running_cluster(path: Path) -> AsyncIterator[Cluster]:
+    cluster = Cluster(path)
+    try:
+        for node_id in (1, 2, 3):
+            await cluster.start(node_id)
+        yield cluster
+    finally:
+        for broker in cluster.brokers.values():
+            await broker.die()
+        for node in cluster.nodes.values():
+            await node.close()
 
 
-def test_creating_a_topic_waits_until_every_live_broker_has_it(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_creating_a_topic_waits_until_every_live_broker_has_it(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         brokers = [await cluster.broker(i) for i in (1, 2)]
         response = await brokers[0].channel.call("create_topics", CREATE, 60)
         assert isinstance(response, m.CreateTopicsResponse)
@@ -185,10 +184,8 @@ def test_creating_a_topic_waits_until_every_live_broker_has_it(tmp_path: Path) -
         for node in cluster.nodes.values():
             await until(lambda n=node: "t" in n.image.topics_by_name, "replicated")  # type: ignore[misc]
 
-    run(tmp_path, test)
 
-
-def test_the_proposer_of_an_entry_does_not_decode_it(
+async def test_the_proposer_of_an_entry_does_not_decode_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     decoded: list[bytes] = []
@@ -199,7 +196,7 @@ def test_the_proposer_of_an_entry_does_not_decode_it(
 
     monkeypatch.setattr(node_module, "decode_records", decode)
 
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         broker = await cluster.broker(1)
         await broker.channel.call("create_topics", CREATE, 60)
         nodes = list(cluster.nodes.values())
@@ -218,13 +215,11 @@ def test_the_proposer_of_an_entry_does_not_decode_it(
         assert [image is n.image for image, n in zip(known, nodes, strict=True)] == [True] * 3
         assert nodes[0].image_at(at, term + 1) is None
 
-    run(tmp_path, test)
 
-
-def test_a_dead_active_controller_is_replaced_and_brokers_follow_the_new_one(
+async def test_a_dead_active_controller_is_replaced_and_brokers_follow_the_new_one(
     tmp_path: Path,
 ) -> None:
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         broker = await cluster.broker(7)
         old = await cluster.active()
         await broker.channel.call("create_topics", CREATE, 60)
@@ -237,16 +232,13 @@ def test_a_dead_active_controller_is_replaced_and_brokers_follow_the_new_one(
         assert "u" in broker.image.topics_by_name
         assert broker.channel.controller_id == new.node_id
 
-    run(tmp_path, test)
 
-
-def test_a_deposed_controller_does_not_claim_that_it_changed_nothing(
+async def test_a_deposed_controller_does_not_claim_that_it_changed_nothing(
     tmp_path: Path,
 ) -> None:
     """Its proposal may still be committed: a create must not be sent to the next controller if
     that does not remember requests."""
-
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         broker = await cluster.broker(7)
         old = await cluster.active()
         asked: list[str] = []
@@ -270,16 +262,13 @@ def test_a_deposed_controller_does_not_claim_that_it_changed_nothing(
         # the broker would send its request again.
         assert asked.count("create_topics") == 1
 
-    run(tmp_path, test)
 
-
-def test_a_controller_that_knows_less_than_the_broker_serves_it_only_if_it_leads(
+async def test_a_controller_that_knows_less_than_the_broker_serves_it_only_if_it_leads(
     tmp_path: Path,
 ) -> None:
     """Otherwise one that was paused, and does not know its successor yet, would get the broker
     back."""
-
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         old = await cluster.active()
         log = old.raft._node.log
         await until(lambda: old.raft._applied_index == log.last_index, "all is applied")
@@ -308,8 +297,6 @@ def test_a_controller_that_knows_less_than_the_broker_serves_it_only_if_it_leads
             await asked
         assert caught.value.code == ErrorCode.NOT_CONTROLLER
 
-    run(tmp_path, test)
-
 
 def _listen_in(node: ControllerNode, asked: list[str]) -> None:
     serve = node.serve
@@ -321,8 +308,8 @@ def _listen_in(node: ControllerNode, asked: list[str]) -> None:
     node.serve = note  # type: ignore[method-assign]
 
 
-def test_a_dead_broker_is_fenced_before_its_session_expires(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_a_dead_broker_is_fenced_before_its_session_expires(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         dead, alive = await cluster.broker(1), await cluster.broker(2)
         await dead.die()
         await until(lambda: alive.image.brokers[1].fenced, "fenced")
@@ -333,13 +320,11 @@ def test_a_dead_broker_is_fenced_before_its_session_expires(tmp_path: Path) -> N
         assert active.image.brokers[1].fenced
         assert not active.image.brokers[2].fenced
 
-    run(tmp_path, test)
 
-
-def test_the_next_controller_fences_a_broker_that_died_with_the_last(
+async def test_the_next_controller_fences_a_broker_that_died_with_the_last(
     tmp_path: Path,
 ) -> None:
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         dead, alive = await cluster.broker(1), await cluster.broker(2)
         old = await cluster.active()
         await dead.die()
@@ -347,42 +332,38 @@ def test_the_next_controller_fences_a_broker_that_died_with_the_last(
         await until(lambda: alive.image.brokers[1].fenced, "fenced")
         assert not alive.image.brokers[2].fenced
 
-    run(tmp_path, test)
-
 
 def test_restarted_controllers_have_all_metadata(tmp_path: Path) -> None:
-    async def first(cluster: Cluster) -> None:
-        broker = await cluster.broker(1)
-        await broker.channel.call("create_topics", CREATE, 60)
-        ids.append(broker.image.cluster_id)
+    async def first() -> None:
+        async with running_cluster(tmp_path) as cluster:
+            broker = await cluster.broker(1)
+            await broker.channel.call("create_topics", CREATE, 60)
+            ids.append(broker.image.cluster_id)
 
-    async def second(cluster: Cluster) -> None:
-        active = await cluster.active()
-        assert "t" in active.image.topics_by_name
-        assert active.image.cluster_id == ids[0]
+    async def second() -> None:
+        async with running_cluster(tmp_path) as cluster:
+            active = await cluster.active()
+            assert "t" in active.image.topics_by_name
+            assert active.image.cluster_id == ids[0]
 
     ids: list[str] = []
-    run(tmp_path, first)
-    run(tmp_path, second)
+    asyncio.run(first())
+    asyncio.run(second())
 
 
-def test_a_snapshot_before_an_entry_without_records_is_sent_once(
+async def test_a_snapshot_before_an_entry_without_records_is_sent_once(
     tmp_path: Path,
 ) -> None:
     """A new leader's first entry has none: a broker that knows all records has to wait for more."""
-
-    async def main() -> None:
-        node = ControllerNode(real_world(1), 1, str(tmp_path), {1: ("127.0.0.1", 1)})
-        snapshot = encode_snapshot(MetadataImage().apply((), 5), node.controller.history)
-        node.restore(7, 1, snapshot)
-        assert node.image.index == 5
-        assert node.feed.after(5, 1000) == ()
-
-    asyncio.run(main())
+    node = ControllerNode(real_world(1), 1, str(tmp_path), {1: ("127.0.0.1", 1)})
+    snapshot = encode_snapshot(MetadataImage().apply((), 5), node.controller.history)
+    node.restore(7, 1, snapshot)
+    assert node.image.index == 5
+    assert node.feed.after(5, 1000) == ()
 
 
-def test_nodes_of_another_cluster_are_rejected(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_nodes_of_another_cluster_are_rejected(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         active = await cluster.active()
         stranger = HelloRequest(9, ROLE_BROKER, "another-cluster")
         links = active.links
@@ -392,11 +373,9 @@ def test_nodes_of_another_cluster_are_rejected(tmp_path: Path) -> None:
             )
         assert caught.value.code == ErrorCode.INCONSISTENT_CLUSTER_ID
 
-    run(tmp_path, test)
 
-
-def test_the_active_controller_knows_the_version_of_each_node(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_the_active_controller_knows_the_version_of_each_node(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         active = await cluster.active()
         await cluster.broker(7)
 
@@ -408,15 +387,13 @@ def test_the_active_controller_knows_the_version_of_each_node(tmp_path: Path) ->
         active.greet(HelloRequest.from_wire([7, ROLE_BROKER]))  # of a release that says nothing
         assert known() == same | {7: ""}
 
-    run(tmp_path, test)
-
 
 @pytest.mark.parametrize(
     "nonsense",
     [b"\x00\x00\x00\x05hello", b"\x7f\xff\xff\xff", b"\x00\x00\x00\x01\x90", b"GET / HTTP/1.1\r\n"],
 )
-def test_invalid_data_closes_only_its_connection(tmp_path: Path, nonsense: bytes) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_invalid_data_closes_only_its_connection(tmp_path: Path, nonsense: bytes) -> None:
+    async with running_cluster(tmp_path) as cluster:
         broker = await cluster.broker(1)
         active = await cluster.active()
         counted = active.listener_counters
@@ -435,17 +412,15 @@ def test_invalid_data_closes_only_its_connection(tmp_path: Path, nonsense: bytes
         response = await broker.channel.call("create_topics", CREATE, 60)
         assert isinstance(response, m.CreateTopicsResponse)
 
-    run(tmp_path, test)
 
-
-def test_electing_leaders_does_not_wait_for_deferred_changes(
+async def test_electing_leaders_does_not_wait_for_deferred_changes(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Deferred changes after a broker failure are planned when another broker returns."""
     monkeypatch.setattr(deferred_changes, "PIECE", 1)
     monkeypatch.setattr(leadership, "DEFERRED_BATCH_PAUSE", 1e6)
 
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         alive, follower, leader = [await cluster.broker(i) for i in (1, 2, 3)]
         topics = [
             m.CreatableTopic(name, assignments=tuple((n, replicas) for n in range(3)))
@@ -465,13 +440,10 @@ def test_electing_leaders_does_not_wait_for_deferred_changes(
         )
         assert controller.unfinished
 
-    run(tmp_path, test)
 
-
-def test_a_controller_that_was_paused_does_not_fence_all_brokers(tmp_path: Path) -> None:
+async def test_a_controller_that_was_paused_does_not_fence_all_brokers(tmp_path: Path) -> None:
     """It may not have read heartbeats, and its own broker was paused as well."""
-
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         broker = await cluster.broker(7)
         active = await cluster.active()
         now = active.world.clock.monotonic()
@@ -484,5 +456,3 @@ def test_a_controller_that_was_paused_does_not_fence_all_brokers(tmp_path: Path)
         active._leadership.on_timer()
         assert active.controller.proposed.image.brokers[7].fenced
         assert broker.node_id == 7
-
-    run(tmp_path, test)

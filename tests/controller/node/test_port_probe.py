@@ -23,7 +23,7 @@ def test_only_a_refused_connection_proves_that_a_process_is_dead() -> None:
         assert gone is isinstance(error, ConnectionRefusedError), error
 
 
-def test_a_listener_that_closes_during_the_attempt_is_tried_again() -> None:
+async def test_a_listener_that_closes_during_the_attempt_is_tried_again() -> None:
     """Otherwise, its partitions would have no leader until its session expires."""
     network = _Network(ConnectionResetError(), ConnectionRefusedError())
-    assert asyncio.run(process_is_gone(network, "h", 1))  # type: ignore[arg-type]
+    assert await process_is_gone(network, "h", 1)  # type: ignore[arg-type]

@@ -83,88 +83,79 @@ def secrets(*known: bytes, required: bool = True) -> NodeSecrets | None:
         (secrets(OLD, required=False), secrets(NEW), "has no secret"),
     ],
 )
-def test_which_secrets_are_accepted(
+async def test_which_secrets_are_accepted(
     client: NodeSecrets | None, server: NodeSecrets | None, fails: str | None
 ) -> None:
-    async def main() -> None:
-        world = real_world(1)
-        listening = RpcServer(world, cast("RpcService", Service()), secrets=server)
-        address = await listening.start("127.0.0.1", 0)
-        hello = HelloRequest(1, ROLE_BROKER, "cluster")
-        try:
-            if fails is None:
-                _, told = await open_rpc(world.network, Owner(), address, hello, 20, client)
-                assert told.remembers
-                assert listening.connected_brokers() == {1}
-                return
-            with pytest.raises((RpcStrangerError, RpcRefusedError), match=fails):
-                await open_rpc(world.network, Owner(), address, hello, 20, client)
-            assert server is None or not listening.connected_brokers()
-        finally:
-            await listening.close()
-
-    asyncio.run(main())
+    world = real_world(1)
+    listening = RpcServer(world, cast("RpcService", Service()), secrets=server)
+    address = await listening.start("127.0.0.1", 0)
+    hello = HelloRequest(1, ROLE_BROKER, "cluster")
+    try:
+        if fails is None:
+            _, told = await open_rpc(world.network, Owner(), address, hello, 20, client)
+            assert told.remembers
+            assert listening.connected_brokers() == {1}
+            return
+        with pytest.raises((RpcStrangerError, RpcRefusedError), match=fails):
+            await open_rpc(world.network, Owner(), address, hello, 20, client)
+        assert server is None or not listening.connected_brokers()
+    finally:
+        await listening.close()
 
 
-def test_nothing_is_served_before_authentication() -> None:
-    async def main() -> None:
-        world, service = real_world(1), Service()
-        server = RpcServer(world, cast("RpcService", service), secrets=secrets(OLD))
-        address = await server.start("127.0.0.1", 0)
-        connection = RpcConnection(Owner())
-        await world.network.connect(lambda: connection, *address)
+async def test_nothing_is_served_before_authentication() -> None:
+    world, service = real_world(1), Service()
+    server = RpcServer(world, cast("RpcService", service), secrets=secrets(OLD))
+    address = await server.start("127.0.0.1", 0)
+    connection = RpcConnection(Owner())
+    await world.network.connect(lambda: connection, *address)
 
-        async def ask(method: str, body: object) -> HelloResponse:
-            return HelloResponse.from_wire(await connection.call(method, body))
+    async def ask(method: str, body: object) -> HelloResponse:
+        return HelloResponse.from_wire(await connection.call(method, body))
 
-        hello = HelloRequest(2, ROLE_CONTROLLER, "cluster", b"nonce")
+    hello = HelloRequest(2, ROLE_CONTROLLER, "cluster", b"nonce")
+    asked = await ask(HELLO, hello.to_wire())
+    assert (asked.nonce != b"", asked.cluster_id) == (True, "")
+    question = Question(2, ROLE_CONTROLLER, 3, b"nonce", asked.nonce)
+    with pytest.raises(RpcRefusedError, match="the first message must be hello"):
+        await connection.call("status", [])
+    # The proof of the other end is not valid for us, nor is that of another node.
+    for proof in (*asked.proofs, question.proof(NEW, CALLER), b""):
+        with pytest.raises(RpcError, match="another secret"):
+            await ask(PROVE, ProveRequest(proof).to_wire())
         asked = await ask(HELLO, hello.to_wire())
-        assert (asked.nonce != b"", asked.cluster_id) == (True, "")
-        question = Question(2, ROLE_CONTROLLER, 3, b"nonce", asked.nonce)
-        with pytest.raises(RpcRefusedError, match="the first message must be hello"):
-            await connection.call("status", [])
-        # The proof of the other end is not valid for us, nor is that of another node.
-        for proof in (*asked.proofs, question.proof(NEW, CALLER), b""):
-            with pytest.raises(RpcError, match="another secret"):
-                await ask(PROVE, ProveRequest(proof).to_wire())
-            asked = await ask(HELLO, hello.to_wire())
-        question = replace(question, server_nonce=asked.nonce)
-        right = ProveRequest(question.proof(OLD, CALLER)).to_wire()
-        assert (await ask(PROVE, right)).remembers
-        with pytest.raises(RpcRefusedError, match="not requested"):
-            await ask(PROVE, right)
-        connection.push("raft", [b"vote"])
-        while not service.raft:
-            await asyncio.sleep(0)
-        connection.drop("done")
-        stranger = RpcConnection(Owner())
-        await world.network.connect(lambda: stranger, *address)
-        stranger.push("raft", [b"command"])
-        while not stranger.closed:
-            await asyncio.sleep(0)
-        assert service.raft == [b"vote"]
-        await server.close()
-
-    asyncio.run(main())
+    question = replace(question, server_nonce=asked.nonce)
+    right = ProveRequest(question.proof(OLD, CALLER)).to_wire()
+    assert (await ask(PROVE, right)).remembers
+    with pytest.raises(RpcRefusedError, match="not requested"):
+        await ask(PROVE, right)
+    connection.push("raft", [b"vote"])
+    while not service.raft:
+        await asyncio.sleep(0)
+    connection.drop("done")
+    stranger = RpcConnection(Owner())
+    await world.network.connect(lambda: stranger, *address)
+    stranger.push("raft", [b"command"])
+    while not stranger.closed:
+        await asyncio.sleep(0)
+    assert service.raft == [b"vote"]
+    await server.close()
 
 
-def test_connections_that_used_a_removed_secret_are_closed() -> None:
-    async def main() -> None:
-        world, known = real_world(1), secrets(NEW, OLD)
-        assert known is not None
-        server = RpcServer(world, cast("RpcService", Service()), secrets=known)
-        address = await server.start("127.0.0.1", 0)
-        hello = HelloRequest(1, ROLE_BROKER, "cluster")
-        old, _ = await open_rpc(world.network, Owner(), address, hello, 20, secrets(OLD))
-        new, _ = await open_rpc(world.network, Owner(), address, hello, 20, secrets(NEW))
-        known.known = (NEW,)
-        server.on_secrets_changed()
-        while not old.closed:
-            await asyncio.sleep(0)
-        assert not new.closed
-        await server.close()
-
-    asyncio.run(main())
+async def test_connections_that_used_a_removed_secret_are_closed() -> None:
+    world, known = real_world(1), secrets(NEW, OLD)
+    assert known is not None
+    server = RpcServer(world, cast("RpcService", Service()), secrets=known)
+    address = await server.start("127.0.0.1", 0)
+    hello = HelloRequest(1, ROLE_BROKER, "cluster")
+    old, _ = await open_rpc(world.network, Owner(), address, hello, 20, secrets(OLD))
+    new, _ = await open_rpc(world.network, Owner(), address, hello, 20, secrets(NEW))
+    known.known = (NEW,)
+    server.on_secrets_changed()
+    while not old.closed:
+        await asyncio.sleep(0)
+    assert not new.closed
+    await server.close()
 
 
 def test_files_of_secrets() -> None:

@@ -15,38 +15,35 @@ from pegel_controller.rpc.hello import HELLO, ROLE_BROKER, HelloRequest, HelloRe
 from pegel_controller.rpc.server import RpcServer, RpcService
 
 
-def test_idle_connections_make_room_and_authenticated_ones_stay() -> None:
+async def test_idle_connections_make_room_and_authenticated_ones_stay() -> None:
     class Service:
         def greet(self, hello: HelloRequest) -> HelloResponse:
             return HelloResponse(1, "cluster")
 
-    async def main() -> None:
-        server = RpcServer(real_world(1), cast("RpcService", Service()), strangers_max=3)
-        address = await server.start("127.0.0.1", 0)
+    server = RpcServer(real_world(1), cast("RpcService", Service()), strangers_max=3)
+    address = await server.start("127.0.0.1", 0)
 
-        writers = []
+    writers = []
 
-        async def come(node_id: int = 0) -> asyncio.StreamReader:
-            reader, writer = await asyncio.open_connection(*address)
-            writers.append(writer)
-            if node_id:
-                hello = HelloRequest(node_id, ROLE_BROKER, "cluster")
-                writer.write(encode_frame(Kind.REQUEST, 1, HELLO, hello.to_wire()))
-                assert await reader.read(1)
-            return reader
+    async def come(node_id: int = 0) -> asyncio.StreamReader:
+        reader, writer = await asyncio.open_connection(*address)
+        writers.append(writer)
+        if node_id:
+            hello = HelloRequest(node_id, ROLE_BROKER, "cluster")
+            writer.write(encode_frame(Kind.REQUEST, 1, HELLO, hello.to_wire()))
+            assert await reader.read(1)
+        return reader
 
-        peer = await come(7)
-        crowd = [await come() for _ in range(10)]
-        for reader in crowd[:7]:
-            assert not await reader.read()
-        await come(8)
-        assert server.connected_brokers() == {7, 8}
-        assert not peer.at_eof()
-        for writer in writers:
-            writer.close()
-        await server.close()
-
-    asyncio.run(main())
+    peer = await come(7)
+    crowd = [await come() for _ in range(10)]
+    for reader in crowd[:7]:
+        assert not await reader.read()
+    await come(8)
+    assert server.connected_brokers() == {7, 8}
+    assert not peer.at_eof()
+    for writer in writers:
+        writer.close()
+    await server.close()
 
 
 def test_a_request_that_arrives_during_the_shutdown_leaves_no_trace(

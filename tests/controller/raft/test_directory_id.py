@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from dataclasses import replace
 
 import msgpack
@@ -30,36 +29,29 @@ async def _started(disk: MemoryDisk, commands: int = 0, seed: int = 1) -> bytes:
     return found.directory
 
 
-def test_a_directory_keeps_its_id_as_long_as_its_log() -> None:
-    async def main() -> None:
-        disk = MemoryDisk()
-        first = await _started(disk)
-        assert len(first) == 16
-        assert await _started(disk, 1) == first
-        for name in disk.list_directory("/raft"):
-            if name.endswith(".wal"):
-                disk.remove(f"/raft/{name}")
-        assert await _started(disk, seed=2) != first, "the log is gone, and what it knew"
-        disk.write_file(FILE, b"damaged")
-        assert await _started(disk, 1, seed=3) not in (first, b"")
-
-    asyncio.run(main())
+async def test_a_directory_keeps_its_id_as_long_as_its_log() -> None:
+    disk = MemoryDisk()
+    first = await _started(disk)
+    assert len(first) == 16
+    assert await _started(disk, 1) == first
+    for name in disk.list_directory("/raft"):
+        if name.endswith(".wal"):
+            disk.remove(f"/raft/{name}")
+    assert await _started(disk, seed=2) != first, "the log is gone, and what it knew"
+    disk.write_file(FILE, b"damaged")
+    assert await _started(disk, 1, seed=3) not in (first, b"")
 
 
-def test_a_log_of_an_earlier_release_gets_an_id() -> None:
+async def test_a_log_of_an_earlier_release_gets_an_id() -> None:
     """Release 067ad7f6 wrote no such file, and 3e2cf1d the same log."""
-
-    async def main() -> None:
-        disk = MemoryDisk()
-        log = WriteAheadLog(disk, "/raft", 1 << 20)
-        log.recover()
-        log.append(None, [Entry(1, 1, EntryKind.COMMAND, b"old")], HardState(1, 1, 1), sync=True)
-        log.close()
-        assert not disk.exists(FILE)
-        first = await _started(disk, 1)
-        assert await _started(disk, 2) == first
-
-    asyncio.run(main())
+    disk = MemoryDisk()
+    log = WriteAheadLog(disk, "/raft", 1 << 20)
+    log.recover()
+    log.append(None, [Entry(1, 1, EntryKind.COMMAND, b"old")], HardState(1, 1, 1), sync=True)
+    log.close()
+    assert not disk.exists(FILE)
+    first = await _started(disk, 1)
+    assert await _started(disk, 2) == first
 
 
 def _reopened(disk: MemoryDisk) -> HardState:
@@ -96,19 +88,16 @@ def test_an_empty_log_of_an_earlier_release_counts_as_new(has_entries: bool) -> 
     assert _reopened(disk).is_new is not has_entries
 
 
-def test_a_full_disk_does_not_prevent_a_start() -> None:
-    async def main() -> None:
-        disk = MemoryDisk()
-        log = WriteAheadLog(disk, "/raft", 1 << 20)
-        log.recover()
-        log.append(None, [Entry(1, 1, EntryKind.COMMAND, b"old")], HardState(1, 1, 1), sync=True)
-        log.close()
-        disk.capacity = 0
-        runner, machine = _alone(disk)
-        await runner.start()
-        assert runner.status().directory == b""
-        disk.capacity = None
-        await machine.until(lambda: runner.is_leader)
-        await runner.close()
-
-    asyncio.run(main())
+async def test_a_full_disk_does_not_prevent_a_start() -> None:
+    disk = MemoryDisk()
+    log = WriteAheadLog(disk, "/raft", 1 << 20)
+    log.recover()
+    log.append(None, [Entry(1, 1, EntryKind.COMMAND, b"old")], HardState(1, 1, 1), sync=True)
+    log.close()
+    disk.capacity = 0
+    runner, machine = _alone(disk)
+    await runner.start()
+    assert runner.status().directory == b""
+    disk.capacity = None
+    await machine.until(lambda: runner.is_leader)
+    await runner.close()

@@ -6,7 +6,8 @@ import asyncio
 import contextlib
 import errno
 import sys
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager
 from functools import partial
 from itertools import chain, pairwise
 from pathlib import Path
@@ -111,27 +112,22 @@ class Cluster:
                     machine.changed.clear()
 
 
-def run(
-    path: Path,
-    test: Callable[[Cluster], Awaitable[None]],
-    options: RaftOptions | None = None,
-    nodes: tuple[int, ...] = (1, 2, 3),
-) -> None:
-    async def main() -> None:
-        cluster = Cluster(path, options)
-        for node_id in nodes:
-            await cluster.start(node_id)
-        try:
-            await test(cluster)
-        finally:
-            for node_id in list(cluster.runners):
-                await cluster.stop(node_id)
-
-    asyncio.run(main())
+@asynccontextmanager
+async def running_cluster(
+    path: Path, options: RaftOptions | None = None, nodes: tuple[int, ...] = (1, 2, 3)
+) -> AsyncIterator[Cluster]:
+    cluster = Cluster(path, options)
+    for node_id in nodes:
+        await cluster.start(node_id)
+    try:
+        yield cluster
+    finally:
+        for node_id in list(cluster.runners):
+            await cluster.stop(node_id)
 
 
-def test_proposals_are_committed_in_order_on_every_node(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_proposals_are_committed_in_order_on_every_node(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         leader = await cluster.leader()
         commands = [b"%d" % i for i in range(200)]
         indexes = await asyncio.gather(*(leader.propose(c) for c in commands))
@@ -141,50 +137,52 @@ def test_proposals_are_committed_in_order_on_every_node(tmp_path: Path) -> None:
             assert machine.commands == commands
         await leader.read_barrier()
 
-    run(tmp_path, test)
-
 
 def test_a_restarted_cluster_has_all_entries(tmp_path: Path) -> None:
-    async def first(cluster: Cluster) -> None:
-        leader = await cluster.leader()
-        for i in range(20):
-            await leader.propose(b"%d" % i)
+    async def first() -> None:
+        async with running_cluster(tmp_path) as cluster:
+            leader = await cluster.leader()
+            for i in range(20):
+                await leader.propose(b"%d" % i)
 
-    async def second(cluster: Cluster) -> None:
-        leader = await cluster.leader()
-        assert cluster.machines[leader.node_id].commands == [b"%d" % i for i in range(20)]
-        await leader.propose(b"more")
+    async def second() -> None:
+        async with running_cluster(tmp_path) as cluster:
+            leader = await cluster.leader()
+            assert cluster.machines[leader.node_id].commands == [b"%d" % i for i in range(20)]
+            await leader.propose(b"more")
 
-    run(tmp_path, first)
-    run(tmp_path, second)
+    asyncio.run(first())
+    asyncio.run(second())
 
 
 def test_a_long_log_is_applied_in_steps_after_a_restart(tmp_path, monkeypatch):
     commands = [b"%d" % i for i in range(100)]
 
-    async def first(cluster):
-        leader = await cluster.leader()
-        await asyncio.gather(*map(leader.propose, commands))
+    async def first() -> None:
+        async with running_cluster(tmp_path, nodes=(1,)) as cluster:
+            leader = await cluster.leader()
+            await asyncio.gather(*map(leader.propose, commands))
 
-    async def second(cluster):
-        await cluster.start(1)
-        applied, counts = cluster.machines[1].commands, [0]
-        async with asyncio.timeout(120):
-            while len(applied) < len(commands):
-                await asyncio.sleep(0)
-                counts.append(len(applied))
-        assert applied == commands
-        # The timer and a finished sync can each add a step to an iteration of the event loop.
-        assert max(after - before for before, after in pairwise(counts)) <= 3 * 10
+    async def second() -> None:
+        async with running_cluster(tmp_path, nodes=()) as cluster:
+            await cluster.start(1)
+            applied, counts = cluster.machines[1].commands, [0]
+            async with asyncio.timeout(120):
+                while len(applied) < len(commands):
+                    await asyncio.sleep(0)
+                    counts.append(len(applied))
+            assert applied == commands
+            # The timer and a finished sync can each add a step to an iteration of the event loop.
+            assert max(after - before for before, after in pairwise(counts)) <= 3 * 10
 
     monkeypatch.setattr(outbox, "COMMITTED_MAX", 10)
     monkeypatch.setattr(sys.modules[__name__], "VOTERS", {1: VOTERS[1]})
-    run(tmp_path, first, nodes=(1,))
-    run(tmp_path, second, nodes=())
+    asyncio.run(first())
+    asyncio.run(second())
 
 
-def test_an_isolated_leader_is_replaced_and_its_proposals_fail(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_an_isolated_leader_is_replaced_and_its_proposals_fail(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         old = await cluster.leader()
         await old.propose(b"kept")
         cluster.cut.add(old.node_id)
@@ -199,11 +197,9 @@ def test_an_isolated_leader_is_replaced_and_its_proposals_fail(tmp_path: Path) -
         machine = cluster.machines[old.node_id]
         await machine.until(lambda: machine.commands == [b"kept", b"new"])
 
-    run(tmp_path, test)
 
-
-def test_a_dead_leader_is_replaced_before_the_election_timeout(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_a_dead_leader_is_replaced_before_the_election_timeout(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path, PATIENT) as cluster:
         old = await cluster.leader()
         await old.propose(b"kept")
         await until(lambda: not any(old.follower_lag().values()), "both followers can vote")
@@ -213,13 +209,12 @@ def test_a_dead_leader_is_replaced_before_the_election_timeout(tmp_path: Path) -
         new = await cluster.leader()  # within 20 s: nobody waited for the timeout of 30
         assert cluster.machines[new.node_id].commands == [b"kept"]
 
-    run(tmp_path, test, PATIENT)
 
-
-def test_snapshots_compact_the_log_and_bring_a_lagging_node_up_to_date(tmp_path: Path) -> None:
+async def test_snapshots_compact_the_log_and_bring_a_lagging_node_up_to_date(
+    tmp_path: Path,
+) -> None:
     options = RaftOptions(snapshot_after_entries=50, segment_bytes=2_000)
-
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path, options) as cluster:
         await cluster.leader()
         await cluster.stop(3)
         leader = await cluster.leader()
@@ -236,10 +231,8 @@ def test_snapshots_compact_the_log_and_bring_a_lagging_node_up_to_date(tmp_path:
         machine = cluster.machines[3]
         await machine.until(lambda: len(machine.commands) == 180)
 
-    run(tmp_path, test, options)
 
-
-def test_a_voter_uses_little_disk_space_however_much_is_written(
+async def test_a_voter_uses_little_disk_space_however_much_is_written(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """All files of an arbiter: the log since the last snapshot, and at most two snapshots. (And
@@ -264,7 +257,7 @@ def test_a_voter_uses_little_disk_space_however_much_is_written(
     def ends_with(machine: Machine, command: bytes) -> bool:
         return machine.commands[-1:] == [command]
 
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path, options) as cluster:
         leader = await cluster.leader()
         peak = 0
         for i in range(50):
@@ -279,11 +272,9 @@ def test_a_voter_uses_little_disk_space_however_much_is_written(
             peak = max(peak, *(held(n) for n in (1, 2, 3)))
         assert after < peak < bound, "of 2,000,000 bytes written"
 
-    run(tmp_path, test, options)
 
-
-def test_leadership_can_be_transferred(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_leadership_can_be_transferred(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path, PATIENT) as cluster:
         old = await cluster.leader()
         await old.propose(b"x")
         await until(lambda: not any(old.follower_lag().values()), "both followers have answered")
@@ -292,34 +283,27 @@ def test_leadership_can_be_transferred(tmp_path: Path) -> None:
         new = await cluster.leader()
         assert new.node_id == target
 
-    run(tmp_path, test, PATIENT)
+
+async def test_a_single_voter_leads_at_once(tmp_path: Path) -> None:
+    world = real_world(1)
+    machine = Machine()
+
+    class Nowhere:
+        def send(self, peer_id: int, payload: bytes) -> None:
+            raise AssertionError("there is nobody to send to")
+
+    runner = RaftRunner(world, 1, str(tmp_path), {1: ("h", 1)}, Nowhere(), RaftOptions(), machine)
+    await runner.start()
+    await machine.until(lambda: runner.is_leader)
+    assert await runner.propose(b"a") > 1
+    await runner.close()
+    await runner.close()
+    with pytest.raises(RaftClosedError):
+        await runner.propose(b"b")
 
 
-def test_a_single_voter_leads_at_once(tmp_path: Path) -> None:
-    async def main() -> None:
-        world = real_world(1)
-        machine = Machine()
-
-        class Nowhere:
-            def send(self, peer_id: int, payload: bytes) -> None:
-                raise AssertionError("there is nobody to send to")
-
-        runner = RaftRunner(
-            world, 1, str(tmp_path), {1: ("h", 1)}, Nowhere(), RaftOptions(), machine
-        )
-        await runner.start()
-        await machine.until(lambda: runner.is_leader)
-        assert await runner.propose(b"a") > 1
-        await runner.close()
-        await runner.close()
-        with pytest.raises(RaftClosedError):
-            await runner.propose(b"b")
-
-    asyncio.run(main())
-
-
-def test_a_failed_disk_stops_the_node(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_a_failed_disk_stops_the_node(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         leader = await cluster.leader()
         await leader.propose(b"kept")
         failures: list[Exception] = []
@@ -339,11 +323,9 @@ def test_a_failed_disk_stops_the_node(tmp_path: Path) -> None:
         assert cluster.machines[new.node_id].commands[0] == b"kept"
         # The node is closed with a broken disk: that must not raise.
 
-    run(tmp_path, test)
 
-
-def test_a_follower_whose_disk_hangs_still_applies_what_is_committed(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_a_follower_whose_disk_hangs_still_applies_what_is_committed(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         leader = await cluster.leader()
         await leader.propose(b"0")
         slow = next(r for r in cluster.runners.values() if r is not leader)
@@ -356,11 +338,9 @@ def test_a_follower_whose_disk_hangs_still_applies_what_is_committed(tmp_path: P
         await machine.until(lambda: len(machine.commands) >= len(commands))
         assert machine.commands == commands
 
-    run(tmp_path, test)
 
-
-def test_a_leader_whose_disk_fails_sends_nothing_more(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_a_leader_whose_disk_fails_sends_nothing_more(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         leader = await cluster.leader()
         machine, send, late = cluster.machines[leader.node_id], leader._transport.send, list[bool]()
 
@@ -376,11 +356,9 @@ def test_a_leader_whose_disk_fails_sends_nothing_more(tmp_path: Path) -> None:
             await asyncio.sleep(0)
         assert not any(late)
 
-    run(tmp_path, test)
-
 
 @pytest.mark.parametrize("slow", ["encoding", "writing"])
-def test_entries_are_committed_while_a_snapshot_is_taken(
+async def test_entries_are_committed_while_a_snapshot_is_taken(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, slow: str
 ) -> None:
     may_end, held, new_queue = asyncio.Event(), [], LoopDiskQueues.__call__
@@ -400,7 +378,7 @@ def test_entries_are_committed_while_a_snapshot_is_taken(
     else:
         monkeypatch.setattr(LoopDiskQueues, "__call__", slow_for_snapshots)
 
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path, RaftOptions(snapshot_after_entries=10)) as cluster:
         leader, commands = await cluster.leader(), [b"%d" % i for i in range(15)]
         for command in commands:
             await leader.propose(command)
@@ -415,27 +393,25 @@ def test_entries_are_committed_while_a_snapshot_is_taken(
         await machine.until(lambda: len(machine.commands) >= len(commands))
         assert (machine.restored, machine.commands) == (1, commands)
 
-    run(tmp_path, test, RaftOptions(snapshot_after_entries=10))
 
-
-def test_a_snapshot_that_is_wanted_is_taken_before_a_node_stops(
+async def test_a_snapshot_that_is_wanted_is_taken_before_a_node_stops(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("pegel_controller.raft.snapshots.PAUSE", 600)
     monkeypatch.setattr(Machine, "snapshot_pieces", lambda self: [b"", b",".join(self.commands)])
 
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         leader = await cluster.leader()
         leader.snapshot_soon(await leader.propose(b"unknown to older releases"))
         index = await leader.propose(b"last")
         await cluster.stop(leader.node_id)
         assert (await cluster.start(leader.node_id)).status().snapshot_index == index
 
-    run(tmp_path, test)
 
-
-def test_an_older_snapshot_of_its_own_does_not_replace_that_of_the_leader(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_an_older_snapshot_of_its_own_does_not_replace_that_of_the_leader(
+    tmp_path: Path,
+) -> None:
+    async with running_cluster(tmp_path, RaftOptions(snapshot_after_entries=10)) as cluster:
         leader = await cluster.leader()
         late, may_end = next(n for n in VOTERS if n != leader.node_id), asyncio.Event()
         machine, runner = cluster.machines[late], cluster.runners[late]
@@ -457,20 +433,16 @@ def test_an_older_snapshot_of_its_own_does_not_replace_that_of_the_leader(tmp_pa
         await cluster.machines[late].until(lambda: len(cluster.machines[late].commands) == 50)
         assert cluster.machines[late].commands == machine.commands
 
-    run(tmp_path, test, RaftOptions(snapshot_after_entries=10))
 
-
-def test_a_large_snapshot_that_would_fill_the_disk_is_not_even_tried(
+async def test_a_large_snapshot_that_would_fill_the_disk_is_not_even_tried(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(Machine, "snapshot_pieces", lambda _: [bytes(2 * SNAPSHOT_MARGIN)])
     monkeypatch.setattr(RealDisk, "usage", lambda _disk, _path: (1 << 40, 2 * SNAPSHOT_MARGIN))
 
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path, RaftOptions(snapshot_after_entries=2)) as cluster:
         leader = await cluster.leader()
         await leader.propose(b"first")
         await until(lambda: "is postponed" in caplog.text, "it has found no room")
         await leader.propose(b"second")
         assert not [*tmp_path.glob("*/*.snapshot*")]
-
-    run(tmp_path, test, RaftOptions(snapshot_after_entries=2))

@@ -4,59 +4,55 @@ import asyncio
 import socket
 import time
 
-import uvloop
+import pytest
 
 from pegel_controller.raft.timer import STOOD_STILL, DeadlineTimer
 
 
-def test_sockets_are_read_before_a_timeout_is_judged() -> None:
+@pytest.mark.uvloop
+async def test_sockets_are_read_before_a_timeout_is_judged() -> None:
     """uvloop runs timers before the next read if handling the last one took long."""
     order: list[str] = []
 
-    async def main() -> None:
-        loop = asyncio.get_running_loop()
-        due = asyncio.Event()
+    loop = asyncio.get_running_loop()
+    due = asyncio.Event()
 
-        def on_due() -> None:
-            order.append("timer")
-            due.set()
+    def on_due() -> None:
+        order.append("timer")
+        due.set()
 
-        slow, to_slow = socket.socketpair()
-        here, there = socket.socketpair()
-        timer = DeadlineTimer(time.monotonic, on_due)
+    slow, to_slow = socket.socketpair()
+    here, there = socket.socketpair()
+    timer = DeadlineTimer(time.monotonic, on_due)
 
-        def take_long() -> None:
-            slow.recv(9)
-            there.send(b"answer")
-            time.sleep(2 * STOOD_STILL)
+    def take_long() -> None:
+        slow.recv(9)
+        there.send(b"answer")
+        time.sleep(2 * STOOD_STILL)
 
-        with slow, to_slow, here, there:
-            loop.add_reader(slow, take_long)
-            loop.add_reader(here, lambda: order.append(here.recv(9).decode()))
-            timer.arm(time.monotonic() + 0.01)
-            to_slow.send(b"x")
-            await due.wait()
-            loop.remove_reader(slow)
-            loop.remove_reader(here)
-
-    uvloop.run(main())
+    with slow, to_slow, here, there:
+        loop.add_reader(slow, take_long)
+        loop.add_reader(here, lambda: order.append(here.recv(9).decode()))
+        timer.arm(time.monotonic() + 0.01)
+        to_slow.send(b"x")
+        await due.wait()
+        loop.remove_reader(slow)
+        loop.remove_reader(here)
     assert order == ["answer", "timer"]
 
 
-def test_an_armed_earlier_deadline_remains_and_a_nearer_one_replaces_it() -> None:
-    async def main() -> None:
-        fired: list[float] = []
-        timer = DeadlineTimer(time.monotonic, lambda: fired.append(time.monotonic()))
-        began = time.monotonic()
-        timer.arm(began + 60)
-        timer.arm(began + 0.02)
-        timer.arm(began + 60)
-        while not fired:
-            await asyncio.sleep(0.005)
-        assert fired[0] >= began + 0.02
-        timer.arm(time.monotonic() + 0.01)
-        timer.cancel()
-        await asyncio.sleep(0.05)
-        assert len(fired) == 1
-
-    uvloop.run(main())
+@pytest.mark.uvloop
+async def test_an_armed_earlier_deadline_remains_and_a_nearer_one_replaces_it() -> None:
+    fired: list[float] = []
+    timer = DeadlineTimer(time.monotonic, lambda: fired.append(time.monotonic()))
+    began = time.monotonic()
+    timer.arm(began + 60)
+    timer.arm(began + 0.02)
+    timer.arm(began + 60)
+    while not fired:
+        await asyncio.sleep(0.005)
+    assert fired[0] >= began + 0.02
+    timer.arm(time.monotonic() + 0.01)
+    timer.cancel()
+    await asyncio.sleep(0.05)
+    assert len(fired) == 1

@@ -20,26 +20,23 @@ AREAS = sorted({conversation.area for conversation in conversations()})
 
 
 @pytest.mark.parametrize("area", AREAS)
-def test_responses_are_those_of_apache_kafka(area: str) -> None:
+async def test_responses_are_those_of_apache_kafka(area: str) -> None:
     """In the oldest and the newest version; ``make conformance`` also tests those in between."""
     wanted = soonest(conversations(f"{area}/*"))
     theirs = kept.read(wanted)
 
-    async def ask() -> None:
-        authorizer = any(conversation.has_authorizer for conversation in wanted)
-        async with pegel(authorizer=authorizer) as cluster:
-            ours = await hold(wanted, cluster)
-        known, told = reasons(), Told()
-        found: list[str] = []
-        for conversation in wanted:
-            for version in conversation.versions:
-                key = (conversation.name, version)
-                if key in theirs:  # otherwise the version is new here
-                    unlike = differences(*key, theirs[key], ours[key])
-                    found += told.blocks(explained(unlike, known)[1])
-        assert not found, "\n\n".join(found)
-
-    asyncio.run(ask())
+    authorizer = any(conversation.has_authorizer for conversation in wanted)
+    async with pegel(authorizer=authorizer) as cluster:
+        ours = await hold(wanted, cluster)
+    known, told = reasons(), Told()
+    found: list[str] = []
+    for conversation in wanted:
+        for version in conversation.versions:
+            key = (conversation.name, version)
+            if key in theirs:  # otherwise the version is new here
+                unlike = differences(*key, theirs[key], ours[key])
+                found += told.blocks(explained(unlike, known)[1])
+    assert not found, "\n\n".join(found)
 
 
 def test_conversations_that_change_broker_settings_run_alone() -> None:

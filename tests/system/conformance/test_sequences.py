@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
@@ -65,30 +64,24 @@ def test_a_seed_gives_a_sequence_that_uses_only_what_it_knows(story: str) -> Non
         assert not waiting, "each is answered"
 
 
-def test_a_difference_is_shrunk_to_the_necessary_steps() -> None:
-    async def find() -> None:
-        found = Found()
-        await search(FaultyPair(), range(40), stories("producers"), found, lambda: None)  # type: ignore[arg-type]
-        assert found.sequences == 40
-        (compared,) = found.differences
-        apis = [step.api for step in compared.conversation.steps]
-        assert apis[-3:] == ["Produce", "EndTxn", "DescribeTransactions"]
-        assert set(apis[:-3]) <= {"InitProducerId", "DescribeTransactions"}, "who it is, at most"
-
-    asyncio.run(find())
+async def test_a_difference_is_shrunk_to_the_necessary_steps() -> None:
+    found = Found()
+    await search(FaultyPair(), range(40), stories("producers"), found, lambda: None)  # type: ignore[arg-type]
+    assert found.sequences == 40
+    (compared,) = found.differences
+    apis = [step.api for step in compared.conversation.steps]
+    assert apis[-3:] == ["Produce", "EndTxn", "DescribeTransactions"]
+    assert set(apis[:-3]) <= {"InitProducerId", "DescribeTransactions"}, "who it is, at most"
 
 
-def test_differences_that_do_not_occur_again_are_counted_separately() -> None:
-    async def find() -> None:
-        pair, found = FaultyPair(once=True), Found()
-        await search(pair, range(40), stories("producers"), found, lambda: None)  # type: ignore[arg-type]
-        assert not found.differences
-        assert found.passing
-
-    asyncio.run(find())
+async def test_differences_that_do_not_occur_again_are_counted_separately() -> None:
+    pair, found = FaultyPair(once=True), Found()
+    await search(pair, range(40), stories("producers"), found, lambda: None)  # type: ignore[arg-type]
+    assert not found.differences
+    assert found.passing
 
 
-def test_a_delayed_request_is_removed_together_with_its_response() -> None:
+async def test_a_delayed_request_is_removed_together_with_its_response() -> None:
     steps = (
         Step("JoinGroup", {}, 9, who="ann", later=True),
         Step("Produce", {}, 9),
@@ -97,12 +90,9 @@ def test_a_delayed_request_is_removed_together_with_its_response() -> None:
     )
     conversation = Conversation("sequences", "groups", "seed 0", steps, (NEWEST,))
 
-    async def shorten() -> None:
-        pair = FaultyPair()
-        (compared,) = await shrunk(pair, await pair.compare([conversation]))  # type: ignore[arg-type]
-        assert compared.conversation.steps == (steps[1], steps[3])
-
-    asyncio.run(shorten())
+    pair = FaultyPair()
+    (compared,) = await shrunk(pair, await pair.compare([conversation]))  # type: ignore[arg-type]
+    assert compared.conversation.steps == (steps[1], steps[3])
 
 
 def test_each_exception_has_a_reason_in_the_manual() -> None:

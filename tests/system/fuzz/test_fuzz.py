@@ -40,40 +40,35 @@ def test_hostile_frames_do_no_harm(target: str, seed: int) -> None:
     assert figures.closed > FRAMES / 20, "most of it is refused"
 
 
-def test_known_harmful_frames_do_no_harm() -> None:
+async def test_known_harmful_frames_do_no_harm() -> None:
     kinds: dict[str, type[BrokerTarget | ControllerTarget | HttpTarget]] = {
         "broker": BrokerTarget,
         "controller": ControllerTarget,
         "http": HttpTarget,
     }
 
-    async def main() -> None:
-        for name, kind in kinds.items():
-            target = kind()
-            await target.start(random.Random(0))
-            unhandled: list[object] = []
-            asyncio.get_running_loop().set_exception_handler(
-                lambda _loop, context, seen=unhandled: seen.append(context)
-            )
-            for at, greeting, data in CORPUS:
-                if at != name:
-                    continue
-                await target.connect()
-                if isinstance(target, ControllerTarget):
-                    target.hang_up()
-                    assert target.node.addresses.controller is not None
-                    target.transport = target.network.connect_to(
-                        target.node.addresses.controller[1]
-                    )
-                    if greeting != "-":
-                        target.feed(frames.hello(greeting, 1))
-                target.feed(bytes.fromhex(data))
-                await asyncio.sleep(0)
-                await target.check()
-            await target.stop()
-            assert not unhandled
-
-    asyncio.run(main())
+    for name, kind in kinds.items():
+        target = kind()
+        await target.start(random.Random(0))
+        unhandled: list[object] = []
+        asyncio.get_running_loop().set_exception_handler(
+            lambda _loop, context, seen=unhandled: seen.append(context)
+        )
+        for at, greeting, data in CORPUS:
+            if at != name:
+                continue
+            await target.connect()
+            if isinstance(target, ControllerTarget):
+                target.hang_up()
+                assert target.node.addresses.controller is not None
+                target.transport = target.network.connect_to(target.node.addresses.controller[1])
+                if greeting != "-":
+                    target.feed(frames.hello(greeting, 1))
+            target.feed(bytes.fromhex(data))
+            await asyncio.sleep(0)
+            await target.check()
+        await target.stop()
+        assert not unhandled
 
 
 @pytest.mark.long

@@ -40,21 +40,18 @@ def test_known_inputs_do_no_harm(target: str) -> None:
 
 
 @pytest.mark.parametrize("target", guided.TARGETS)
-def test_examples_reach_the_target_and_it_is_replaced(target: str) -> None:
-    async def main() -> None:
-        player = Player(target, 20)
-        try:
-            await player.start()
-            examples = list(player.examples(random.Random(0)))
-            first = player.target
-            for data in random.Random(1).sample(examples, 30):
-                await player.play(data)
-            assert player.target is not first
-            await player.target.stop()
-        finally:
-            player.close()
-
-    asyncio.run(main())
+async def test_examples_reach_the_target_and_it_is_replaced(target: str) -> None:
+    player = Player(target, 20)
+    try:
+        await player.start()
+        examples = list(player.examples(random.Random(0)))
+        first = player.target
+        for data in random.Random(1).sample(examples, 30):
+            await player.play(data)
+        assert player.target is not first
+        await player.target.stop()
+    finally:
+        player.close()
 
 
 def test_an_error_hidden_by_the_target_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -113,28 +113,24 @@ def test_without_credentials_calls_fail_within_the_timeout_and_say_what_is_missi
         until(lambda: "if it requires authentication, give" in refused(), "it says what is missing")
 
 
-def test_the_secret_of_the_brokers_is_replaced_under_load(cluster: LocalCluster) -> None:
+async def test_the_secret_of_the_brokers_is_replaced_under_load(cluster: LocalCluster) -> None:
     """Followers continue, all three stay in sync, and no client notices."""
-
-    async def main() -> None:
-        own = cluster.credentials
-        async with pegel.AsyncClient(cluster.bootstrap, credentials=own) as client:
-            config = {"min.insync.replicas": 3}
-            await client.create_topic("renewed", partitions=3, replication=3, config=config)
-            async with Load(client, "renewed", 3) as load:
-                for _ in range(2):
-                    command = ["cluster", "new-secret", "-b", cluster.bootstrap, "--user", own.user]
-                    told = await asyncio.to_thread(
-                        subprocess.run,
-                        [sys.executable, "-m", "pegel", *command],
-                        text=True,
-                        env={**os.environ, "PEGEL_PASSWORD": own.password},
-                        capture_output=True,
-                    )
-                    assert "no longer works" in told.stdout, told.stderr
-                    await load.acknowledged(300)
-
-    asyncio.run(main())
+    own = cluster.credentials
+    async with pegel.AsyncClient(cluster.bootstrap, credentials=own) as client:
+        config = {"min.insync.replicas": 3}
+        await client.create_topic("renewed", partitions=3, replication=3, config=config)
+        async with Load(client, "renewed", 3) as load:
+            for _ in range(2):
+                command = ["cluster", "new-secret", "-b", cluster.bootstrap, "--user", own.user]
+                told = await asyncio.to_thread(
+                    subprocess.run,
+                    [sys.executable, "-m", "pegel", *command],
+                    text=True,
+                    env={**os.environ, "PEGEL_PASSWORD": own.password},
+                    capture_output=True,
+                )
+                assert "no longer works" in told.stdout, told.stderr
+                await load.acknowledged(300)
 
 
 def test_credentials_can_be_changed_while_the_cluster_runs(cluster: LocalCluster) -> None:

@@ -53,63 +53,60 @@ async def shares(client: pegel.AsyncClient, what: str) -> dict[int, int]:
     return found
 
 
-def test_watch_keeps_the_cluster_balanced_after_a_controller_failover_and_reports_changes(
+async def test_watch_keeps_the_cluster_balanced_after_a_controller_failover_and_reports_changes(
     cluster: LocalCluster,
 ) -> None:
-    async def main() -> None:
-        watching = await asyncio.create_subprocess_exec(
-            sys.executable,
-            "-m",
-            "pegel",
-            "cluster",
-            "balance",
-            "--watch",
-            "--interval",
-            "0.2",
-            "--bootstrap",
-            cluster.bootstrap,
-            stdout=asyncio.subprocess.PIPE,
-            stderr=asyncio.subprocess.PIPE,
-        )
-        assert watching.stdout is not None
-        try:
-            async with asyncio.timeout(PATIENCE), pegel.AsyncClient(cluster.bootstrap) as client:
-                assert b"balanced" in await watching.stdout.readline()
-                live = sorted(cluster.nodes)
-                for topic in ("first", "second"):
-                    crowded = dict.fromkeys(range(6), live[:2])
-                    await client.admin.create_topic(topic, assignment=crowded)
-                    seen = []
-                    while not seen or b"balanced" not in seen[-1]:
-                        seen.append(await watching.stdout.readline())
-                    assert any(line.startswith(b"moved ") for line in seen)
-                    held = await shares(client, "replicas")
-                    assert max(held[b] for b in live) - min(held[b] for b in live) <= 1
-                    if topic == "first":
-                        active = cluster.active_controller()
-                        cluster.kill(active)
-                        await asyncio.to_thread(cluster.active_controller)
-                        await asyncio.to_thread(cluster.restart, active)
-                watching.send_signal(signal.SIGINT)
-                assert await watching.wait() == 0
-                assert b"balanced" not in await watching.stdout.read(), "said once"
-                for topic in ("first", "second"):  # one alone would have to be balanced again
-                    await client.admin.delete_topic(topic)
-        finally:
-            if watching.returncode is None:
-                watching.kill()
-
-    asyncio.run(main())
+    watching = await asyncio.create_subprocess_exec(
+        sys.executable,
+        "-m",
+        "pegel",
+        "cluster",
+        "balance",
+        "--watch",
+        "--interval",
+        "0.2",
+        "--bootstrap",
+        cluster.bootstrap,
+        stdout=asyncio.subprocess.PIPE,
+        stderr=asyncio.subprocess.PIPE,
+    )
+    assert watching.stdout is not None
+    try:
+        async with asyncio.timeout(PATIENCE), pegel.AsyncClient(cluster.bootstrap) as client:
+            assert b"balanced" in await watching.stdout.readline()
+            live = sorted(cluster.nodes)
+            for topic in ("first", "second"):
+                crowded = dict.fromkeys(range(6), live[:2])
+                await client.admin.create_topic(topic, assignment=crowded)
+                seen = []
+                while not seen or b"balanced" not in seen[-1]:
+                    seen.append(await watching.stdout.readline())
+                assert any(line.startswith(b"moved ") for line in seen)
+                held = await shares(client, "replicas")
+                assert max(held[b] for b in live) - min(held[b] for b in live) <= 1
+                if topic == "first":
+                    active = cluster.active_controller()
+                    cluster.kill(active)
+                    await asyncio.to_thread(cluster.active_controller)
+                    await asyncio.to_thread(cluster.restart, active)
+            watching.send_signal(signal.SIGINT)
+            assert await watching.wait() == 0
+            assert b"balanced" not in await watching.stdout.read(), "said once"
+            for topic in ("first", "second"):  # one alone would have to be balanced again
+                await client.admin.delete_topic(topic)
+    finally:
+        if watching.returncode is None:
+            watching.kill()
 
 
-def test_a_new_broker_gets_its_share_and_another_is_drained_under_load() -> None:
+async def test_a_new_broker_gets_its_share_and_another_is_drained_under_load() -> None:
     """All replicas are on three of four brokers; then they are balanced; then a broker is drained,
     stopped and removed.
 
     Our client and librdkafka write all the time, and none of their requests fail.
     """
-
-    async def main(cluster: LocalCluster) -> None:
+    # Its own topic: the order of tests is random when workers take them from each other.
+    with LocalCluster(brokers=4, settings=PATIENT) as cluster:
         async with pegel.AsyncClient(cluster.bootstrap) as client:
             for topic in ("t", "librdkafka"):
                 assignment = {n: [1, 2, 3] for n in range(PARTITIONS)}
@@ -157,13 +154,9 @@ def test_a_new_broker_gets_its_share_and_another_is_drained_under_load() -> None
             brokers = (await client.admin.describe_cluster()).brokers
             assert [b.node_id for b in brokers] == [1, 3, 4]
 
-    # Its own topic: the order of tests is random when workers take them from each other.
-    with LocalCluster(brokers=4, settings=PATIENT) as cluster:
-        asyncio.run(main(cluster))
 
-
-def test_a_limit_outlives_its_command_and_is_removed_after_the_moves() -> None:
-    async def main(cluster: LocalCluster) -> None:
+async def test_a_limit_outlives_its_command_and_is_removed_after_the_moves() -> None:
+    with LocalCluster(brokers=3, settings=PATIENT) as cluster:
         async with asyncio.timeout(PATIENCE), pegel.AsyncClient(cluster.bootstrap) as client:
             await client.admin.create_topic("t", assignment={0: [1, 2]})
             for _ in range(20):
@@ -199,21 +192,15 @@ def test_a_limit_outlives_its_command_and_is_removed_after_the_moves() -> None:
             assert code == 1
             assert "no replicas are moving" in err
 
-    with LocalCluster(brokers=3, settings=PATIENT) as cluster:
-        asyncio.run(main(cluster))
 
-
-def test_moves_are_shown_and_cancelled(cluster: LocalCluster) -> None:
-    async def main() -> None:
-        code, out, err = await command(cluster, "moves")
-        assert (code, out, err) == (0, "no replicas are moving\n", "")
-        code, out, err = await command(cluster, "moves", "--cancel")
-        assert (code, out, err) == (0, "cancelled 0 moves\n", "")
-        code, _, err = await command(cluster, "elect", "nowhere")
-        assert code == 1
-        assert "nowhere" in err
-        code, out, err = await command(cluster, "elect", "--json")
-        assert (code, err) == (0, ""), err
-        assert json.loads(out)["failed"] == []
-
-    asyncio.run(main())
+async def test_moves_are_shown_and_cancelled(cluster: LocalCluster) -> None:
+    code, out, err = await command(cluster, "moves")
+    assert (code, out, err) == (0, "no replicas are moving\n", "")
+    code, out, err = await command(cluster, "moves", "--cancel")
+    assert (code, out, err) == (0, "cancelled 0 moves\n", "")
+    code, _, err = await command(cluster, "elect", "nowhere")
+    assert code == 1
+    assert "nowhere" in err
+    code, out, err = await command(cluster, "elect", "--json")
+    assert (code, err) == (0, ""), err
+    assert json.loads(out)["failed"] == []

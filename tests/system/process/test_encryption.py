@@ -42,8 +42,8 @@ async def _write(client: pegel.AsyncClient, step: str, done: asyncio.Event) -> l
 
 
 @pytest.mark.long
-def test_tls_can_be_enabled_while_the_cluster_runs() -> None:
-    async def main(cluster: LocalCluster) -> None:
+async def test_tls_can_be_enabled_while_the_cluster_runs() -> None:
+    with LocalCluster(3) as cluster:
         sent: list[bytes] = []
         async with pegel.AsyncClient(cluster.bootstrap) as plain:
             await plain.create_topic("t", partitions=1, replication=3)
@@ -63,6 +63,3 @@ def test_tls_can_be_enabled_while_the_cluster_runs() -> None:
         async with pegel.AsyncClient(cluster.bootstrap) as plain:
             with pytest.raises(pegel.EncryptionError):
                 await plain.admin.list_topics()
-
-    with LocalCluster(3) as cluster:
-        asyncio.run(main(cluster))

@@ -57,64 +57,61 @@ class Reading:
         return sum(len(set(offsets)) for offsets in self.read.values())
 
 
-def test_the_coordinator_is_killed_while_eight_consume(cluster: LocalCluster) -> None:
-    async def main() -> None:
-        name = f"eight-{uuid.uuid4().hex[:10]}"
-        async with AsyncClient(cluster.bootstrap) as client:
-            await client.create_topic(name, partitions=PARTITIONS, replication=3)
-            reading = Reading()
-            tasks = [
-                asyncio.create_task(
-                    reading.member(
-                        client.consumer(
-                            name,
-                            group=name,
-                            offset_reset="earliest",
-                            commit="manual",
-                            heartbeat_interval=0.2,
-                            max_wait=0.1,
-                        )
+async def test_the_coordinator_is_killed_while_eight_consume(cluster: LocalCluster) -> None:
+    name = f"eight-{uuid.uuid4().hex[:10]}"
+    async with AsyncClient(cluster.bootstrap) as client:
+        await client.create_topic(name, partitions=PARTITIONS, replication=3)
+        reading = Reading()
+        tasks = [
+            asyncio.create_task(
+                reading.member(
+                    client.consumer(
+                        name,
+                        group=name,
+                        offset_reset="earliest",
+                        commit="manual",
+                        heartbeat_interval=0.2,
+                        max_wait=0.1,
                     )
                 )
-                for _ in range(MEMBERS)
-            ]
+            )
+            for _ in range(MEMBERS)
+        ]
 
-            async def feed(count: int) -> None:
-                for partition in range(PARTITIONS):
-                    await client.send_many(name, [b"x"] * count, partition=partition)
+        async def feed(count: int) -> None:
+            for partition in range(PARTITIONS):
+                await client.send_many(name, [b"x"] * count, partition=partition)
 
-            async def until(count: int) -> None:
-                while reading.count() < count:
-                    for task in tasks:
-                        if task.done():
-                            task.result()
-                    await asyncio.sleep(0.02)
+        async def until(count: int) -> None:
+            while reading.count() < count:
+                for task in tasks:
+                    if task.done():
+                        task.result()
+                await asyncio.sleep(0.02)
 
-            await feed(200)
-            await until(200 * PARTITIONS)
-            coordinator = (await client.admin.describe_group(name)).coordinator
-            before = await client.admin.group_offsets(name)
-            assert before
-            feeding = asyncio.create_task(feed(300))
-            cluster.kill(coordinator)
-            try:
-                await feeding
-                await until(500 * PARTITIONS)
-                group = await client.admin.describe_group(name)
-                assert group.coordinator != coordinator
-                assert len(group.members) == MEMBERS
-                after = await client.admin.group_offsets(name)
-                assert all(after[tp].offset >= o.offset for tp, o in before.items())
-            finally:
-                cluster.restart(coordinator)
-            reading.stop = True
-            await asyncio.gather(*tasks)
-            assert {tp: sorted(set(o)) for tp, o in reading.read.items()} == {
-                TopicPartition(name, i): list(range(500)) for i in range(PARTITIONS)
-            }
-            final = await client.admin.group_offsets(name)
-            assert {tp: CommittedOffset(o.offset) for tp, o in final.items()} == {
-                TopicPartition(name, i): CommittedOffset(500) for i in range(PARTITIONS)
-            }
-
-    asyncio.run(main())
+        await feed(200)
+        await until(200 * PARTITIONS)
+        coordinator = (await client.admin.describe_group(name)).coordinator
+        before = await client.admin.group_offsets(name)
+        assert before
+        feeding = asyncio.create_task(feed(300))
+        cluster.kill(coordinator)
+        try:
+            await feeding
+            await until(500 * PARTITIONS)
+            group = await client.admin.describe_group(name)
+            assert group.coordinator != coordinator
+            assert len(group.members) == MEMBERS
+            after = await client.admin.group_offsets(name)
+            assert all(after[tp].offset >= o.offset for tp, o in before.items())
+        finally:
+            cluster.restart(coordinator)
+        reading.stop = True
+        await asyncio.gather(*tasks)
+        assert {tp: sorted(set(o)) for tp, o in reading.read.items()} == {
+            TopicPartition(name, i): list(range(500)) for i in range(PARTITIONS)
+        }
+        final = await client.admin.group_offsets(name)
+        assert {tp: CommittedOffset(o.offset) for tp, o in final.items()} == {
+            TopicPartition(name, i): CommittedOffset(500) for i in range(PARTITIONS)
+        }

@@ -32,10 +32,9 @@ async def until_full_strength(client: pegel.AsyncClient, topic: str, without: in
 
 
 @pytest.mark.long
-def test_replicas_of_a_lost_broker_are_rebuilt_under_load_without_losing_records() -> None:
+async def test_replicas_of_a_lost_broker_are_rebuilt_under_load_without_losing_records() -> None:
     settings = {"replica.replacement.timeout.ms": "1500"}
-
-    async def main(cluster: LocalCluster) -> None:
+    with LocalCluster(brokers=5, settings=settings) as cluster:
         async with pegel.AsyncClient(cluster.bootstrap) as client:
             await client.admin.create_topic(
                 "t", partitions=PARTITIONS, replication=3, config={"min.insync.replicas": 2}
@@ -59,9 +58,6 @@ def test_replicas_of_a_lost_broker_are_rebuilt_under_load_without_losing_records
                     await asyncio.sleep(0.05)
             assert await replicas(client, "t") == placed
 
-    with LocalCluster(brokers=5, settings=settings) as cluster:
-        asyncio.run(main(cluster))
-
 
 async def holders(client: pegel.AsyncClient) -> set[int]:
     directories = await client.admin.describe_log_dirs()
@@ -69,8 +65,8 @@ async def holders(client: pegel.AsyncClient) -> set[int]:
 
 
 @pytest.mark.long
-def test_a_broker_that_returns_in_time_causes_no_moves() -> None:
-    async def main(cluster: LocalCluster) -> None:
+async def test_a_broker_that_returns_in_time_causes_no_moves() -> None:
+    with LocalCluster(brokers=4, settings={"replica.replacement.timeout.ms": "600000"}) as cluster:
         async with pegel.AsyncClient(cluster.bootstrap) as client:
             await client.admin.create_topic("t", partitions=4, replication=3)
             before = await replicas(client, "t")
@@ -88,6 +84,3 @@ def test_a_broker_that_returns_in_time_causes_no_moves() -> None:
             partition = TopicPartition("t", 0)
             (result,) = await client.admin.alter_reassignments({partition: None})
             assert result.error is not None, "nothing was begun"
-
-    with LocalCluster(brokers=4, settings={"replica.replacement.timeout.ms": "600000"}) as cluster:
-        asyncio.run(main(cluster))

@@ -158,7 +158,7 @@ async def _scenario(bootstrap: str) -> None:
 
 
 @pytest.mark.long
-def test_a_group_of_two_hundred_consumers_stabilizes() -> None:
+async def test_a_group_of_two_hundred_consumers_stabilizes() -> None:
     settings = PATIENT | {"group.min.session.timeout.ms": "1000"}
     with LocalCluster(brokers=3, settings=settings) as cluster:
-        asyncio.run(_scenario(cluster.bootstrap))
+        await _scenario(cluster.bootstrap)

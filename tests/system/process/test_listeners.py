@@ -24,10 +24,9 @@ listener.name.outside.ssl.keystore.location={NODE}
 
 
 @pytest.mark.long
-def test_listeners_are_added_while_the_cluster_runs() -> None:
+async def test_listeners_are_added_while_the_cluster_runs() -> None:
     outside = {node_id: free_port() for node_id in (1, 2, 3)}
-
-    async def main(cluster: LocalCluster) -> None:
+    with LocalCluster(3) as cluster:
         async with pegel.AsyncClient(cluster.bootstrap) as client:
             await client.create_topic("t", partitions=3, replication=3)
             async with Load(client, "t", 3) as load:
@@ -49,6 +48,3 @@ def test_listeners_are_added_while_the_cluster_runs() -> None:
                 found = 0
                 while found < sum(load.sent):
                     found += len(await consumer.next_batch())
-
-    with LocalCluster(3) as cluster:
-        asyncio.run(main(cluster))

@@ -78,21 +78,18 @@ def test_hidden_topics_are_not_counted(cluster: LocalCluster) -> None:
     asyncio.run(main())
 
 
-def test_no_button_that_breaks_the_leader_loses_records(cluster: LocalCluster) -> None:
-    async def main() -> None:
-        async with open_page(f"{cluster.page}#/learn", locale="en") as page:
-            await page.get_by_role("button", name="Start the load").click()
-            await page.locator(".flag").wait_for()
-            await _broken_and_mended(page, "Kill", "killed", "Start")
-            await _broken_and_mended(page, "Pause", "paused", "Resume")
-            await _broken_and_mended(page, "Disconnect", "disconnected", "Reconnect")
-            await page.get_by_role("button", name="Stop the load").click()
-            await page.get_by_role("button", name="Is anything lost?").click()
-            await page.get_by_text("Nothing was lost").wait_for()
-            await page.goto(f"{cluster.page}#/picture")
-            await page.locator(".news").get_by_text("its process had exited").first.wait_for()
-
-    asyncio.run(main())
+async def test_no_button_that_breaks_the_leader_loses_records(cluster: LocalCluster) -> None:
+    async with open_page(f"{cluster.page}#/learn", locale="en") as page:
+        await page.get_by_role("button", name="Start the load").click()
+        await page.locator(".flag").wait_for()
+        await _broken_and_mended(page, "Kill", "killed", "Start")
+        await _broken_and_mended(page, "Pause", "paused", "Resume")
+        await _broken_and_mended(page, "Disconnect", "disconnected", "Reconnect")
+        await page.get_by_role("button", name="Stop the load").click()
+        await page.get_by_role("button", name="Is anything lost?").click()
+        await page.get_by_text("Nothing was lost").wait_for()
+        await page.goto(f"{cluster.page}#/picture")
+        await page.locator(".news").get_by_text("its process had exited").first.wait_for()
 
 
 async def _press(page: Page, name: str, button: str) -> None:
@@ -121,92 +118,79 @@ async def _counted(page: Page) -> str:
     return await page.locator(".story [role=status]").inner_text()
 
 
-def test_the_tour_loses_records_without_acknowledgements(cluster: LocalCluster) -> None:
-    async def main() -> None:
-        async with open_page(f"{cluster.page}#/learn/acks", locale="en") as page:
-            await _begin(page, "0")
-            leader = await _leader(page)
-            await _press(page, leader, "Pause")
-            await _elected_after(page, f"{leader} was paused")
-            await _press(page, leader, "Resume")
-            assert "are gone" in await _counted(page)
-
-    asyncio.run(main())
+async def test_the_tour_loses_records_without_acknowledgements(cluster: LocalCluster) -> None:
+    async with open_page(f"{cluster.page}#/learn/acks", locale="en") as page:
+        await _begin(page, "0")
+        leader = await _leader(page)
+        await _press(page, leader, "Pause")
+        await _elected_after(page, f"{leader} was paused")
+        await _press(page, leader, "Resume")
+        assert "are gone" in await _counted(page)
 
 
-def test_the_tour_loses_records_that_only_the_leader_acknowledged(cluster: LocalCluster) -> None:
-    async def main() -> None:
-        async with open_page(f"{cluster.page}#/learn/acks", locale="en") as page:
-            await _begin(page, "1")
-            leader = await _leader(page)
-            followers = [name for name in ("Broker 1", "Broker 2", "Broker 3") if name != leader]
-            for follower in followers:
-                await _press(page, follower, "Pause")
-            await page.locator(".tank .lacks").nth(1).wait_for()  # both lack what it acknowledges
-            await _press(page, leader, "Kill")
-            for follower in followers:
-                await _press(page, follower, "Resume")
-            await _elected_after(page, f"{leader} was killed")
-            await _press(page, leader, "Start")
-            assert "are gone" in await _counted(page)
-
-    asyncio.run(main())
-
-
-def test_the_tour_isolates_two_brokers_and_loses_nothing(cluster: LocalCluster) -> None:
-    async def main() -> None:
-        async with open_page(f"{cluster.page}#/learn/split", locale="en") as page:
-            await _begin(page, "all")
-            first = await _leader(page)
-            await _press(page, first, "Disconnect")
-            await _written_again(page, first, "disconnected")
-            second = await _leader(page, other_than=first)
-            await _press(page, second, "Disconnect")
-            await page.get_by_text("The controllers have lost their majority").wait_for()
-            for name in (first, second):
-                await _press(page, name, "Reconnect")
-            assert "Nothing was lost" in await _counted(page)
-
-    asyncio.run(main())
-
-
-def test_without_a_majority_of_controllers_the_page_says_that_writes_are_impossible(
+async def test_the_tour_loses_records_that_only_the_leader_acknowledged(
     cluster: LocalCluster,
 ) -> None:
-    async def main() -> None:
-        async with open_page(f"{cluster.page}#/learn", locale="en") as page:
-            await _begin(page, "1")
-            leader = await _leader(page)
-            others = [name for name in ("Broker 1", "Broker 2", "Broker 3") if name != leader]
-            for name in others:
-                await _press(page, name, "Kill")
-            await page.get_by_text("The controllers have lost their majority").wait_for()
-            await page.get_by_role("link", name="Water level").click()
-            headline = page.locator(".headline.bad")
-            await headline.get_by_text("nothing can be written: no controller leads").wait_for()
-            assert await page.locator(".broker .badge").count() == 0
-            await page.get_by_role("link", name="Cluster").click()
-            await page.locator(".health.bad", has_text="no controller leads").wait_for()
-            await page.get_by_role("link", name="Learn and try").click()
-            for name in others:
-                await _press(page, name, "Start")
-            await page.get_by_role("link", name="Water level").click()
-            await page.locator(".broker .badge").wait_for()
-
-    asyncio.run(main())
+    async with open_page(f"{cluster.page}#/learn/acks", locale="en") as page:
+        await _begin(page, "1")
+        leader = await _leader(page)
+        followers = [name for name in ("Broker 1", "Broker 2", "Broker 3") if name != leader]
+        for follower in followers:
+            await _press(page, follower, "Pause")
+        await page.locator(".tank .lacks").nth(1).wait_for()  # both lack what it acknowledges
+        await _press(page, leader, "Kill")
+        for follower in followers:
+            await _press(page, follower, "Resume")
+        await _elected_after(page, f"{leader} was killed")
+        await _press(page, leader, "Start")
+        assert "are gone" in await _counted(page)
 
 
-def test_losing_one_of_two_voters_is_not_shown_as_a_failure_of_writes() -> None:
-    async def main(cluster: LocalCluster) -> None:
+async def test_the_tour_isolates_two_brokers_and_loses_nothing(cluster: LocalCluster) -> None:
+    async with open_page(f"{cluster.page}#/learn/split", locale="en") as page:
+        await _begin(page, "all")
+        first = await _leader(page)
+        await _press(page, first, "Disconnect")
+        await _written_again(page, first, "disconnected")
+        second = await _leader(page, other_than=first)
+        await _press(page, second, "Disconnect")
+        await page.get_by_text("The controllers have lost their majority").wait_for()
+        for name in (first, second):
+            await _press(page, name, "Reconnect")
+        assert "Nothing was lost" in await _counted(page)
+
+
+async def test_without_a_majority_of_controllers_the_page_says_that_writes_are_impossible(
+    cluster: LocalCluster,
+) -> None:
+    async with open_page(f"{cluster.page}#/learn", locale="en") as page:
+        await _begin(page, "1")
+        leader = await _leader(page)
+        others = [name for name in ("Broker 1", "Broker 2", "Broker 3") if name != leader]
+        for name in others:
+            await _press(page, name, "Kill")
+        await page.get_by_text("The controllers have lost their majority").wait_for()
+        await page.get_by_role("link", name="Water level").click()
+        headline = page.locator(".headline.bad")
+        await headline.get_by_text("nothing can be written: no controller leads").wait_for()
+        assert await page.locator(".broker .badge").count() == 0
+        await page.get_by_role("link", name="Cluster").click()
+        await page.locator(".health.bad", has_text="no controller leads").wait_for()
+        await page.get_by_role("link", name="Learn and try").click()
+        for name in others:
+            await _press(page, name, "Start")
+        await page.get_by_role("link", name="Water level").click()
+        await page.locator(".broker .badge").wait_for()
+
+
+async def test_losing_one_of_two_voters_is_not_shown_as_a_failure_of_writes() -> None:
+    with LocalCluster(brokers=2, observers=2) as cluster:
         async with open_page(f"{cluster.page}#/learn", locale="en") as page:
             await _begin(page, "1")
             leader = await _leader(page)
             await _press(page, "Broker 2" if leader == "Broker 1" else "Broker 1", "Kill")
             await page.get_by_text("The controllers have lost their majority").wait_for()
             assert await page.get_by_text("writes continue without an election").count() == 0
-
-    with LocalCluster(brokers=2, observers=2) as cluster:
-        asyncio.run(main(cluster))
 
 
 def test_user_input_is_escaped(cluster: LocalCluster) -> None:
@@ -276,18 +260,15 @@ def test_a_produced_record_appears_at_once(cluster: LocalCluster) -> None:
     asyncio.run(main())
 
 
-def test_a_mistyped_address_still_shows_a_page(cluster: LocalCluster) -> None:
-    async def main() -> None:
-        async with open_page(f"{cluster.page}#/topics/100%", locale="en") as page:
-            await page.get_by_role("heading", name="100%").wait_for()
-            await page.keyboard.press("Tab")
-            await page.keyboard.press("Enter")  # skips to the content, and stays where it is
-            assert await page.evaluate("document.activeElement.id") == "content"
-            await page.get_by_role("heading", name="100%").wait_for()
-            await page.goto(f"{cluster.page}#/toString")
-            await page.locator(".summary").wait_for()
-
-    asyncio.run(main())
+async def test_a_mistyped_address_still_shows_a_page(cluster: LocalCluster) -> None:
+    async with open_page(f"{cluster.page}#/topics/100%", locale="en") as page:
+        await page.get_by_role("heading", name="100%").wait_for()
+        await page.keyboard.press("Tab")
+        await page.keyboard.press("Enter")  # skips to the content, and stays where it is
+        assert await page.evaluate("document.activeElement.id") == "content"
+        await page.get_by_role("heading", name="100%").wait_for()
+        await page.goto(f"{cluster.page}#/toString")
+        await page.locator(".summary").wait_for()
 
 
 def test_thousands_of_partitions_can_be_searched_and_selected(cluster: LocalCluster) -> None:
@@ -308,17 +289,14 @@ def test_thousands_of_partitions_can_be_searched_and_selected(cluster: LocalClus
     asyncio.run(main())
 
 
-def test_a_page_that_loses_its_node_says_so_and_reconnects(cluster: LocalCluster) -> None:
+async def test_a_page_that_loses_its_node_says_so_and_reconnects(cluster: LocalCluster) -> None:
     node = cluster.nodes[2]  # another test's buttons may have restarted it
     node.pid = int((node.data_dir / "node.lock").read_text())
 
-    async def main() -> None:
-        async with open_page(f"http://{cluster.nodes[2].http}/", locale="en") as page:
-            await page.locator(".connection.live").wait_for()
-            await asyncio.to_thread(cluster.kill, 2)
-            await page.get_by_role("alert").get_by_text("No response from this node").wait_for()
-            await asyncio.to_thread(cluster.restart, 2)
-            await page.locator(".connection.live").wait_for()
-            assert await page.get_by_role("alert").count() == 0
-
-    asyncio.run(main())
+    async with open_page(f"http://{cluster.nodes[2].http}/", locale="en") as page:
+        await page.locator(".connection.live").wait_for()
+        await asyncio.to_thread(cluster.kill, 2)
+        await page.get_by_role("alert").get_by_text("No response from this node").wait_for()
+        await asyncio.to_thread(cluster.restart, 2)
+        await page.locator(".connection.live").wait_for()
+        assert await page.get_by_role("alert").count() == 0

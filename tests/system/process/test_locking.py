@@ -187,12 +187,12 @@ async def refusals(cluster: LocalCluster, nodes: Nodes) -> None:
                 await consumer.next_batch(timeout=PATIENCE)
 
 
-def test_a_running_cluster_is_locked_as_the_runbook_says(tmp_path: Path) -> None:
+async def test_a_running_cluster_is_locked_as_the_runbook_says(tmp_path: Path) -> None:
     for user in ("admin", "alice", "bob"):
         (tmp_path / f"{user}.password").write_text(f"{PASSWORD}\n")
     found: set[bytes] = set()
 
-    async def main(cluster: LocalCluster) -> None:
+    with LocalCluster(3) as cluster:
         nodes = Nodes(cluster)
 
         def client_of(user: str) -> pegel.AsyncClient:
@@ -241,6 +241,3 @@ def test_a_running_cluster_is_locked_as_the_runbook_says(tmp_path: Path) -> None
         async with pegel.AsyncClient(nodes.old) as plain:
             assert await missing(plain, "orders", load.sent) == []
             assert await other.missing(plain) == []
-
-    with LocalCluster(3) as cluster:
-        asyncio.run(main(cluster))

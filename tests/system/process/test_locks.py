@@ -12,8 +12,8 @@ from pegel.testing import LocalCluster
 pytestmark = pytest.mark.process
 
 
-def test_a_lock_survives_its_controller_and_goes_to_the_next() -> None:
-    async def main(cluster: LocalCluster) -> None:
+async def test_a_lock_survives_its_controller_and_goes_to_the_next() -> None:
+    with LocalCluster(brokers=3) as cluster:
         async with (
             pegel.AsyncClient(cluster.bootstrap) as one,
             pegel.AsyncClient(cluster.bootstrap) as two,
@@ -36,6 +36,3 @@ def test_a_lock_survives_its_controller_and_goes_to_the_next() -> None:
                 await one.state.put("a", b"late", lock=first)
             cluster.resume(hangs)
             assert await one.state["a"] == b"2"
-
-    with LocalCluster(brokers=3) as cluster:
-        asyncio.run(main(cluster))

@@ -19,11 +19,11 @@ pytestmark = pytest.mark.process
 
 
 @pytest.mark.long
-def test_a_secret_can_be_added_while_the_nodes_run(tmp_path: Path) -> None:
+async def test_a_secret_can_be_added_while_the_nodes_run(tmp_path: Path) -> None:
     secret = tmp_path / "secret"
     secret.write_text("0123456789abcdef\n")
 
-    async def main(cluster: LocalCluster) -> None:
+    with LocalCluster(3) as cluster:
         async with pegel.AsyncClient(cluster.bootstrap) as client:
             await client.create_topic("t", partitions=3, replication=3)
             async with Load(client, "t", 3) as load:
@@ -44,6 +44,3 @@ def test_a_secret_can_be_added_while_the_nodes_run(tmp_path: Path) -> None:
             await open_rpc(
                 real_world(1).network, Owner(), (host, int(port)), HelloRequest(9, ROLE_BROKER), 20
             )
-
-    with LocalCluster(3) as cluster:
-        asyncio.run(main(cluster))

@@ -53,8 +53,8 @@ async def end(process: asyncio.subprocess.Process) -> None:
 
 
 @pytest.mark.long
-def test_a_new_node_is_a_broker_at_once_and_votes_on_request() -> None:
-    async def main(cluster: LocalCluster) -> None:
+async def test_a_new_node_is_a_broker_at_once_and_votes_on_request() -> None:
+    with LocalCluster(brokers=3) as cluster:
         process = await added(cluster, "--controller")
         try:
             hint = await line(process.stderr)
@@ -85,9 +85,6 @@ def test_a_new_node_is_a_broker_at_once_and_votes_on_request() -> None:
                 assert await load.missing() == []
         finally:
             await end(process)
-
-    with LocalCluster(brokers=3) as cluster:
-        asyncio.run(main(cluster))
 
 
 def test_a_node_added_as_a_voter_is_listed_until_it_votes(tmp_path: Path) -> None:

@@ -34,9 +34,9 @@ def _fetches(cluster: LocalCluster, node_id: int) -> int:
     return int(float(found[1]))
 
 
-def test_records_are_read_from_the_follower_in_the_consumers_rack() -> None:
+async def test_records_are_read_from_the_follower_in_the_consumers_rack() -> None:
     with LocalCluster(brokers=3, racks=RACKS, settings=PATIENT) as cluster:
-        asyncio.run(_write_and_read(cluster, PAIRS))
+        await _write_and_read(cluster, PAIRS)
 
 
 async def _write_and_read(cluster: LocalCluster, pairs: int) -> None:

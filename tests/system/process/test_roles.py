@@ -26,8 +26,8 @@ async def until_in_sync(client: pegel.AsyncClient, topic: str, count: int) -> No
 
 
 @pytest.mark.long
-def test_two_brokers_and_an_arbiter_survive_the_loss_of_any_node() -> None:
-    async def main(cluster: LocalCluster) -> None:
+async def test_two_brokers_and_an_arbiter_survive_the_loss_of_any_node() -> None:
+    with LocalCluster(brokers=2, arbiters=1) as cluster:
         async with pegel.AsyncClient(cluster.bootstrap) as client:
             await client.admin.create_topic("t", partitions=2, replication=2)
             async with Load(client, "t", 2) as load:
@@ -48,12 +48,9 @@ def test_two_brokers_and_an_arbiter_survive_the_loss_of_any_node() -> None:
                 "server.properties",
             }
 
-    with LocalCluster(brokers=2, arbiters=1) as cluster:
-        asyncio.run(main(cluster))
 
-
-def test_an_observer_stores_data_and_its_loss_does_not_affect_the_quorum() -> None:
-    async def main(cluster: LocalCluster) -> None:
+async def test_an_observer_stores_data_and_its_loss_does_not_affect_the_quorum() -> None:
+    with LocalCluster(brokers=3, observers=2) as cluster:
         async with pegel.AsyncClient(cluster.bootstrap) as client:
             await client.admin.create_topic("t", assignment={0: [4, 1], 1: [5, 1]})
             async with Load(client, "t", 2) as load:
@@ -63,9 +60,6 @@ def test_an_observer_stores_data_and_its_loss_does_not_affect_the_quorum() -> No
                 await load.acknowledged(200)
             assert await load.missing() == []
         assert view(cluster, 1)["controller"]["voters"] == [1, 2, 3]
-
-    with LocalCluster(brokers=3, observers=2) as cluster:
-        asyncio.run(main(cluster))
 
 
 @pytest.mark.long

@@ -6,8 +6,10 @@ detects within a few seeds, and the test suites that detect the others.
 
 from __future__ import annotations
 
+import asyncio
 import functools
 import importlib
+import inspect
 from collections.abc import Callable
 from pathlib import Path
 
@@ -99,7 +101,14 @@ def _passing(test_id: str) -> Callable[[], object]:
     path, _, test = test_id.partition("::")
     test, *arguments = test.removesuffix("]").split("[")
     module = importlib.import_module(path.removesuffix(".py").replace("/", "."))
-    call = functools.partial(getattr(module, test), *arguments)
+    function = getattr(module, test)
+
+    def call() -> None:
+        if inspect.iscoroutinefunction(function):
+            asyncio.run(function(*arguments))
+        else:
+            function(*arguments)
+
     call()
     return call
 

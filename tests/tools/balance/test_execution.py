@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import uuid
 from collections.abc import Mapping, Sequence
 
@@ -86,14 +85,14 @@ class _Admin:
 MOVES = [Move(TopicPartition("t", i), (1,), (2,), 100, ()) for i in range(2)]
 
 
-def test_a_broker_that_reports_no_sizes_does_not_end_the_moves() -> None:
+async def test_a_broker_that_reports_no_sizes_does_not_end_the_moves() -> None:
     admin = _Admin()
     work = carry_out(admin, RealClock(), MOVES, 1.0, lambda _: None, concurrent=1)  # type: ignore[arg-type]
-    assert not asyncio.run(work).failed
+    assert not (await work).failed
     assert admin.replicas == dict.fromkeys((move.partition for move in MOVES), (2,))
 
 
-def test_the_limit_is_set_before_each_move_and_removed_after_the_last() -> None:
+async def test_the_limit_is_set_before_each_move_and_removed_after_the_last() -> None:
     admin = _Admin()
     work = carry_out(
         admin,
@@ -104,15 +103,15 @@ def test_the_limit_is_set_before_each_move_and_removed_after_the_last() -> None:
         concurrent=1,
         limit=2e7,  # type: ignore[arg-type]
     )
-    assert not asyncio.run(work).failed
+    assert not (await work).failed
     assert admin.limits == ["20000000", "20000000"]
     assert admin.limit is None
 
 
-def test_without_a_limit_that_ends_with_the_moves_none_is_started() -> None:
+async def test_without_a_limit_that_ends_with_the_moves_none_is_started() -> None:
     admin = _Admin()
     admin.has_limit = False
     work = carry_out(admin, RealClock(), MOVES, 1.0, lambda _: None, limit=2e7)  # type: ignore[arg-type]
     with pytest.raises(PegelError, match="kafka-reassign-partitions --throttle"):
-        asyncio.run(work)
+        await work
     assert not admin.replicas

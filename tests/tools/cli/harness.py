@@ -4,20 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import sys
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 
 from dev.support.fake_broker import FakeCluster
 
-Body = Callable[[FakeCluster], Coroutine[None, None, None]]
 
-
-def run(body: Body, brokers: int = 1) -> None:
-    async def main() -> None:
-        async with FakeCluster(brokers) as cluster:
-            async with asyncio.timeout(500):  # only if it hangs
-                await body(cluster)
-
-    asyncio.run(main())
+@asynccontextmanager
+async def fake_cluster(brokers: int = 1) -> AsyncIterator[FakeCluster]:
+    async with FakeCluster(brokers) as cluster:
+        async with asyncio.timeout(500):  # only if it hangs
+            yield cluster
 
 
 async def start(cluster: FakeCluster, *arguments: str) -> asyncio.subprocess.Process:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 import signal
 import socket
@@ -12,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from dev.support.fake_broker import FakeBroker, FakeCluster
+from dev.support.fake_broker import FakeBroker
 from dev.support.fake_state import FakeTransaction
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -22,12 +21,12 @@ from pegel.protocol.messages.list_offsets import (
     ListOffsetsTopicResponse,
 )
 from pegel_tools.cli.consume import _Silence
-from tests.tools.cli.harness import pegel, run, start
+from tests.tools.cli.harness import fake_cluster, pegel, start
 
 
 @pytest.mark.process
-def test_the_life_of_a_topic() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_the_life_of_a_topic() -> None:
+    async with fake_cluster() as cluster:
         code, out, _ = await pegel(
             cluster, "topics", "create", "t", "--partitions", "2", "--config", "retention.ms=5"
         )
@@ -49,12 +48,10 @@ def test_the_life_of_a_topic() -> None:
         assert code == 1
         assert "pegel topics list" in err
 
-    run(body)
-
 
 @pytest.mark.process
-def test_lines_are_produced_and_consumed() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_lines_are_produced_and_consumed() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t", 2)
         lines = b"".join(b"key%d:value %d\n" % (i % 5, i) for i in range(1000))
         code, out, _ = await pegel(
@@ -97,35 +94,29 @@ def test_lines_are_produced_and_consumed() -> None:
         assert code == 1
         assert err.startswith("pegel: line 2 has no ':' between key and value; everything up to ")
 
-    run(body)
-
 
 @pytest.mark.process
-def test_binary_data_is_base64_in_json() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_binary_data_is_base64_in_json() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         await pegel(cluster, "produce", "t", stdin=b"\xff\xfe\n")
         _, out, _ = await pegel(cluster, "consume", "t", "--from-beginning", "-n", "1", "--json")
         document = json.loads(out)
         assert (document["key"], document["value_base64"]) == (None, "//4=")
 
-    run(body)
-
 
 @pytest.mark.process
-def test_a_rejected_record_prints_one_line_and_exits_with_1() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_rejected_record_prints_one_line_and_exits_with_1() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD)
         code, out, err = await pegel(cluster, "produce", "t", stdin=b"x\n")
         assert (code, out, len(err.splitlines())) == (1, "", 1)
         assert "INVALID_RECORD" in err
 
-    run(body)
-
 
 @pytest.mark.process
-def test_consume_since_a_time_skips_older_records_after_the_end_of_a_transaction() -> None:
+async def test_consume_since_a_time_skips_older_records_after_the_end_of_a_transaction() -> None:
     """Brokers find the marker of its end, which is newer than the copied records around it."""
 
     def find_the_marker(_broker: FakeBroker, _request: Any, _version: int) -> ListOffsetsResponse:
@@ -133,7 +124,7 @@ def test_consume_since_a_time_skips_older_records_after_the_end_of_a_transaction
         topic = ListOffsetsTopicResponse(name="t", partitions=[found])
         return ListOffsetsResponse(topics=[topic])
 
-    async def body(cluster: FakeCluster) -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         for times in (1, 2, 3), (4, 2**41, 5):
             lines = "".join(f'{{"value": "{t}", "timestamp": {10**12 + t}}}\n' for t in times)
@@ -143,22 +134,20 @@ def test_consume_since_a_time_skips_older_records_after_the_end_of_a_transaction
         code, out, err = await pegel(cluster, "consume", "t", "--since", since, "--exit-at-end")
         assert (code, out.split(), err) == (0, [str(2**41), "5"], "")
 
-    run(body)
 
-
-def test_consume_waits_for_a_group_that_its_coordinator_does_not_know_yet() -> None:
+async def test_consume_waits_for_a_group_that_its_coordinator_does_not_know_yet() -> None:
     """A busy broker may need seconds to create it."""
 
     async def describe(_groups: list[str], **_: object) -> dict[str, object]:
         return {}
 
     client: Any = SimpleNamespace(admin=SimpleNamespace(describe_groups=describe))
-    asyncio.run(_Silence(client, "t", "billing", 5.0)._explain_group())
+    await _Silence(client, "t", "billing", 5.0)._explain_group()
 
 
 @pytest.mark.process
-def test_ctrl_c_stops_consume_without_an_error() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_ctrl_c_stops_consume_without_an_error() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         process = await start(cluster, "consume", "t", "--from-beginning")
         await pegel(cluster, "produce", "t", stdin=b"x\n")
@@ -168,12 +157,10 @@ def test_ctrl_c_stops_consume_without_an_error() -> None:
         _, err = await process.communicate()
         assert (process.returncode, err) == (0, b"")
 
-    run(body)
-
 
 @pytest.mark.process
-def test_consume_says_that_it_waits_for_a_leader() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_consume_says_that_it_waits_for_a_leader() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t", 2)
         process = await start(cluster, "consume", "t", "--from-beginning")
         await pegel(cluster, "produce", "t", stdin=b"x\n")
@@ -187,12 +174,10 @@ def test_consume_says_that_it_waits_for_a_leader() -> None:
         _, rest = await process.communicate()
         assert (process.returncode, rest) == (0, b"")
 
-    run(body)
-
 
 @pytest.mark.process
-def test_consume_reads_all_topics_that_match_a_pattern() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_consume_reads_all_topics_that_match_a_pattern() -> None:
+    async with fake_cluster() as cluster:
         for name in ("orders-eu", "orders-us", "invoices"):
             cluster.add_topic(name)
             await pegel(cluster, "produce", name, stdin=name.encode() + b"\n")
@@ -206,13 +191,11 @@ def test_consume_reads_all_topics_that_match_a_pattern() -> None:
             ("orders-us", "orders-us"),
         ]
 
-    run(body)
-
 
 @pytest.mark.process
 @pytest.mark.parametrize("group", [(), ("--group", "g")], ids=["alone", "group"])
-def test_consume_says_that_no_topic_matches(group: tuple[str, ...]) -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_consume_says_that_no_topic_matches(group: tuple[str, ...]) -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         code, out, err = await pegel(cluster, "consume", "^x", "--exit-at-end", *group)
         assert (code, out) == (1, "")
@@ -224,12 +207,10 @@ def test_consume_says_that_no_topic_matches(group: tuple[str, ...]) -> None:
         _, rest = await process.communicate()
         assert (process.returncode, rest) == (0, b"")
 
-    run(body)
-
 
 @pytest.mark.process
-def test_a_closed_pipe_is_not_an_error() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_closed_pipe_is_not_an_error() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         await pegel(cluster, "produce", "t", stdin=b"some line\n" * 50_000)
         process = await start(cluster, "consume", "t", "--from-beginning")
@@ -240,12 +221,10 @@ def test_a_closed_pipe_is_not_an_error() -> None:
         assert process.stderr is not None
         assert await process.stderr.read() == b""
 
-    run(body)
-
 
 @pytest.mark.process
-def test_cluster_status() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_cluster_status() -> None:
+    async with fake_cluster(brokers=2) as cluster:
         cluster.add_topic("t", 4)
         _, out, _ = await pegel(cluster, "cluster", "describe", "--json")
         document = json.loads(out)
@@ -255,14 +234,11 @@ def test_cluster_status() -> None:
         assert code == 0
         assert out.startswith("cluster fake: 2 brokers, 1 topic, 4 partitions\n")
 
-    run(body, brokers=2)
-
 
 @pytest.mark.process
-def test_a_replica_that_is_being_added_is_not_under_replicated() -> None:
+async def test_a_replica_that_is_being_added_is_not_under_replicated() -> None:
     """As in Kafka, the ISR is compared with the original replicas (KIP-455)."""
-
-    async def body(cluster: FakeCluster) -> None:
+    async with fake_cluster(brokers=2) as cluster:
         cluster.add_topic("t", 4)
         cluster.topics["t"].partitions[0].adding = (2,)
         _, out, _ = await pegel(cluster, "cluster", "describe", "--json")
@@ -274,8 +250,6 @@ def test_a_replica_that_is_being_added_is_not_under_replicated() -> None:
             _, out, _ = await pegel(cluster, "topics", *command)
             assert "ok" in out
             assert "under-replicated" not in out
-
-    run(body, brokers=2)
 
 
 @pytest.mark.process
@@ -296,8 +270,8 @@ def test_a_replica_that_is_being_added_is_not_under_replicated() -> None:
         (("produce", "t", "--acks", "2"), 2, "acks"),
     ],
 )
-def test_exit_codes(arguments: tuple[str, ...], code: int, says: str) -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_exit_codes(arguments: tuple[str, ...], code: int, says: str) -> None:
+    async with fake_cluster() as cluster:
         got, out, err = await pegel(cluster, *arguments, stdin=b"x\n")
         assert got == code
         assert out == ""
@@ -305,26 +279,22 @@ def test_exit_codes(arguments: tuple[str, ...], code: int, says: str) -> None:
         if code == 1:
             assert len(err.splitlines()) == 1
 
-    run(body)
-
 
 @pytest.mark.process
 @pytest.mark.parametrize("command", [("produce",), ("consume", "--exit-at-end")])
-def test_an_unknown_partition_prints_one_line_with_the_existing_ones(
+async def test_an_unknown_partition_prints_one_line_with_the_existing_ones(
     command: tuple[str, ...],
 ) -> None:
-    async def body(cluster: FakeCluster) -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t", 3)
         code, out, err = await pegel(cluster, *command, "t", "--partition", "99", stdin=b"x\n")
         assert (code, out) == (1, "")
         assert err == "pegel: topic 't' has partitions 0 to 2, not 99\n"
 
-    run(body)
-
 
 @pytest.mark.process
-def test_an_offset_beyond_the_end_is_an_error_that_shows_the_end() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_an_offset_beyond_the_end_is_an_error_that_shows_the_end() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t", 2)
         await pegel(cluster, "produce", "t", "-p", "0", stdin=b"a\nb\nc\n")
         consume = ("consume", "t", "--exit-at-end", "--offset")
@@ -337,12 +307,10 @@ def test_an_offset_beyond_the_end_is_an_error_that_shows_the_end() -> None:
         assert (code, out) == (0, "c\n")
         assert err == "pegel: offset 2 is beyond the end: t-1 ends at 0; reading from there\n"
 
-    run(body)
-
 
 @pytest.mark.process
-def test_a_deleted_offset_continues_with_the_first_available_one() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_deleted_offset_continues_with_the_first_available_one() -> None:
+    async with fake_cluster() as cluster:
         partition = cluster.add_topic("t").partitions[0]
         await pegel(cluster, "produce", "t", stdin=b"a\nb\nc\n")
         partition.log_start_offset = 3
@@ -350,14 +318,11 @@ def test_a_deleted_offset_continues_with_the_first_available_one() -> None:
         assert (code, out) == (0, "")
         assert err == "pegel: t-0 begins at 3, older records are deleted; reading from there\n"
 
-    run(body)
-
 
 @pytest.mark.process
-def test_produce_says_what_it_waits_for_and_times_out() -> None:
+async def test_produce_says_what_it_waits_for_and_times_out() -> None:
     """With too few in-sync replicas, it must not look like a hang."""
-
-    async def body(cluster: FakeCluster) -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         cluster.script(ApiKey.PRODUCE, *[ErrorCode.NOT_ENOUGH_REPLICAS] * 10_000)
         code, out, err = await pegel(cluster, "produce", "t", "--timeout", "5", stdin=b"x\n")
@@ -368,12 +333,10 @@ def test_produce_says_what_it_waits_for_and_times_out() -> None:
         for line in waits, gave_up:
             assert "(NOT_ENOUGH_REPLICAS); see `pegel explain t`" in line
 
-    run(body)
-
 
 @pytest.mark.process
-def test_produce_names_a_leaderless_partition() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_produce_names_a_leaderless_partition() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t", 2)
         cluster.move("t", 1, -1)
         code, out, err = await pegel(
@@ -383,12 +346,10 @@ def test_produce_names_a_leaderless_partition() -> None:
         assert "\npegel: no acknowledgement within 5 s: t-1 has no leader; see `pegel " in err
         assert "Traceback" not in err
 
-    run(body)
-
 
 @pytest.mark.process
-def test_a_completed_transaction_is_not_shown_as_open() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_completed_transaction_is_not_shown_as_open() -> None:
+    async with fake_cluster() as cluster:
         cluster.transactions["billing-1"] = FakeTransaction(7)
         code, out, _ = await pegel(cluster, "transactions", "describe", "billing-1")
         assert (code, out.count("\n")) == (0, 1)
@@ -397,26 +358,21 @@ def test_a_completed_transaction_is_not_shown_as_open() -> None:
         _, out, _ = await pegel(cluster, "transactions", "describe", "billing-1")
         assert "open for" in out
 
-    run(body)
-
 
 @pytest.mark.process
-def test_an_authorization_error_says_how_to_grant_the_right() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_an_authorization_error_says_how_to_grant_the_right() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         cluster.script(ApiKey.PRODUCE, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         code, _, err = await pegel(cluster, "produce", "t", stdin=b"a\n")
         assert (code, err.count("\n")) == (1, 1)
         assert "an administrator can allow it with `pegel rights allow <user> write t`" in err
 
-    run(body)
-
 
 @pytest.mark.process
-def test_the_live_page_uses_another_port_if_its_own_is_in_use() -> None:
+async def test_the_live_page_uses_another_port_if_its_own_is_in_use() -> None:
     """For example, by a node of ``pegel up``."""
-
-    async def body(cluster: FakeCluster) -> None:
+    async with fake_cluster() as cluster:
         with socket.socket() as other:
             # Old connections do not count as a use, here as on the page.
             other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -430,5 +386,3 @@ def test_the_live_page_uses_another_port_if_its_own_is_in_use() -> None:
             await process.communicate()
         assert said.startswith("see it in a browser: http://127.0.0.1:")
         assert ":9099/" not in said
-
-    run(body)

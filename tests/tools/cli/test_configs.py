@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 from types import SimpleNamespace
 
@@ -14,13 +13,7 @@ from tests.tools.cli.harness import pegel as command
 
 
 @pytest.mark.process
-def test_settings_of_groups_and_brokers_are_changed_and_shown() -> None:
-    async def main() -> None:
-        async with running_node() as node:
-            assert node.node.addresses.client is not None
-            host, port = node.node.addresses.client
-            await body(SimpleNamespace(bootstrap=f"{host}:{port}"))
-
+async def test_settings_of_groups_and_brokers_are_changed_and_shown() -> None:
     async def body(system: SimpleNamespace) -> None:
         group = ("groups", "configs", "workers")
         code, out, _ = await command(system, *group)
@@ -54,17 +47,13 @@ def test_settings_of_groups_and_brokers_are_changed_and_shown() -> None:
         shown = json.loads(out)
         assert (shown["broker"], shown["configs"][-1]["key"]) == ("1", "root")
 
-    asyncio.run(main())
+    async with running_node() as node:
+        assert node.node.addresses.client is not None
+        host, port = node.node.addresses.client
+        await body(SimpleNamespace(bootstrap=f"{host}:{port}"))
 
 
-def test_resources_are_named_in_words() -> None:
-    async def main() -> None:
-        async with running_node() as node:
-            assert node.node.addresses.client is not None
-            host, port = node.node.addresses.client
-            async with pegel.AsyncClient(f"{host}:{port}") as client:
-                await body(client.admin)
-
+async def test_resources_are_named_in_words() -> None:
     async def body(admin: pegel.client.Admin) -> None:
         await admin.alter_config("group", "workers", {"share.auto.offset.reset": "earliest"})
         found = await admin.describe_config(pegel.ConfigResourceType.GROUP, "workers")
@@ -77,4 +66,8 @@ def test_resources_are_named_in_words() -> None:
         with pytest.raises(TypeError, match="name is text, not int: 1"):
             await admin.describe_config("broker", 1)  # type: ignore[arg-type]
 
-    asyncio.run(main())
+    async with running_node() as node:
+        assert node.node.addresses.client is not None
+        host, port = node.node.addresses.client
+        async with pegel.AsyncClient(f"{host}:{port}") as client:
+            await body(client.admin)

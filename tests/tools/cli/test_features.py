@@ -9,7 +9,7 @@ import sys
 import pytest
 
 import pegel
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel.admin.types import Feature
 from pegel_controller.metadata.features import SUPPORTED
 from pegel_tools.dry_run.features import why_not_lower
@@ -19,8 +19,8 @@ HIGHEST = SUPPORTED[NAME].highest
 
 
 @pytest.mark.process
-def test_feature_levels_are_shown_and_changed() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_feature_levels_are_shown_and_changed() -> None:
+    async with running_node() as node:
         assert node.node.addresses.client is not None
         host, port = node.node.addresses.client
 
@@ -71,11 +71,9 @@ def test_feature_levels_are_shown_and_changed() -> None:
             code, out = await features("upgrade", "metadata.version", "99")
             assert (code, "only supports version" in out) == (1, True)
 
-    run(main)
 
-
-def test_groups_that_need_a_feature() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_groups_that_need_a_feature() -> None:
+    async with running_node() as node:
         assert node.node.addresses.client is not None
         host, port = node.node.addresses.client
         async with pegel.AsyncClient(f"{host}:{port}") as client:
@@ -91,5 +89,3 @@ def test_groups_that_need_a_feature() -> None:
                 assert found.startswith("used by 1 group, 'billing' first")
                 assert await why_not_lower(client, "share.version", 60) == ""
             assert await why_not_lower(client, "group.version", 60) == ""
-
-    run(main)

@@ -15,7 +15,7 @@ from pegel.protocol.record_batch import decode_batch, encode_batch
 from pegel.types import TopicPartition
 from pegel_tools.cli.groups import _print_group
 from pegel_tools.cli.times import show_seconds
-from tests.tools.cli.harness import pegel, run, start
+from tests.tools.cli.harness import fake_cluster, pegel, start
 
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 
@@ -27,8 +27,8 @@ def _fill(cluster: FakeCluster, count: int) -> None:
 
 
 @pytest.mark.process
-def test_a_group_is_consumed_described_reset_and_deleted() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_group_is_consumed_described_reset_and_deleted() -> None:
+    async with fake_cluster() as cluster:
         _fill(cluster, 5)
         code, out, _ = await pegel(
             cluster, "consume", "t", "--group", "g", "--from-beginning", "--exit-at-end"
@@ -109,12 +109,10 @@ def test_a_group_is_consumed_described_reset_and_deleted() -> None:
         assert (code, len(err.splitlines())) == (1, 1)
         assert "groups list" in err
 
-    run(body)
-
 
 @pytest.mark.process
-def test_what_can_be_deleted_is_deleted_and_each_failure_reported() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_what_can_be_deleted_is_deleted_and_each_failure_reported() -> None:
+    async with fake_cluster() as cluster:
         for name in "ac":
             cluster.group(name).offsets[T0] = (0, -1, "")
         code, out, err = await pegel(cluster, "groups", "delete", "TYPO", "a", "b", "c")
@@ -124,23 +122,19 @@ def test_what_can_be_deleted_is_deleted_and_each_failure_reported() -> None:
         code, out, err = await pegel(cluster, "topics", "delete", "TYPO", "t", "--json")
         assert (code, json.loads(out), err.count("\n")) == (1, {"deleted": ["t"]}, 1)
 
-    run(body)
-
 
 @pytest.mark.process
-def test_a_reset_of_a_group_that_does_not_exist() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_reset_of_a_group_that_does_not_exist() -> None:
+    async with fake_cluster() as cluster:
         code, _, err = await pegel(cluster, "groups", "reset-offsets", "TYPO", "--to-earliest")
         assert code == 1
         assert "there is no group 'TYPO'" in err
         assert "to create it with offsets, name the topics with --topic" in err
 
-    run(body)
-
 
 @pytest.mark.process
-def test_a_reset_lists_what_it_skips_and_cannot_reach() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_reset_lists_what_it_skips_and_cannot_reach() -> None:
+    async with fake_cluster() as cluster:
         _fill(cluster, 5)
         cluster.group("g").offsets[T0] = (2, -1, "")
         reset = ("groups", "reset-offsets", "g")
@@ -155,8 +149,6 @@ def test_a_reset_lists_what_it_skips_and_cannot_reach() -> None:
         assert "t:0: offset out of range" in out
         _, out, _ = await pegel(cluster, *reset, "--shift-by", "-2")
         assert "out of range" not in out
-
-    run(body)
 
 
 def test_members_with_the_same_client_id_can_be_distinguished(
@@ -174,8 +166,8 @@ def test_members_with_the_same_client_id_can_be_distinguished(
 
 
 @pytest.mark.process
-def test_groups_of_both_protocols_look_the_same() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_groups_of_both_protocols_look_the_same() -> None:
+    async with fake_cluster() as cluster:
         cluster.group_version = 1
         _fill(cluster, 5)
         process = await start(cluster, "consume", "t", "-g", "g", "--from-beginning")
@@ -203,12 +195,10 @@ def test_groups_of_both_protocols_look_the_same() -> None:
         assert await process.wait() == 0
         assert not cluster.group("g").modern.members
 
-    run(body)
-
 
 @pytest.mark.process
-def test_a_consumer_stopped_by_ctrl_c_commits_what_it_printed() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_consumer_stopped_by_ctrl_c_commits_what_it_printed() -> None:
+    async with fake_cluster() as cluster:
         _fill(cluster, 3)
         process = await start(cluster, "consume", "t", "-g", "g", "--from-beginning")
         assert process.stdout is not None
@@ -224,8 +214,6 @@ def test_a_consumer_stopped_by_ctrl_c_commits_what_it_printed() -> None:
         group = cluster.group("g")
         assert {tp: o for tp, (o, _, _) in group.offsets.items()} == {T0: 3, T1: 3}
         assert not group.members
-
-    run(body)
 
 
 @pytest.mark.parametrize(
@@ -252,8 +240,8 @@ def test_usage_errors_say_what_is_correct(arguments: list[str], says: str) -> No
 
 
 @pytest.mark.process
-def test_json_lines_survive_a_round_trip_through_a_topic() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_json_lines_survive_a_round_trip_through_a_topic() -> None:
+    async with fake_cluster() as cluster:
         log = cluster.add_topic("t").partitions[0]
         lines = [
             {"key": "k", "value": "text"},
@@ -291,12 +279,10 @@ def test_json_lines_survive_a_round_trip_through_a_topic() -> None:
         assert code == 1
         assert "line 2 is not a record in JSON" in err
 
-    run(body)
-
 
 @pytest.mark.process
-def test_topics_are_altered() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_topics_are_altered() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         code, out, _ = await pegel(
             cluster, "topics", "alter", "t", "--set", "retention.ms=7", "--partitions", "3"
@@ -304,8 +290,6 @@ def test_topics_are_altered() -> None:
         assert (code, out) == (0, "altered topic t\n")
         assert cluster.configs["t"] == {"retention.ms": "7"}
         assert len(cluster.topics["t"].partitions) == 3
-
-    run(body)
 
 
 def test_lines_are_parsed_into_columns() -> None:

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from dev.support.fake_broker import FakeBroker, FakeCluster, Fault
+from dev.support.fake_broker import FakeBroker, Fault
 from dev.support.fake_state import FakeTopic
 from pegel.errors import PegelError
 from pegel.protocol.api_keys import ApiKey
@@ -26,7 +26,7 @@ from pegel.protocol.messages.produce import (
 )
 from pegel_tools.cli import importing
 from pegel_tools.cli.input_lines import InputLines
-from tests.tools.cli.harness import pegel, run, start
+from tests.tools.cli.harness import fake_cluster, pegel, start
 
 
 def _values(topic: FakeTopic) -> list[bytes | None]:
@@ -35,14 +35,14 @@ def _values(topic: FakeTopic) -> list[bytes | None]:
 
 @pytest.mark.process
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
-def test_lines_before_an_invalid_one_are_written_and_the_rest_later(encoding: str) -> None:
+async def test_lines_before_an_invalid_one_are_written_and_the_rest_later(encoding: str) -> None:
     """More lines than are read at once, for several partitions."""
     lines = [f'{{"value": "{"x" * 50_000}{i:02}", "partition": {i % 3}}}' for i in range(1, 41)]
     mended = "\n".join(lines).encode(encoding)
     lines[34] = '{"value": "no end'
     broken = "\n".join(lines).encode(encoding)
 
-    async def body(cluster: FakeCluster) -> None:
+    async with fake_cluster() as cluster:
         topic = cluster.add_topic("t", 3)
         code, out, err = await pegel(cluster, "produce", "t", "--json-lines", stdin=broken)
         assert (code, out, len(_values(topic))) == (1, "", 34)
@@ -53,12 +53,10 @@ def test_lines_before_an_invalid_one_are_written_and_the_rest_later(encoding: st
         assert (await pegel(cluster, *again, stdin=mended))[0] == 0
         assert sorted(int((value or b"")[-2:]) for value in _values(topic)) == list(range(1, 41))
 
-    run(body)
-
 
 @pytest.mark.process
-def test_if_the_cluster_dies_some_lines_are_uncertain() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_if_the_cluster_dies_some_lines_are_uncertain() -> None:
+    async with fake_cluster() as cluster:
         topic = cluster.add_topic("t")
         process = await start(cluster, "produce", "t", "--timeout", "5")
         assert process.stdin is not None
@@ -74,10 +72,8 @@ def test_if_the_cluster_dies_some_lines_are_uncertain() -> None:
         _, out, _ = await pegel(cluster, "consume", "t", "--offset", "-2", "--exit-at-end")
         assert out == "4\n5\n"
 
-    run(body)
 
-
-def test_a_command_that_stood_still_waits_for_what_arrived_meanwhile(
+async def test_a_command_that_stood_still_waits_for_what_arrived_meanwhile(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """For example after Ctrl-Z and ``fg``."""
@@ -85,29 +81,25 @@ def test_a_command_that_stood_still_waits_for_what_arrived_meanwhile(
     times = iter([0.0, 0.1, 0.2, 3600.0, 3600.1])
     monkeypatch.setattr(importing, "time", SimpleNamespace(monotonic=lambda: next(times)))
 
-    async def main() -> None:
-        writing = asyncio.get_running_loop().create_future()
+    writing = asyncio.get_running_loop().create_future()
 
-        def oldest() -> str:
-            if next(looks) == 3:  # the look after the long one
-                writing.set_result(None)
-            return "some lines"
+    def oldest() -> str:
+        if next(looks) == 3:  # the look after the long one
+            writing.set_result(None)
+        return "some lines"
 
-        job: Any = SimpleNamespace(
-            oldest_unacknowledged=oldest, is_throttled=lambda: False, obstacle=lambda: "it is slow"
-        )
-        await importing._watch(job, writing, 5.0)
-
-    asyncio.run(main())
+    job: Any = SimpleNamespace(
+        oldest_unacknowledged=oldest, is_throttled=lambda: False, obstacle=lambda: "it is slow"
+    )
+    await importing._watch(job, writing, 5.0)
     assert next(looks) == 4
 
 
 @pytest.mark.process
-def test_lines_that_were_never_sent_are_not_uncertain() -> None:
+async def test_lines_that_were_never_sent_are_not_uncertain() -> None:
     """Five batches are in flight when the broker stops responding; the others have not been
     sent."""
-
-    async def body(cluster: FakeCluster) -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         cluster.script(ApiKey.PRODUCE, *[Fault.SILENCE] * 99)
         lines = b"".join(b"%06d%s\n" % (line, b"x" * 993) for line in range(1, 12_001))
@@ -117,11 +109,9 @@ def test_lines_that_were_never_sent_are_not_uncertain() -> None:
         assert found, err
         assert int(found[1].replace(",", "")) < 10_000
 
-    run(body)
-
 
 @pytest.mark.process
-def test_rejected_lines_are_not_uncertain() -> None:
+async def test_rejected_lines_are_not_uncertain() -> None:
     """The broker says what is wrong with which record, as for one without a key."""
 
     def refuse(_broker: FakeBroker, request: Any, _version: int) -> ProduceResponse:
@@ -135,7 +125,7 @@ def test_rejected_lines_are_not_uncertain() -> None:
         )
         return ProduceResponse(responses=[topic])
 
-    async def body(cluster: FakeCluster) -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         cluster.script(ApiKey.PRODUCE, refuse)
         code, _, err = await pegel(cluster, "produce", "t", stdin=b"a\n")
@@ -143,12 +133,10 @@ def test_rejected_lines_are_not_uncertain() -> None:
         assert "no key" in err
         assert err.endswith("; nothing was written\n")
 
-    run(body)
-
 
 @pytest.mark.process
-def test_unsent_lines_are_not_mentioned() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_unsent_lines_are_not_mentioned() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t", 2)
         code, _, err = await pegel(cluster, "produce", "t", "-p", "2", stdin=b"a\nb\n")
         assert (code, err) == (1, "pegel: topic 't' has partitions 0 to 1, not 2\n")
@@ -161,12 +149,10 @@ def test_unsent_lines_are_not_mentioned() -> None:
             "pegel: the input has only 2 lines, so --from-line 4 writes nothing\n",
         )
 
-    run(body)
-
 
 @pytest.mark.process
-def test_a_terminated_import_says_it_too() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_terminated_import_says_it_too() -> None:
+    async with fake_cluster() as cluster:
         topic = cluster.add_topic("t")
         process = await start(cluster, "produce", "t")
         assert process.stdin is not None
@@ -179,28 +165,21 @@ def test_a_terminated_import_says_it_too() -> None:
         assert err.startswith(b"pegel: interrupted; everything up to line 1 is written")
         assert _values(topic) == [b"1"], "half a line is no line"
 
-    run(body)
 
-
-def test_an_unreadable_input_is_not_its_end(tmp_path: Path) -> None:
-    async def main() -> None:
-        folder = os.open(tmp_path, os.O_RDONLY)
-        try:
-            with pytest.raises(PegelError, match="the input cannot be read: Is a directory"):
-                await InputLines(folder, None).next()
-        finally:
-            os.close(folder)
-
-    asyncio.run(main())
+async def test_an_unreadable_input_is_not_its_end(tmp_path: Path) -> None:
+    folder = os.open(tmp_path, os.O_RDONLY)
+    try:
+        with pytest.raises(PegelError, match="the input cannot be read: Is a directory"):
+            await InputLines(folder, None).next()
+    finally:
+        os.close(folder)
 
 
 @pytest.mark.process
-def test_a_record_too_large_for_the_broker_is_identified_by_its_line() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_record_too_large_for_the_broker_is_identified_by_its_line() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         cluster.script(ApiKey.PRODUCE, *[ErrorCode.MESSAGE_TOO_LARGE] * 99)
         code, _, err = await pegel(cluster, "produce", "t", stdin=b"a\nlonger\nc\n")
         assert (code, err.count("\n")) == (1, 1)
         assert err.endswith("; that is line 2; nothing was written\n")
-
-    run(body)

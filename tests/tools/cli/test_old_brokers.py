@@ -6,16 +6,15 @@ import json
 
 import pytest
 
-from dev.support.fake_broker import FakeCluster
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.describe_nodes import DescribedNode, DescribeNodesResponse
-from tests.tools.cli.harness import pegel, run
+from tests.tools.cli.harness import fake_cluster, pegel
 
 pytestmark = pytest.mark.process
 
 
-def test_missing_information_from_old_brokers_is_no_error() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_missing_information_from_old_brokers_is_no_error() -> None:
+    async with fake_cluster() as cluster:
         cluster.versions[ApiKey.LIST_PARTITION_REASSIGNMENTS] = -1  # before Kafka 2.4
         cluster.versions[ApiKey.DESCRIBE_CLUSTER] = -1
         cluster.add_topic("t")
@@ -27,11 +26,9 @@ def test_missing_information_from_old_brokers_is_no_error() -> None:
         assert (code, err) == (0, "")
         assert "this cluster keeps no history that shows why" in out
 
-    run(body)
 
-
-def test_nodes_with_different_releases_are_pointed_out() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_nodes_with_different_releases_are_pointed_out() -> None:
+    async with fake_cluster(brokers=2) as cluster:
         cluster.versions[ApiKey.DESCRIBE_NODES] = 0
         both = [DescribedNode(node_id=1, version="0.3.0"), DescribedNode(node_id=2)]
         cluster.script(ApiKey.DESCRIBE_NODES, DescribeNodesResponse(nodes=both))
@@ -49,5 +46,3 @@ def test_nodes_with_different_releases_are_pointed_out() -> None:
         _, out, _ = await pegel(cluster, "cluster", "describe")
         assert "VERSION" not in out
         assert "different" not in out
-
-    run(body, brokers=2)

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dev.support.node import NodeUnderTest, produce_request, records, run
+from dev.support.node import produce_request, records, running_node
 from pegel.runtime.parsing.sizes import parse_rate
 from pegel_tools.cli.quotas import _amount
 from tests.tools.cli.harness import pegel
@@ -23,8 +23,8 @@ def test_what_is_shown_can_be_typed(rate: int) -> None:
 
 
 @pytest.mark.process
-def test_a_quota_is_set_shown_and_removed() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_quota_is_set_shown_and_removed() -> None:
+    async with running_node() as node:
         assert node.node.addresses.client is not None
         host, port = node.node.addresses.client
         cluster = SimpleNamespace(bootstrap=f"{host}:{port}")
@@ -87,8 +87,6 @@ def test_a_quota_is_set_shown_and_removed() -> None:
         assert "alice" not in await quotas("list")
         await quotas("set", "--address", "2001:DB8:0::5", "--connections", "5")
         assert "removed connection" in await quotas("remove", "--address", "2001:DB8:0::5")
-
-    run(main)
 
 
 @pytest.mark.parametrize(

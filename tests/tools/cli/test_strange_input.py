@@ -13,7 +13,7 @@ import click
 import pytest
 from click.testing import CliRunner
 
-from dev.support.fake_broker import FakeCluster, Fault
+from dev.support.fake_broker import Fault
 from pegel.errors import AuthenticationError, ConnectionFailedError, broker_error
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -21,33 +21,29 @@ from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_tools.cli.login import login_credentials, read_password
 from pegel_tools.cli.options import cluster_options, explain
-from tests.tools.cli.harness import pegel, run, start
+from tests.tools.cli.harness import fake_cluster, pegel, start
 
 
 @pytest.mark.process
-def test_an_empty_group_name() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_an_empty_group_name() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         code, _, err = await pegel(cluster, "consume", "t", "--group", "")
         assert (code, err) == (1, "pegel: a group has a name\n")
 
-    run(body)
-
 
 @pytest.mark.process
-def test_an_unknown_group_state() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_an_unknown_group_state() -> None:
+    async with fake_cluster() as cluster:
         code, _, err = await pegel(cluster, "groups", "list", "--state", "foo")
         assert code == 2
         assert "'foo' is not one of Stable, Empty, PreparingRebalance" in err
         assert (await pegel(cluster, "groups", "list", "--state", "empty"))[0] == 0
 
-    run(body)
-
 
 @pytest.mark.process
-def test_output_of_consume_can_be_produced_unchanged() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_output_of_consume_can_be_produced_unchanged() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t", 3)
         cluster.add_topic("copy", 3)
         lines = [
@@ -80,8 +76,6 @@ def test_output_of_consume_can_be_produced_unchanged() -> None:
         )
         assert json.loads(out)["records"] == 4
 
-    run(body)
-
 
 @pytest.mark.process
 @pytest.mark.parametrize(
@@ -100,8 +94,8 @@ def test_output_of_consume_can_be_produced_unchanged() -> None:
         ),
     ],
 )
-def test_a_json_line_with_unknown_fields(record: dict[str, object], why: str) -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_json_line_with_unknown_fields(record: dict[str, object], why: str) -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         lines = '{"value": "fine"}\n' + json.dumps(record) + "\n"
         code, _, err = await pegel(cluster, "produce", "t", "--json-lines", stdin=lines.encode())
@@ -110,12 +104,10 @@ def test_a_json_line_with_unknown_fields(record: dict[str, object], why: str) ->
             f"pegel: line 2 is not a record in JSON: {why}; everything up to line 1"
         )
 
-    run(body)
-
 
 @pytest.mark.process
-def test_a_line_that_is_too_long_is_rejected_before_its_end() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_line_that_is_too_long_is_rejected_before_its_end() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         process = await start(cluster, "produce", "t")
         assert process.stdin is not None
@@ -135,12 +127,10 @@ def test_a_line_that_is_too_long_is_rejected_before_its_end() -> None:
         )
         assert cluster.topics["t"].partitions[0].values() == [b"short"]
 
-    run(body)
-
 
 @pytest.mark.process
-def test_an_interrupted_produce_says_what_was_written() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_an_interrupted_produce_says_what_was_written() -> None:
+    async with fake_cluster() as cluster:
         topic = cluster.add_topic("t")
         process = await start(cluster, "produce", "t")
         assert process.stdin is not None
@@ -155,13 +145,11 @@ def test_an_interrupted_produce_says_what_was_written() -> None:
             "pegel: interrupted; everything up to line 3 is written: continue with --from-line 4\n"
         )
 
-    run(body)
-
 
 @pytest.mark.process
 @pytest.mark.skipif(not os.path.exists("/dev/full"), reason="Linux has /dev/full")
-def test_a_full_output_device() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_full_output_device() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         with open("/dev/full", "wb") as full:
             process = await asyncio.create_subprocess_exec(
@@ -180,12 +168,10 @@ def test_a_full_output_device() -> None:
         assert process.returncode == 1
         assert err == b"pegel: the output cannot be written: No space left on device\n"
 
-    run(body)
-
 
 @pytest.mark.process
-def test_a_topic_can_be_copied_exactly() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_topic_can_be_copied_exactly() -> None:
+    async with fake_cluster() as cluster:
         log = cluster.add_topic("t").partitions[0]
         copy = cluster.add_topic("copy").partitions[0]
         values = [
@@ -210,12 +196,10 @@ def test_a_topic_can_be_copied_exactly() -> None:
         assert (got.values, got.keys, got.headers) == (values, keys, headers)
         assert list(got.timestamps) == list(range(5, 12))
 
-    run(body)
-
 
 @pytest.mark.process
-def test_a_file_saved_on_windows() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_file_saved_on_windows() -> None:
+    async with fake_cluster() as cluster:
         log = cluster.add_topic("t").partitions[0]
         text = "Zürich:1\r\nb:2\r\n\r\n"
         for data in text.encode("utf-16"), text.encode("utf-8-sig"), text.encode("cp1252"):
@@ -226,8 +210,6 @@ def test_a_file_saved_on_windows() -> None:
         code, _, err = await pegel(cluster, "produce", "t", stdin="text\n".encode("utf-16-le"))
         assert code == 1
         assert "UTF-16-LE without a byte order mark; give its encoding" in err
-
-    run(body)
 
 
 @pytest.mark.parametrize("data", [b"s3cret", b"s3cret\r\nmore", "s3cret\n".encode("utf-16")])
@@ -250,19 +232,17 @@ def test_authentication_errors_do_not_suggest_starting_a_cluster() -> None:
 
 @pytest.mark.process
 @pytest.mark.parametrize("command", ["consume", "produce"])
-def test_commands_on_an_unknown_topic_say_how_to_list_topics(command: str) -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_commands_on_an_unknown_topic_say_how_to_list_topics(command: str) -> None:
+    async with fake_cluster() as cluster:
         code, _, err = await pegel(cluster, command, "ordrs", stdin=b"x\n")
         assert code == 1
         assert "there is no topic 'ordrs'; `pegel topics list` shows the existing topics" in err
         assert "create_topic()" not in err
 
-    run(body)
-
 
 @pytest.mark.process
-def test_health_says_why_a_broker_that_responded_before_does_not() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_health_says_why_a_broker_that_responded_before_does_not() -> None:
+    async with fake_cluster() as cluster:
         cluster.script(ApiKey.LIST_GROUPS, *[Fault.SILENCE] * 99)
         code, _, err = await pegel(cluster, "groups", "list", "--timeout", "4")
         assert (code, err.split("; ")[-1]) == (1, "`pegel cluster health` shows why\n")
@@ -272,12 +252,10 @@ def test_health_says_why_a_broker_that_responded_before_does_not() -> None:
         assert code == 1
         assert "no controller is active (NOT_CONTROLLER); `pegel cluster health`" in err
 
-    run(body)
-
 
 @pytest.mark.process
-def test_waiting_for_a_group_coordinator_is_reported() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_waiting_for_a_group_coordinator_is_reported() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         for api in ApiKey.JOIN_GROUP, ApiKey.DESCRIBE_GROUPS:
             cluster.script(api, *[Fault.SILENCE] * 999)
@@ -291,12 +269,10 @@ def test_waiting_for_a_group_coordinator_is_reported() -> None:
         process.kill()
         await process.communicate()
 
-    run(body)
-
 
 @pytest.mark.process
-def test_a_setting_with_a_time_unit() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_setting_with_a_time_unit() -> None:
+    async with fake_cluster() as cluster:
         code, _, err = await pegel(cluster, "topics", "alter", "t", "--config", "retention.ms=2d")
         assert code == 2
         assert "retention.ms takes no unit: write retention.ms=172800000" in err
@@ -305,12 +281,10 @@ def test_a_setting_with_a_time_unit() -> None:
             code, _, err = await pegel(cluster, *create)
             assert (code, "deletes records after 10 m 4 s" in err) == (0, told)
 
-    run(body)
-
 
 @pytest.mark.process
-def test_a_time_in_seconds_is_rejected_and_a_date_accepted() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_time_in_seconds_is_rejected_and_a_date_accepted() -> None:
+    async with fake_cluster() as cluster:
         log = cluster.add_topic("t").partitions[0]
         line = b'{"value": "a", "timestamp": 1700000000}\n'
         code, _, err = await pegel(cluster, "produce", "t", "--json-lines", stdin=line)
@@ -324,8 +298,6 @@ def test_a_time_in_seconds_is_rejected_and_a_date_accepted() -> None:
             1_700_000_000_000,
             1_700_000_000,
         ]
-
-    run(body)
 
 
 def test_trailing_whitespace_in_a_rejected_password_is_mentioned(tmp_path: Path) -> None:
@@ -360,20 +332,18 @@ def test_a_rejected_password_from_the_environment_is_mentioned(tmp_path: Path) -
 
 
 @pytest.mark.process
-def test_line_endings_of_old_macs_are_reported() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_line_endings_of_old_macs_are_reported() -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         for stdin, told in ((b"one\rtwo\r", True), (b"one\r\ntwo\r\n", False)):
             code, _, err = await pegel(cluster, "produce", "t", stdin=stdin)
             assert code == 0, err
             assert ("tr '\\r' '\\n'" in err) is told
 
-    run(body)
-
 
 @pytest.mark.process
-def test_an_authorization_error_is_not_reported_as_unavailability() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_an_authorization_error_is_not_reported_as_unavailability() -> None:
+    async with fake_cluster() as cluster:
         refused = [ErrorCode.CLUSTER_AUTHORIZATION_FAILED] * 99
         cluster.script(ApiKey.LIST_PARTITION_REASSIGNMENTS, *refused)
         code, out, _ = await pegel(cluster, "cluster", "health")
@@ -381,8 +351,6 @@ def test_an_authorization_error_is_not_reported_as_unavailability() -> None:
         assert "can allow it with `pegel rights allow <user> describe --cluster`" in out
         code, out, _ = await pegel(cluster, "cluster", "health", "--json")
         assert (code, json.loads(out)["health"]) == (3, "unknown")
-
-    run(body)
 
 
 def test_an_oversized_file_is_not_read_to_its_end(tmp_path: Path) -> None:

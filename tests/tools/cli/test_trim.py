@@ -6,15 +6,15 @@ from types import SimpleNamespace
 
 import pytest
 
-from dev.support.node import NodeUnderTest, produce, records, run
+from dev.support.node import produce, records, running_node
 from pegel.protocol.record_batch.encode import encode_batch
 from tests.tools.cli.harness import pegel
 
 pytestmark = pytest.mark.process
 
 
-def test_records_are_trimmed_by_each_kind_of_time() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_records_are_trimmed_by_each_kind_of_time() -> None:
+    async with running_node() as node:
         assert node.node.addresses.client is not None
         host, port = node.node.addresses.client
         cluster = SimpleNamespace(bootstrap=f"{host}:{port}")
@@ -48,5 +48,3 @@ def test_records_are_trimmed_by_each_kind_of_time() -> None:
             )
         code, told = await trim("undated", "1d")
         assert (code, "the records of undated-0 have no timestamps" in told) == (1, True), told
-
-    run(main)

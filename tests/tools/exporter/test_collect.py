@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from typing import Any
 
 import pytest
@@ -23,35 +24,29 @@ from pegel.types import TopicPartition
 from pegel_tools.exporter.collect import ClusterWatch, GroupLag
 from pegel_tools.exporter.readings import readings
 
-Body = Callable[[FakeCluster, AsyncClient, ClusterWatch], Coroutine[None, None, None]]
 KEY = ("g", "t")
 AGE = 3_600.0
 
 
-def _run(body: Body) -> None:
+@asynccontextmanager
+async def watched_cluster() -> AsyncIterator[tuple[FakeCluster, AsyncClient, ClusterWatch]]:
     """Topic ``t`` has a partition on each of two brokers, with ten records that are one hour
     old."""
-
-    async def main() -> None:
-        async with FakeCluster(2) as cluster:
-            topic = cluster.add_topic("t", partitions=2)
-            options = ClientOptions(request_timeout=2.0)
-            async with AsyncClient(cluster.bootstrap, options=options) as client:
-                written_at = client._cluster.clock.wall_ms() - int(AGE * 1000)
-                for partition in topic.partitions:
-                    partition.append(encode_batch([b"v"] * 10, timestamps=written_at))
-                everything = re.compile(".*")
-                watch = ClusterWatch(
-                    client._cluster, topics=everything, groups=everything, timeout=1.0
-                )
-                async with asyncio.timeout(120):
-                    await body(cluster, client, watch)
-
-    asyncio.run(main())
+    async with FakeCluster(2) as cluster:
+        topic = cluster.add_topic("t", partitions=2)
+        options = ClientOptions(request_timeout=2.0)
+        async with AsyncClient(cluster.bootstrap, options=options) as client:
+            written_at = client._cluster.clock.wall_ms() - int(AGE * 1000)
+            for partition in topic.partitions:
+                partition.append(encode_batch([b"v"] * 10, timestamps=written_at))
+            everything = re.compile(".*")
+            watch = ClusterWatch(client._cluster, topics=everything, groups=everything, timeout=1.0)
+            async with asyncio.timeout(120):
+                yield cluster, client, watch
 
 
-def test_members_of_both_protocols_are_counted() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient, watch: ClusterWatch) -> None:
+async def test_members_of_both_protocols_are_counted() -> None:
+    async with watched_cluster() as (cluster, client, watch):
         cluster.group_version = 1
         async with (
             client.consumer("t", group="new") as new,
@@ -61,8 +56,6 @@ def test_members_of_both_protocols_are_counted() -> None:
             await old.wait_for_assignment(60)
             found = await watch.look()
             assert found.members == {"new": 1, "old": 1}
-
-    _run(body)
 
 
 async def _commit(client: AsyncClient, *offsets: int) -> None:
@@ -75,8 +68,8 @@ async def _page(watch: ClusterWatch) -> dict[str, dict[tuple[str, ...], float]]:
     return {metric.name: dict(points) for metric, points in readings(await watch.look())}  # type: ignore[arg-type]
 
 
-def test_a_leaderless_partition_has_no_lag_and_the_others_have() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient, watch: ClusterWatch) -> None:
+async def test_a_leaderless_partition_has_no_lag_and_the_others_have() -> None:
+    async with watched_cluster() as (cluster, client, watch):
         await _commit(client, 4, 10)
         page = await _page(watch)
         assert page["kafka_consumergroup_lag"] == {("g", "t", "0"): 6, ("g", "t", "1"): 0}
@@ -94,11 +87,9 @@ def test_a_leaderless_partition_has_no_lag_and_the_others_have() -> None:
         for name in ("", "_sum", "_seconds", "_seconds_max"):
             assert not page[f"kafka_consumergroup_lag{name}"]
 
-    _run(body)
 
-
-def test_a_failing_leader_does_not_hide_the_offsets_of_others() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient, watch: ClusterWatch) -> None:
+async def test_a_failing_leader_does_not_hide_the_offsets_of_others() -> None:
+    async with watched_cluster() as (cluster, client, watch):
         await _commit(client, 4, 4)
         two = cluster.brokers[2]
         answer = two.answer
@@ -117,30 +108,24 @@ def test_a_failing_leader_does_not_hide_the_offsets_of_others() -> None:
         assert found.lags[KEY][0].lag == 6
         assert watch.errors == 2  # the first offset and the last one
 
-    _run(body)
 
-
-def test_an_offset_beyond_the_end_gives_a_negative_lag() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient, watch: ClusterWatch) -> None:
+async def test_an_offset_beyond_the_end_gives_a_negative_lag() -> None:
+    async with watched_cluster() as (_, client, watch):
         await _commit(client, 10, 13)
         found = await watch.look()
         assert found.lags[KEY] == {0: GroupLag(10, 0, 0.0), 1: GroupLag(13, -3, 0.0)}
 
-    _run(body)
 
-
-def test_deleted_records_have_no_age() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient, watch: ClusterWatch) -> None:
+async def test_deleted_records_have_no_age() -> None:
+    async with watched_cluster() as (cluster, client, watch):
         await _commit(client, 4, 10)
         await watch.look()
         cluster.topics["t"].partitions[0].log_start_offset = 10
         assert (await watch.look()).lags[KEY][0] == GroupLag(4, 6, 0.0)
 
-    _run(body)
 
-
-def test_with_log_append_time_the_age_starts_at_the_append() -> None:
-    async def body(cluster: FakeCluster, client: AsyncClient, watch: ClusterWatch) -> None:
+async def test_with_log_append_time_the_age_starts_at_the_append() -> None:
+    async with watched_cluster() as (cluster, client, watch):
         await _commit(client, 4, 10)
         (partition, *_) = cluster.topics["t"].partitions
         ((_, data),) = partition.batches
@@ -151,14 +136,11 @@ def test_with_log_append_time_the_age_starts_at_the_append() -> None:
         seconds = (await watch.look()).lags[KEY][0].seconds
         assert seconds == pytest.approx(60, abs=30)
 
-    _run(body)
-
 
 @pytest.mark.parametrize("metadata", [8, 9])
-def test_old_and_partly_upgraded_brokers(metadata: int) -> None:
+async def test_old_and_partly_upgraded_brokers(metadata: int) -> None:
     """Before version 9 leader epochs may be stale; before version 10 there are no topic ids."""
-
-    async def body(cluster: FakeCluster, client: AsyncClient, watch: ClusterWatch) -> None:
+    async with watched_cluster() as (cluster, client, watch):
         cluster.versions[ApiKey.METADATA] = metadata
         await _commit(client, 4, 10)
         page = await _page(watch)
@@ -168,5 +150,3 @@ def test_old_and_partly_upgraded_brokers(metadata: int) -> None:
         ]
         epochs = {p.current_leader_epoch for r in asked for t in r.topics for p in t.partitions}
         assert (epochs == {-1}) == (metadata == 8)
-
-    _run(body)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
 import re
 import time
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 
 import pytest
 
@@ -30,19 +30,17 @@ def _watch(client: pegel.AsyncClient) -> ClusterWatch:
     )
 
 
-def _run(body: Callable[[pegel.AsyncClient], Coroutine[None, None, None]]) -> None:
-    async def main() -> None:
-        async with running_node() as node:
-            assert node.node.addresses.client is not None
-            host, port = node.node.addresses.client
-            async with pegel.AsyncClient(f"{host}:{port}") as client:
-                await body(client)
-
-    asyncio.run(main())
+@asynccontextmanager
+async def connected() -> AsyncIterator[pegel.AsyncClient]:
+    async with running_node() as node:
+        assert node.node.addresses.client is not None
+        host, port = node.node.addresses.client
+        async with pegel.AsyncClient(f"{host}:{port}") as client:
+            yield client
 
 
-def test_a_share_group_has_lag_and_progress() -> None:
-    async def body(client: pegel.AsyncClient) -> None:
+async def test_a_share_group_has_lag_and_progress() -> None:
+    async with connected() as client:
         await client.create_topic("jobs", partitions=1)
         beginning = {"share.auto.offset.reset": "earliest"}
         await client.admin.alter_config("group", "workers", beginning)
@@ -64,11 +62,11 @@ def test_a_share_group_has_lag_and_progress() -> None:
         assert page["kafka_sharegroup_given_up_records_total"] == {labels: 0}
         assert watch.errors == 0
 
-    _run(body)
 
-
-def test_jobs_written_during_a_collection_do_not_look_old(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def body(client: pegel.AsyncClient) -> None:
+async def test_jobs_written_during_a_collection_do_not_look_old(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    async with connected() as client:
         await client.create_topic("jobs", partitions=1)
         beginning = {"share.auto.offset.reset": "earliest"}
         await client.admin.alter_config("group", "workers", beginning)
@@ -86,5 +84,3 @@ def test_jobs_written_during_a_collection_do_not_look_old(monkeypatch: pytest.Mo
         watch = _watch(client)
         page = {metric.name: dict(points) for metric, points in readings(await watch.look())}
         assert page["kafka_consumergroup_lag_seconds"] == {("workers", "jobs", "0"): 0}
-
-    _run(body)

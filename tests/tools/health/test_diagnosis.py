@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from typing import cast
 from uuid import UUID
 
@@ -35,8 +34,8 @@ class _LastBroker:
     describe_quorum = events = list_topics = list_reassignments = _silence
 
 
-def test_a_broker_without_controllers_is_diagnosed_without_topics() -> None:
-    (problem,) = asyncio.run(find_all_problems(cast(AsyncClient, _LastBroker()), 1.0))
+async def test_a_broker_without_controllers_is_diagnosed_without_topics() -> None:
+    (problem,) = await find_all_problems(cast(AsyncClient, _LastBroker()), 1.0)
     assert problem.health == Health.UNAVAILABLE
     assert problem.text == f"{NO_CONTROLLER}: no answer"
 
@@ -59,8 +58,8 @@ class _Leaderless:
 
 
 @pytest.mark.parametrize(("lost", "says"), [(12, "no answer"), (9, "__consumer_offsets-9 has no")])
-def test_a_group_has_no_coordinator_if_its_own_partition_has_no_leader(
+async def test_a_group_has_no_coordinator_if_its_own_partition_has_no_leader(
     lost: int, says: str
 ) -> None:
     with pytest.raises(PegelError, match=says):
-        asyncio.run(diagnose_group(cast(AsyncClient, _Leaderless(lost)), "billing", 1.0))
+        await diagnose_group(cast(AsyncClient, _Leaderless(lost)), "billing", 1.0)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Coroutine
 from random import Random
 
 import pytest
@@ -70,10 +69,6 @@ async def settle() -> None:
         await asyncio.sleep(0)
 
 
-def run(test: Coroutine[None, None, None]) -> None:
-    asyncio.run(test)
-
-
 def image(*keys: str) -> MetadataImage:
     """Each key was changed by one entry."""
     made = MetadataImage()
@@ -82,133 +77,114 @@ def image(*keys: str) -> MetadataImage:
     return made
 
 
-def test_a_read_waits_until_this_broker_has_what_was_committed_before() -> None:
-    async def test() -> None:
-        controllers = Controllers()
-        access = StateAccess(controllers, RealClock())
-        access.on_metadata(image("a"))
-        controllers.index = 2
-        controllers.may_answer.set()
-        reading = asyncio.create_task(access.current())
-        await settle()
-        assert not reading.done()
-        access.on_metadata(image("a", "b"))
-        assert state_of(await reading).revision == 2
-        await access.close()
-
-    run(test())
+async def test_a_read_waits_until_this_broker_has_what_was_committed_before() -> None:
+    controllers = Controllers()
+    access = StateAccess(controllers, RealClock())
+    access.on_metadata(image("a"))
+    controllers.index = 2
+    controllers.may_answer.set()
+    reading = asyncio.create_task(access.current())
+    await settle()
+    assert not reading.done()
+    access.on_metadata(image("a", "b"))
+    assert state_of(await reading).revision == 2
+    await access.close()
 
 
-def test_a_new_owner_of_a_lock_is_known_to_all_brokers() -> None:
+async def test_a_new_owner_of_a_lock_is_known_to_all_brokers() -> None:
     """This broker may learn that the last one has left before the others do."""
-
-    async def test() -> None:
-        controllers = Controllers()
-        access = StateAccess(controllers, RealClock())
-        access.on_metadata(image("a"))
-        controllers.index = 1
-        looking = asyncio.create_task(access.current(["lock"]))
-        await settle()
-        access.on_metadata(image("a", "b"))
-        controllers.may_answer.set()
-        assert state_of(await looking).revision == 2
-        assert controllers.asked == [ConfirmStateRequest(("lock",))] * 2
-        await access.close()
-
-    run(test())
+    controllers = Controllers()
+    access = StateAccess(controllers, RealClock())
+    access.on_metadata(image("a"))
+    controllers.index = 1
+    looking = asyncio.create_task(access.current(["lock"]))
+    await settle()
+    access.on_metadata(image("a", "b"))
+    controllers.may_answer.set()
+    assert state_of(await looking).revision == 2
+    assert controllers.asked == [ConfirmStateRequest(("lock",))] * 2
+    await access.close()
 
 
-def test_the_controllers_are_asked_only_about_a_lock_that_a_topic_demands() -> None:
-    async def test() -> None:
-        controllers = Controllers()
-        controllers.may_answer.set()
-        access = StateAccess(controllers, RealClock())
-        access.on_metadata(image("a"))
-        joining = asyncio.create_task(access.wait_for_fencing(2, ["lock"]))
-        await settle()
-        assert not joining.done()
-        access.on_metadata(image("a", "b"))
-        await joining
-        assert not controllers.asked
-        demanded = ConfigRecord(RESOURCE_TOPIC, "t", "fencing.lock", "lock")
-        access.on_metadata(image("a", "b").apply([demanded], 3))
-        controllers.index = 3
-        await access.wait_for_fencing(2, ["lock"])
-        assert controllers.asked == [ConfirmStateRequest(("lock",))]
-        await access.close()
-
-    run(test())
+async def test_the_controllers_are_asked_only_about_a_lock_that_a_topic_demands() -> None:
+    controllers = Controllers()
+    controllers.may_answer.set()
+    access = StateAccess(controllers, RealClock())
+    access.on_metadata(image("a"))
+    joining = asyncio.create_task(access.wait_for_fencing(2, ["lock"]))
+    await settle()
+    assert not joining.done()
+    access.on_metadata(image("a", "b"))
+    await joining
+    assert not controllers.asked
+    demanded = ConfigRecord(RESOURCE_TOPIC, "t", "fencing.lock", "lock")
+    access.on_metadata(image("a", "b").apply([demanded], 3))
+    controllers.index = 3
+    await access.wait_for_fencing(2, ["lock"])
+    assert controllers.asked == [ConfirmStateRequest(("lock",))]
+    await access.close()
 
 
-def test_what_many_clients_ask_at_the_same_time_shares_a_message() -> None:
-    async def test() -> None:
-        controllers = Controllers()
-        access = StateAccess(controllers, RealClock())
-        first = asyncio.create_task(access.current())
-        await settle()
-        # These begin later, so what the first one learns may be too old for them.
-        others = [asyncio.create_task(access.current()) for _ in range(50)]
-        renewals = [asyncio.create_task(access.renew(number, "")) for number in range(20)]
-        lists = [asyncio.create_task(access.remaining()) for _ in range(20)]
-        await settle()
-        assert len(controllers.asked) == 3
-        controllers.may_answer.set()
-        await asyncio.gather(first, *others)
-        renewed = await asyncio.gather(*renewals)
-        assert [n for n, ttl_ms in enumerate(renewed) if ttl_ms is None] == [13]
-        assert [await one for one in lists] == [{7: 5_000}] * 20
-        assert len(controllers.asked) == 4
-        controllers.error = RpcRefusedError(ErrorCode.UNSUPPORTED_VERSION, "an older release", -1)
-        for asking in (access.current(), access.renew(1, "")):
-            with pytest.raises(StateAccessError, match="older release"):
-                await asking
-        controllers.may_answer.clear()
-        left = asyncio.create_task(access.current())
-        await settle()
-        await access.close()
-        await asyncio.gather(left, return_exceptions=True)
-        assert left.cancelled()
-
-    run(test())
+async def test_what_many_clients_ask_at_the_same_time_shares_a_message() -> None:
+    controllers = Controllers()
+    access = StateAccess(controllers, RealClock())
+    first = asyncio.create_task(access.current())
+    await settle()
+    # These begin later, so what the first one learns may be too old for them.
+    others = [asyncio.create_task(access.current()) for _ in range(50)]
+    renewals = [asyncio.create_task(access.renew(number, "")) for number in range(20)]
+    lists = [asyncio.create_task(access.remaining()) for _ in range(20)]
+    await settle()
+    assert len(controllers.asked) == 3
+    controllers.may_answer.set()
+    await asyncio.gather(first, *others)
+    renewed = await asyncio.gather(*renewals)
+    assert [n for n, ttl_ms in enumerate(renewed) if ttl_ms is None] == [13]
+    assert [await one for one in lists] == [{7: 5_000}] * 20
+    assert len(controllers.asked) == 4
+    controllers.error = RpcRefusedError(ErrorCode.UNSUPPORTED_VERSION, "an older release", -1)
+    for asking in (access.current(), access.renew(1, "")):
+        with pytest.raises(StateAccessError, match="older release"):
+            await asking
+    controllers.may_answer.clear()
+    left = asyncio.create_task(access.current())
+    await settle()
+    await access.close()
+    await asyncio.gather(left, return_exceptions=True)
+    assert left.cancelled()
 
 
-def test_few_changes_of_a_broker_are_ahead_of_an_election() -> None:
-    async def test() -> None:
-        controllers = Controllers()
-        access = StateAccess(controllers, RealClock())
-        request = ChangeStateRequest((), (), ())
-        changes = [
-            asyncio.create_task(access.change("change_state", request, ChangeStateResponse))
-            for _ in range(5 * CHANGES_MAX)
-        ]
-        await settle()
-        assert len(controllers.asked) == CHANGES_MAX
-        controllers.may_answer.set()
-        await asyncio.gather(*changes)
-        assert len(controllers.asked) == 5 * CHANGES_MAX
-        await access.close()
-
-    run(test())
+async def test_few_changes_of_a_broker_are_ahead_of_an_election() -> None:
+    controllers = Controllers()
+    access = StateAccess(controllers, RealClock())
+    request = ChangeStateRequest((), (), ())
+    changes = [
+        asyncio.create_task(access.change("change_state", request, ChangeStateResponse))
+        for _ in range(5 * CHANGES_MAX)
+    ]
+    await settle()
+    assert len(controllers.asked) == CHANGES_MAX
+    controllers.may_answer.set()
+    await asyncio.gather(*changes)
+    assert len(controllers.asked) == 5 * CHANGES_MAX
+    await access.close()
 
 
-def test_changes_with_a_crowd_behind_them_would_rather_be_refused_than_wait() -> None:
-    async def test() -> None:
-        controllers = Controllers()
-        access = StateAccess(controllers, RealClock())
-        request = ChangeStateRequest((), (), ())
-        changes = [
-            asyncio.create_task(access.change("change_state", request, ChangeStateResponse))
-            for _ in range(2 * CROWD)
-        ]
-        await settle()
-        controllers.may_answer.set()
-        await asyncio.gather(*changes)
-        crowded = [asked.is_crowded for asked in controllers.asked]
-        assert all(crowded[CHANGES_MAX : CROWD - CHANGES_MAX])
-        assert not any(crowded[:CHANGES_MAX] + crowded[-CROWD:])
-        await access.close()
-
-    run(test())
+async def test_changes_with_a_crowd_behind_them_would_rather_be_refused_than_wait() -> None:
+    controllers = Controllers()
+    access = StateAccess(controllers, RealClock())
+    request = ChangeStateRequest((), (), ())
+    changes = [
+        asyncio.create_task(access.change("change_state", request, ChangeStateResponse))
+        for _ in range(2 * CROWD)
+    ]
+    await settle()
+    controllers.may_answer.set()
+    await asyncio.gather(*changes)
+    crowded = [asked.is_crowded for asked in controllers.asked]
+    assert all(crowded[CHANGES_MAX : CROWD - CHANGES_MAX])
+    assert not any(crowded[:CHANGES_MAX] + crowded[-CROWD:])
+    await access.close()
 
 
 def test_ranges_that_overlap_are_together_as_wide_as_each() -> None:
@@ -232,93 +208,74 @@ def test_ranges_that_overlap_are_together_as_wide_as_each() -> None:
         assert wide.spans_any(keys) == any(key in wide for key in keys), (ranges, keys)
 
 
-def test_a_change_wakes_only_those_whose_keys_it_concerns() -> None:
-    async def test() -> None:
-        watches = StateAccess(Controllers(), RealClock()).watches
-        watches.on_state(state_of(image("a")))
-        ranges = {
-            "b": [("b", None)],
-            "a": [("a", None)],
-            "a to b": [("a", "b")],
-            "from b": [("x", None), ("b", EVERYTHING)],
-        }
-        waiting = {
-            name: asyncio.create_task(watches.changed(Ranges(where), 60))
-            for name, where in ranges.items()
-        }
-        await settle()
-        watches.on_state(state_of(image("a", "b")))
-        await settle()
-        assert [name for name, task in waiting.items() if task.done()] == ["b", "from b"]
-        watches.on_state(state_of(image("a", "b")).cleared())  # nobody knows what has changed
-        await asyncio.gather(*waiting.values())
-        assert not watches._by_key
-        assert not watches._by_range
-        await watches.changed(Ranges([("a", None)]), 0.001)
-
-    run(test())
+async def test_a_change_wakes_only_those_whose_keys_it_concerns() -> None:
+    watches = StateAccess(Controllers(), RealClock()).watches
+    watches.on_state(state_of(image("a")))
+    ranges = {
+        "b": [("b", None)],
+        "a": [("a", None)],
+        "a to b": [("a", "b")],
+        "from b": [("x", None), ("b", EVERYTHING)],
+    }
+    waiting = {
+        name: asyncio.create_task(watches.changed(Ranges(where), 60))
+        for name, where in ranges.items()
+    }
+    await settle()
+    watches.on_state(state_of(image("a", "b")))
+    await settle()
+    assert [name for name, task in waiting.items() if task.done()] == ["b", "from b"]
+    watches.on_state(state_of(image("a", "b")).cleared())  # nobody knows what has changed
+    await asyncio.gather(*waiting.values())
+    assert not watches._by_key
+    assert not watches._by_range
+    await watches.changed(Ranges([("a", None)]), 0.001)
 
 
-def test_a_watch_learns_up_to_where_nothing_concerned_it() -> None:
+async def test_a_watch_learns_up_to_where_nothing_concerned_it() -> None:
     """So it need not search what others have changed while it waited."""
-
-    async def test() -> None:
-        watches = StateAccess(Controllers(), RealClock()).watches
-        states = [state_of(image(*"abc"[:count])) for count in (1, 2, 3)]
-        watches.on_state(states[0])
-        waiting = asyncio.create_task(watches.changed(Ranges([("c", "d")]), 60))
-        await settle()
-        watches.on_state(states[1])
-        watches.on_state(states[2])
-        assert await waiting == states[1].revision
-        assert await watches.changed(Ranges([("c", None)]), 0) == states[2].revision
-
-    run(test())
+    watches = StateAccess(Controllers(), RealClock()).watches
+    states = [state_of(image(*"abc"[:count])) for count in (1, 2, 3)]
+    watches.on_state(states[0])
+    waiting = asyncio.create_task(watches.changed(Ranges([("c", "d")]), 60))
+    await settle()
+    watches.on_state(states[1])
+    watches.on_state(states[2])
+    assert await waiting == states[1].revision
+    assert await watches.changed(Ranges([("c", None)]), 0) == states[2].revision
 
 
-def test_now_is_after_each_change_that_another_broker_has_confirmed(monkeypatch) -> None:
+async def test_now_is_after_each_change_that_another_broker_has_confirmed(monkeypatch) -> None:
     monkeypatch.setattr("pegel_broker.addons.locks.access.NOW_TIMEOUT", 3_600)
-
-    async def test() -> None:
-        controllers = Controllers()
-        controllers.may_answer.set()
-        access = StateAccess(controllers, HandClock())
-        access.on_metadata(image("a"))
-        controllers.index = image("a", "b").index
-        asking = asyncio.create_task(access.revision_now())
-        await settle()
-        assert not asking.done()
-        access.on_metadata(image("a", "b"))
-        assert await asking == 2
-        await access.close()
-
-    run(test())
+    controllers = Controllers()
+    controllers.may_answer.set()
+    access = StateAccess(controllers, HandClock())
+    access.on_metadata(image("a"))
+    controllers.index = image("a", "b").index
+    asking = asyncio.create_task(access.revision_now())
+    await settle()
+    assert not asking.done()
+    access.on_metadata(image("a", "b"))
+    assert await asking == 2
+    await access.close()
 
 
-def test_without_controllers_now_is_what_this_broker_knows(monkeypatch) -> None:
+async def test_without_controllers_now_is_what_this_broker_knows(monkeypatch) -> None:
     monkeypatch.setattr("pegel_broker.addons.locks.access.NOW_TIMEOUT", 0.001)
-
-    async def test() -> None:
-        access = StateAccess(Controllers(), HandClock())
-        access.on_metadata(image("a"))
-        assert await access.revision_now() == 1
-        await access.close()
-
-    run(test())
+    access = StateAccess(Controllers(), HandClock())
+    access.on_metadata(image("a"))
+    assert await access.revision_now() == 1
+    await access.close()
 
 
-def test_now_is_after_each_change_that_this_broker_has_confirmed() -> None:
+async def test_now_is_after_each_change_that_this_broker_has_confirmed() -> None:
     """A watch from now on must not begin with what its own client has written before."""
-
-    async def test() -> None:
-        controllers = Controllers()
-        controllers.may_answer.set()
-        access = StateAccess(controllers, RealClock())
-        access.on_metadata(image("a", "b"))
-        controllers.index = 3
-        await access.transact(ChangeStateRequest((), (), ()))
-        assert access.revision == 3
-        access.on_metadata(image("a"))  # the metadata log was restored from an older copy
-        assert access.revision == 1
-
-    run(test())
+    controllers = Controllers()
+    controllers.may_answer.set()
+    access = StateAccess(controllers, RealClock())
+    access.on_metadata(image("a", "b"))
+    controllers.index = 3
+    await access.transact(ChangeStateRequest((), (), ()))
+    assert access.revision == 3
+    access.on_metadata(image("a"))  # the metadata log was restored from an older copy
+    assert access.revision == 1

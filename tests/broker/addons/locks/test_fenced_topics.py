@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, produce, run
+from dev.support.node import RawClient, produce, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import PartitionProduceResponse
 from pegel.protocol.messages.state_session import StateSessionRequest, StateSessionResponse
@@ -50,8 +50,8 @@ def told(response: PartitionProduceResponse) -> tuple[int, list[str | None]]:
     return response.error_code, errors or [response.error_message]
 
 
-def test_a_late_write_of_a_former_owner_is_refused_while_its_successor_writes() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_late_write_of_a_former_owner_is_refused_while_its_successor_writes() -> None:
+    async with running_node() as node:
         client, other = await node.connect(), await node.connect()
         await node.create("t", fencing_lock=LOCK)
         first, old = await enter(client)
@@ -72,11 +72,9 @@ def test_a_late_write_of_a_former_owner_is_refused_while_its_successor_writes() 
         assert (again.error_code, again.base_offset) == (0, 0)
         assert (await produce(other, "t", fenced(new, values=[None]))).base_offset == 2
 
-    run(main)
 
-
-def test_each_record_needs_the_token() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_each_record_needs_the_token() -> None:
+    async with running_node() as node:
         client = await node.connect()
         await node.create("t", fencing_lock=f" {LOCK} ")
         code, why = told(await produce(client, "t", fenced(5)))
@@ -96,14 +94,11 @@ def test_each_record_needs_the_token() -> None:
         await leave(client, session_id)
         assert told(await produce(client, "t", fenced(token)))[0] == ErrorCode.INVALID_RECORD
 
-    run(main)
-
 
 @pytest.mark.parametrize("codec", [Codec.NONE, Codec.GZIP])
-def test_large_batches_are_checked_too(codec: Codec) -> None:
+async def test_large_batches_are_checked_too(codec: Codec) -> None:
     """They go through a queue, because reading them takes time."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await node.connect()
         await node.create("t", fencing_lock=LOCK)
         _, token = await enter(client)
@@ -116,5 +111,3 @@ def test_large_batches_are_checked_too(codec: Codec) -> None:
         batch = fenced(*[token] * 399, token - 1, values=values, codec=codec)
         code, why = told(await produce(client, "t", batch))
         assert (code, len(why)) == (ErrorCode.INVALID_RECORD, 1)
-
-    run(main)

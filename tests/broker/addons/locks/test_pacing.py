@@ -19,29 +19,26 @@ from pegel_broker.addons.locks.pacing import (
 
 
 @pytest.mark.parametrize("cost", [RESPONSE_COST, SLICE // 3, 2 * SLICE])
-def test_an_iteration_of_the_loop_does_one_slice_in_the_order_of_arrival(cost: int) -> None:
-    async def main() -> None:
-        slices, order, work, iteration = SmallReadPacing(HandClock()), [], Counter(), 0
+async def test_an_iteration_of_the_loop_does_one_slice_in_the_order_of_arrival(cost: int) -> None:
+    slices, order, work, iteration = SmallReadPacing(HandClock()), [], Counter(), 0
 
-        async def read(number: int) -> None:
-            await slices.turn()
-            slices.charge(cost)
-            order.append(number)
-            work[iteration] += cost
+    async def read(number: int) -> None:
+        await slices.turn()
+        slices.charge(cost)
+        order.append(number)
+        work[iteration] += cost
 
-        tasks = [asyncio.create_task(read(number)) for number in range(200)]
-        while not all(task.done() for task in tasks):
-            await asyncio.sleep(0)
-            iteration += 1
-            for task in tasks[50:100]:  # their clients are gone
-                task.cancel()
-        assert order == [*range(50), *range(100, 200)]
-        assert SLICE <= max(work.values()) < SLICE + cost
-
-    asyncio.run(main())
+    tasks = [asyncio.create_task(read(number)) for number in range(200)]
+    while not all(task.done() for task in tasks):
+        await asyncio.sleep(0)
+        iteration += 1
+        for task in tasks[50:100]:  # their clients are gone
+            task.cancel()
+    assert order == [*range(50), *range(100, 200)]
+    assert SLICE <= max(work.values()) < SLICE + cost
 
 
-def test_reads_pause_when_a_node_may_have_died_but_not_again_and_again(
+async def test_reads_pause_when_a_node_may_have_died_but_not_again_and_again(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr("pegel_broker.addons.locks.pacing.ELECTION_PAUSE", 3_600.0)
@@ -52,19 +49,16 @@ def test_reads_pause_when_a_node_may_have_died_but_not_again_and_again(
             await asyncio.sleep(0)
         return reading.cancel()
 
-    async def main() -> None:
-        for later, expected in (BETWEEN_PAUSES / 2, False), (BETWEEN_PAUSES, True):
-            clock = HandClock()
-            slices = SmallReadPacing(clock)
-            slices.pause()
-            clock.now += 3_600.0 + later
-            slices.pause()
-            assert await is_paused(slices) == expected
-
-    asyncio.run(main())
+    for later, expected in (BETWEEN_PAUSES / 2, False), (BETWEEN_PAUSES, True):
+        clock = HandClock()
+        slices = SmallReadPacing(clock)
+        slices.pause()
+        clock.now += 3_600.0 + later
+        slices.pause()
+        assert await is_paused(slices) == expected
 
 
-def test_a_large_read_waits_in_proportion_to_the_one_before(
+async def test_a_large_read_waits_in_proportion_to_the_one_before(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     clock, began, sleep = HandClock(), [], asyncio.sleep
@@ -73,18 +67,15 @@ def test_a_large_read_waits_in_proportion_to_the_one_before(
         await sleep(0)
         clock.now += seconds
 
-    async def main() -> None:
-        spaced, start = LargeReadPacing(clock), clock.now
+    spaced, start = LargeReadPacing(clock), clock.now
 
-        async def read(seconds: int) -> None:
-            await spaced.turn()
-            began.append(clock.now - start)
-            spaced.charge(seconds * LARGE_PER_SECOND)
+    async def read(seconds: int) -> None:
+        await spaced.turn()
+        began.append(clock.now - start)
+        spaced.charge(seconds * LARGE_PER_SECOND)
 
-        monkeypatch.setattr(asyncio, "sleep", pass_time)
-        await asyncio.gather(read(2), read(1), read(1))
-        clock.now += 10
-        await read(1)
-
-    asyncio.run(main())
+    monkeypatch.setattr(asyncio, "sleep", pass_time)
+    await asyncio.gather(read(2), read(1), read(1))
+    clock.now += 10
+    await read(1)
     assert began == [0, 2, 3, 13]

@@ -8,7 +8,7 @@ from unittest.mock import patch
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, run
+from dev.support.node import RawClient, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import state_session as s
 from pegel.protocol.messages import state_transaction as t
@@ -88,8 +88,8 @@ async def catch_up(client: RawClient) -> None:
     assert (await transact(client, get("any"))).error_code == 0
 
 
-def test_a_lock_goes_from_one_session_to_the_next() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_lock_goes_from_one_session_to_the_next() -> None:
+    async with running_node() as node:
         client, other = await node.connect(), await node.connect()
         first, second = await opened(client), await opened(other)
         mine, theirs = queue_key(LOCKS, "a/b", first), queue_key(LOCKS, "a/b", second)
@@ -124,15 +124,12 @@ def test_a_lock_goes_from_one_session_to_the_next() -> None:
         ended = await session(client, SessionRequestKind.RENEW, session_id=first)
         assert ended.error_code == ErrorCode.UNKNOWN_MEMBER_ID
 
-    run(main)
 
-
-def test_a_watch_starts_at_any_revision_that_is_still_known(
+async def test_a_watch_starts_at_any_revision_that_is_still_known(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr("pegel_controller.addons.locks.shared_state.HISTORY_MAX", 3)
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client, other = await node.connect(), await node.connect()
         everything = w.StateRange(range_end=EVERYTHING)
         idle = await watch(client, 0, everything, max_wait_ms=0)
@@ -155,18 +152,15 @@ def test_a_watch_starts_at_any_revision_that_is_still_known(
         silent = await watch(client, first + 1, w.StateRange(key="c"), max_wait_ms=1)
         assert (silent.revision, silent.events) == (first + 3, [])
 
-    run(main)
-
 
 @pytest.mark.parametrize(
     ("version", "is_demanded", "is_told"), [(1, False, True), (1, True, False), (0, False, False)]
 )
-def test_who_watches_also_learns_whose_turn_it_is_unless_a_topic_demands_the_lock(
+async def test_who_watches_also_learns_whose_turn_it_is_unless_a_topic_demands_the_lock(
     version: int, is_demanded: bool, is_told: bool
 ) -> None:
     """Clients and brokers of earlier releases only have version 0."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client, other = await node.connect(), await node.connect()
         first, second = queue_key(LOCKS, "x", 1), queue_key(LOCKS, "x", 2)
         for key in (first, second):
@@ -189,11 +183,9 @@ def test_who_watches_also_learns_whose_turn_it_is_unless_a_topic_demands_the_loc
         refused = await other.ask(request, 1, w.WatchStateResponse)
         assert refused.error_code == ErrorCode.INVALID_REQUEST
 
-    run(main)
 
-
-def test_an_older_client_that_prefers_the_active_controller_is_sent_to_any_broker() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_an_older_client_that_prefers_the_active_controller_is_sent_to_any_broker() -> None:
+    async with running_node() as node:
         client = await node.connect()
         revision = (await transact(client, put("a"))).revision
         request = w.WatchStateRequest(
@@ -207,15 +199,12 @@ def test_an_older_client_that_prefers_the_active_controller_is_sent_to_any_broke
             response = await client.ask(request, 2, w.WatchStateResponse)
             assert (response.error_code, len(response.events)) == expected
 
-    run(main)
 
-
-def test_large_reads_wait_for_each_other_while_small_ones_and_watches_go_on(
+async def test_large_reads_wait_for_each_other_while_small_ones_and_watches_go_on(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr("pegel_broker.addons.locks.pacing.LARGE_PER_SECOND", 1e-3)
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         client = await node.connect()
         made = [
             await transact(client, *(put(f"{n}/{i}", b"v" * i) for i in range(101)))
@@ -240,11 +229,9 @@ def test_large_reads_wait_for_each_other_while_small_ones_and_watches_go_on(
         rest = await watch(client, first.revision + 1, whole)
         assert (len(first.events), len(rest.events)) == (303, 202)
 
-    run(main)
 
-
-def test_a_range_is_as_wide_as_the_rights_of_the_client() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_range_is_as_wide_as_the_rights_of_the_client() -> None:
+    async with running_node(**RIGHTS) as node:
         admin, alice = await connected(node, "admin"), await connected(node, "alice")
         lock = queue_key(LOCKS, "mine", 1)
         assert not (await transact(admin, put("a"), put("b"), put("mine"), put(lock))).error_code
@@ -276,11 +263,9 @@ def test_a_range_is_as_wide_as_the_rights_of_the_client() -> None:
         assert [(one.session_id, one.keys) for one in listed] == [(own, ["mine"])]
         assert len((await session(admin, SessionRequestKind.LIST)).sessions) == 2
 
-    run(main, **RIGHTS)
 
-
-def test_the_id_of_a_request_means_nothing_to_other_users_and_requests() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_id_of_a_request_means_nothing_to_other_users_and_requests() -> None:
+    async with running_node(**RIGHTS) as node:
         admin, alice = await connected(node, "admin"), await connected(node, "alice")
         await allow(admin, Right(Operation.WRITE, Resource.TRANSACTIONAL_ID, "mine"))
         theirs = await transact(admin, put("a"), request_id=b"1")
@@ -299,11 +284,9 @@ def test_the_id_of_a_request_means_nothing_to_other_users_and_requests() -> None
         too_long = await transact(alice, put("mine"), request_id=bytes(65))
         assert too_long.error_code == ErrorCode.INVALID_REQUEST
 
-    run(main, **RIGHTS)
 
-
-def test_who_lowers_the_feature_ends_it_also_for_those_who_wait() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_who_lowers_the_feature_ends_it_also_for_those_who_wait() -> None:
+    async with running_node() as node:
         client, other = await node.connect(), await node.connect()
         revision = (await transact(client, put("a"))).revision
         waiting = asyncio.create_task(watch(client, revision + 1, w.StateRange(key="a")))
@@ -319,11 +302,9 @@ def test_who_lowers_the_feature_ends_it_also_for_those_who_wait() -> None:
         assert refused.error_code == ErrorCode.UNSUPPORTED_VERSION
         assert "`pegel cluster features upgrade state.version`" in refused.error_message
 
-    run(main)
 
-
-def test_replicas_and_coordinators_are_not_bothered_with_shared_state() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_replicas_and_coordinators_are_not_bothered_with_shared_state() -> None:
+    async with running_node() as node:
         client, broker = await node.connect(), node.node.broker
         assert broker is not None
         await transact(client, get("a"))
@@ -334,5 +315,3 @@ def test_replicas_and_coordinators_are_not_bothered_with_shared_state() -> None:
             await transact(client, put("a", session_id=await opened(client)))
             assert (await transact(client, get("a"))).results[0].count == 1
         assert (replicas.call_count, groups.call_count) == (0, 0)
-
-    run(main)

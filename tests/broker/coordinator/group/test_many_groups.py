@@ -44,37 +44,31 @@ def _restored(shard: GroupShard) -> int:
 
 
 @pytest.mark.parametrize("count", [35, 350])
-def test_groups_are_restored_and_given_up_in_steps(count: int) -> None:
-    async def main() -> None:
-        counters = GroupCounters()
-        runtime = _loading(count, counters)
-        shard, before = runtime.machine(0), 0
-        while runtime.check(0) is not ErrorCode.NONE:
-            await asyncio.sleep(0)
-            assert _restored(shard) - before <= STEP
-            before = _restored(shard)
-        assert before == counters.groups_by_state["Empty"] == count
-        runtime.unload(0)
-        while shard.groups:
-            assert 0 < before - len(shard.groups) <= STEP
-            before = len(shard.groups)
-            await asyncio.sleep(0)
-        assert not any(counters.groups_by_state.values())
-
-    asyncio.run(main())
+async def test_groups_are_restored_and_given_up_in_steps(count: int) -> None:
+    counters = GroupCounters()
+    runtime = _loading(count, counters)
+    shard, before = runtime.machine(0), 0
+    while runtime.check(0) is not ErrorCode.NONE:
+        await asyncio.sleep(0)
+        assert _restored(shard) - before <= STEP
+        before = _restored(shard)
+    assert before == counters.groups_by_state["Empty"] == count
+    runtime.unload(0)
+    while shard.groups:
+        assert 0 < before - len(shard.groups) <= STEP
+        before = len(shard.groups)
+        await asyncio.sleep(0)
+    assert not any(counters.groups_by_state.values())
 
 
-def test_a_partition_that_moves_on_while_it_is_restored_leaves_no_group_counted() -> None:
-    async def main() -> None:
-        counters = GroupCounters()
-        runtime = _loading(100, counters)
-        shard = runtime.machine(0)
-        while not _restored(shard):
-            await asyncio.sleep(0)
-        assert runtime.check(0) is ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
-        runtime.unload(0)
-        while shard.groups:
-            await asyncio.sleep(0)
-        assert not any(counters.groups_by_state.values())
-
-    asyncio.run(main())
+async def test_a_partition_that_moves_on_while_it_is_restored_leaves_no_group_counted() -> None:
+    counters = GroupCounters()
+    runtime = _loading(100, counters)
+    shard = runtime.machine(0)
+    while not _restored(shard):
+        await asyncio.sleep(0)
+    assert runtime.check(0) is ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+    runtime.unload(0)
+    while shard.groups:
+        await asyncio.sleep(0)
+    assert not any(counters.groups_by_state.values())

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from uuid import UUID
 
 import pytest
@@ -67,7 +66,7 @@ class Loaded(History):
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_transactions_survive_compaction(seed: int) -> None:
+async def test_transactions_survive_compaction(seed: int) -> None:
     history = Loaded(seed)
-    asyncio.run(history.run(80))
+    await history.run(80)
     assert history.times == 9

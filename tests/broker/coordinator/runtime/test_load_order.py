@@ -20,17 +20,14 @@ async def waiting_behind_a_turn(order, records_left, log):
     return tasks
 
 
-def test_the_shortest_load_goes_first_and_alone():
-    async def main():
-        order, log = LoadOrder(), []
-        async with order.turn(5):
-            tasks = await waiting_behind_a_turn(order, [900, 3, 40], log)
-            assert log == []
-        await asyncio.gather(*tasks)
-        return log
-
+async def test_the_shortest_load_goes_first_and_alone():
     expected = [(what, left) for left in (3, 40, 900) for what in ("begins", "ends")]
-    assert asyncio.run(main()) == expected
+    order, log = LoadOrder(), []
+    async with order.turn(5):
+        tasks = await waiting_behind_a_turn(order, [900, 3, 40], log)
+        assert log == []
+    await asyncio.gather(*tasks)
+    assert log == expected
 
 
 @pytest.mark.parametrize("has_its_turn", [False, True])
@@ -49,11 +46,8 @@ def test_a_coordinator_that_is_unloaded_does_not_hold_up_the_others(has_its_turn
     assert asyncio.run(main()) == [("begins", 2), ("ends", 2)]
 
 
-def test_other_work_gets_a_turn_even_if_a_chunk_has_less_than_a_slice():
-    async def main():
-        other = asyncio.create_task(asyncio.Event().wait())
-        other.cancel()
-        await replay_batches(object(), [])
-        return other.done()
-
-    assert asyncio.run(main())
+async def test_other_work_gets_a_turn_even_if_a_chunk_has_less_than_a_slice():
+    other = asyncio.create_task(asyncio.Event().wait())
+    other.cancel()
+    await replay_batches(object(), [])
+    assert other.done()

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 from random import Random
 from typing import Any
 
@@ -155,15 +156,13 @@ async def until(condition: Callable[[], bool]) -> None:
             await asyncio.sleep(0)
 
 
-def run(main: Callable[[Runtime], Coroutine[None, None, None]], **options: Any) -> None:
-    async def body() -> None:
-        runtime = CoordinatorRuntime("topic", LoopClock(), lambda _: Diary(), **options)
-        try:
-            await main(runtime)
-        finally:
-            await runtime.close()
-
-    asyncio.run(body())
+@asynccontextmanager
+async def running_runtime(**options: Any) -> AsyncIterator[Runtime]:
+    runtime = CoordinatorRuntime("topic", LoopClock(), lambda _: Diary(), **options)
+    try:
+        yield runtime
+    finally:
+        await runtime.close()
 
 
 async def loaded(runtime: Runtime, log: FakeLog) -> Diary:
@@ -174,13 +173,13 @@ async def loaded(runtime: Runtime, log: FakeLog) -> Diary:
 
 
 @pytest.mark.parametrize("is_unloaded", [False, True])
-def test_many_committed_records_are_replayed_in_several_turns(
+async def test_many_committed_records_are_replayed_in_several_turns(
     is_unloaded: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Such as the tombstones of a group with thousands of offsets."""
     monkeypatch.setattr(runtime_module, "REPLAYED_AT_ONCE", 2)
 
-    async def main(runtime: Runtime) -> None:
+    async with running_runtime() as runtime:
         diary = await loaded(runtime, log := FakeLog())
         *_, last = [write(runtime, value, value) for value in (b"a", b"b", b"c")]
         log.commit()
@@ -191,11 +190,9 @@ def test_many_committed_records_are_replayed_in_several_turns(
         all_values = [b"a", b"a", b"b", b"b", b"c", b"c"]
         assert await last == (ErrorCode.NOT_COORDINATOR if is_unloaded else all_values)
 
-    run(main)
 
-
-def test_a_coordinator_serves_requests_once_its_log_is_committed_and_replayed() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_coordinator_serves_requests_once_its_log_is_committed_and_replayed() -> None:
+    async with running_runtime() as runtime:
         log = FakeLog([batch(b"1", b"2"), batch(b"3")])
         log.held = asyncio.Event()
         assert runtime.check(PARTITION) is ErrorCode.NOT_COORDINATOR
@@ -215,8 +212,6 @@ def test_a_coordinator_serves_requests_once_its_log_is_committed_and_replayed() 
         await until(lambda: runtime.check(PARTITION) is ErrorCode.NONE)
         assert runtime.machine(PARTITION).replayed == [b"1", b"2", b"3"]
 
-    run(main)
-
 
 class WholeLog(FakeLog):
     """The whole log is read at once."""
@@ -225,7 +220,7 @@ class WholeLog(FakeLog):
         return [memoryview(batch) for _, batch in self._batches], self.end_offset
 
 
-def test_replaying_thousands_of_commits_does_not_block_the_event_loop(
+async def test_replaying_thousands_of_commits_does_not_block_the_event_loop(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """A broker that sends no heartbeats for seconds is fenced, and the next one has to replay
@@ -245,30 +240,26 @@ def test_replaying_thousands_of_commits_does_not_block_the_event_loop(
             since_others = 0
             await asyncio.sleep(0)
 
-    async def main(runtime: Runtime) -> None:
+    monkeypatch.setattr(Stretch, "add", counted)
+    async with running_runtime() as runtime:
         working = asyncio.create_task(others())
         diary = await loaded(runtime, WholeLog([batch(b"%d" % n) for n in range(1000)]))
         working.cancel()
         assert diary.replayed == [b"%d" % n for n in range(1000)]
-
-    monkeypatch.setattr(Stretch, "add", counted)
-    run(main)
     assert longest == DECODE_SLICE
 
 
-def test_only_the_last_record_of_a_key_is_replayed() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_only_the_last_record_of_a_key_is_replayed() -> None:
+    async with running_runtime() as runtime:
         keys = [b"a", b"b", b"a", b"c", b"b"]
         batches = [
             encode_batch([b"%d" % n], keys=[key], timestamps=1) for n, key in enumerate(keys)
         ]
         assert (await loaded(runtime, WholeLog(batches))).replayed == [b"2", b"3", b"4"]
 
-    run(main)
 
-
-def test_a_write_is_replayed_and_answered_once_it_is_committed() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_write_is_replayed_and_answered_once_it_is_committed() -> None:
+    async with running_runtime() as runtime:
         log = FakeLog([batch(b"old")])
         machine = await loaded(runtime, log)
         first, second = write(runtime, b"a", b"b"), write(runtime, b"c")
@@ -278,8 +269,6 @@ def test_a_write_is_replayed_and_answered_once_it_is_committed() -> None:
         assert not second.done()
         log.commit()
         assert second.result() == [b"old", b"a", b"b", b"c"]
-
-    run(main)
 
 
 @pytest.mark.parametrize(
@@ -291,21 +280,19 @@ def test_a_write_is_replayed_and_answered_once_it_is_committed() -> None:
         (ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.MESSAGE_TOO_LARGE),  # for the machine to say
     ],
 )
-def test_a_rejected_write_is_reported_with_a_coordinator_error(
+async def test_a_rejected_write_is_reported_with_a_coordinator_error(
     refused: ErrorCode, told: ErrorCode
 ) -> None:
-    async def main(runtime: Runtime) -> None:
+    async with running_runtime() as runtime:
         log = FakeLog()
         machine = await loaded(runtime, log)
         log.refuse = refused
         assert write(runtime, b"a").result() is told
         assert machine.replayed == []
 
-    run(main)
 
-
-def test_a_large_write_is_compressed() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_large_write_is_compressed() -> None:
+    async with running_runtime() as runtime:
         log = FakeLog()
         machine = await loaded(runtime, log)
         log.max_bytes = 1_000
@@ -319,23 +306,18 @@ def test_a_large_write_is_compressed() -> None:
         runtime.unload(PARTITION)
         assert (await loaded(runtime, log)).replayed == [b"a"]  # the last one with their key
 
-    run(main)
 
-
-def test_what_the_next_coordinator_could_not_decompress_is_not_written() -> None:
+async def test_what_the_next_coordinator_could_not_decompress_is_not_written() -> None:
     """A client can ask for it: each offset in a transaction repeats the name of its group."""
-
-    async def main(runtime: Runtime) -> None:
+    async with running_runtime() as runtime:
         log = FakeLog()
         await loaded(runtime, log)
         assert write(runtime, bytes(40 << 20)).result() is ErrorCode.MESSAGE_TOO_LARGE
         assert not log.end_offset
 
-    run(main)
 
-
-def test_a_write_that_times_out_still_counts_once_it_is_committed() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_write_that_times_out_still_counts_once_it_is_committed() -> None:
+    async with running_runtime(commit_timeout=0.02) as runtime:
         log = FakeLog()
         machine = await loaded(runtime, log)
         late, next_one = write(runtime, b"late"), write(runtime, b"next")
@@ -349,11 +331,9 @@ def test_a_write_that_times_out_still_counts_once_it_is_committed() -> None:
         log.commit()
         assert in_time.result() == [b"late", b"next", b"in time"]
 
-    run(main, commit_timeout=0.02)
 
-
-def test_waiting_requests_are_answered_when_the_partition_moves() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_waiting_requests_are_answered_when_the_partition_moves() -> None:
+    async with running_runtime() as runtime:
         log = FakeLog()
         machine = await loaded(runtime, log)
         waiting: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
@@ -366,11 +346,9 @@ def test_waiting_requests_are_answered_when_the_partition_moves() -> None:
         log.commit()  # nobody waits for the response
         assert machine.replayed == []
 
-    run(main)
 
-
-def test_a_partition_can_move_away_and_back_while_it_is_loaded() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_partition_can_move_away_and_back_while_it_is_loaded() -> None:
+    async with running_runtime() as runtime:
         log = FakeLog([batch(b"1")])
         runtime.load(PARTITION, log)
         await asyncio.sleep(0)
@@ -379,11 +357,9 @@ def test_a_partition_can_move_away_and_back_while_it_is_loaded() -> None:
         again = FakeLog([batch(b"1"), batch(b"2")])
         assert (await loaded(runtime, again)).replayed == [b"1", b"2"]
 
-    run(main)
 
-
-def test_nothing_is_answered_without_a_lease() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_nothing_is_answered_without_a_lease() -> None:
+    async with running_runtime() as runtime:
         log = FakeLog()
         await loaded(runtime, log)
         log.may_serve = log.may_act = False
@@ -391,11 +367,9 @@ def test_nothing_is_answered_without_a_lease() -> None:
         log.may_serve = log.may_act = True
         assert runtime.check(PARTITION) is ErrorCode.NONE
 
-    run(main)
 
-
-def test_a_deadline_that_passes_without_a_lease_causes_no_busy_loop() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_deadline_that_passes_without_a_lease_causes_no_busy_loop() -> None:
+    async with running_runtime() as runtime:
         log = FakeLog()
         machine = await loaded(runtime, log)
         log.may_serve = log.may_act = False
@@ -413,11 +387,9 @@ def test_a_deadline_that_passes_without_a_lease_causes_no_busy_loop() -> None:
             await asyncio.sleep(0)
         assert 0 < looked < 10  # not once in each iteration of the event loop
 
-    run(main)
 
-
-def test_an_unreadable_record_prevents_loading() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_an_unreadable_record_prevents_loading() -> None:
+    async with running_runtime() as runtime:
         log = FakeLog([batch(b"1"), batch(b"broken"), batch(b"3")])
         runtime.load(PARTITION, log)
         log.commit()
@@ -427,13 +399,10 @@ def test_an_unreadable_record_prevents_loading() -> None:
         assert "not a page" in replica.failed
         assert runtime.check(PARTITION) is ErrorCode.NOT_COORDINATOR
 
-    run(main)
 
-
-def test_waiting_writes_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_waiting_writes_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(runtime_module, "MAX_PENDING_WRITES", 3)
-
-    async def main(runtime: Runtime) -> None:
+    async with running_runtime() as runtime:
         log = FakeLog()
         await loaded(runtime, log)
         handles = [write(runtime, b"%d" % n) for n in range(4)]
@@ -441,11 +410,9 @@ def test_waiting_writes_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
         log.commit()
         assert handles[2].result() == [b"0", b"1", b"2"]
 
-    run(main)
 
-
-def test_timers_run_when_they_are_due() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_timers_run_when_they_are_due() -> None:
+    async with running_runtime() as runtime:
         log = FakeLog()
         machine = await loaded(runtime, log)
         waiting: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
@@ -460,11 +427,9 @@ def test_timers_run_when_they_are_due() -> None:
         assert asyncio.get_running_loop().time() >= due
         assert machine.on_time_calls == 1
 
-    run(main)
 
-
-def test_timers_of_many_partitions_run_in_turns_the_earliest_first() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_timers_of_many_partitions_run_in_turns_the_earliest_first() -> None:
+    async with running_runtime() as runtime:
         count = 2 * runtime_module.TIMERS_AT_ONCE
         for partition in range(count):
             runtime.load(partition, FakeLog())
@@ -476,18 +441,14 @@ def test_timers_of_many_partitions_run_in_turns_the_earliest_first() -> None:
         assert [m.on_time_calls for m in machines] == [1] * (count // 2) + [0] * (count // 2)
         await until(lambda: all(machine.on_time_calls for machine in machines))
 
-    run(main)
 
-
-def test_transaction_markers_are_not_replayed_as_records() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_transaction_markers_are_not_replayed_as_records() -> None:
+    async with running_runtime() as runtime:
         marker = batch(b"marker")
         marker[22] |= 0x20
         marker[17:21] = _crc(marker).to_bytes(4, "big")
         log = FakeLog([batch(b"1"), marker, batch(b"2")])
         assert (await loaded(runtime, log)).replayed == [b"1", b"2"]
-
-    run(main)
 
 
 def _crc(data: bytearray) -> int:
@@ -520,19 +481,17 @@ class MarkedLog(WholeLog):
             self.on_marker(marker, self.end_offset)
 
 
-def in_ledgers(main: Callable[[Runtime], Coroutine[None, None, None]]) -> None:
-    async def body() -> None:
-        runtime: Runtime = CoordinatorRuntime("topic", LoopClock(), lambda _: Ledger())
-        try:
-            await main(runtime)
-        finally:
-            await runtime.close()
-
-    asyncio.run(body())
+@asynccontextmanager
+async def running_ledgers() -> AsyncIterator[Runtime]:
+    runtime: Runtime = CoordinatorRuntime("topic", LoopClock(), lambda _: Ledger())
+    try:
+        yield runtime
+    finally:
+        await runtime.close()
 
 
-def test_transactional_writes_and_their_marker_are_replayed_in_log_order() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_transactional_writes_and_their_marker_are_replayed_in_log_order() -> None:
+    async with running_ledgers() as runtime:
         log = MarkedLog()
         ledger = await loaded(runtime, log)
 
@@ -552,11 +511,9 @@ def test_transactional_writes_and_their_marker_are_replayed_in_log_order() -> No
         assert header.is_transactional
         assert (header.producer_id, header.producer_epoch, header.base_sequence) == (5, 3, -1)
 
-    in_ledgers(main)
 
-
-def test_a_marker_that_arrives_during_loading_is_replayed_once() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_marker_that_arrives_during_loading_is_replayed_once() -> None:
+    async with running_ledgers() as runtime:
         log = MarkedLog(
             [encode_batch([b"a"], keys=[b"k"], timestamps=1, producer_id=5, transactional=True)]
         )
@@ -578,8 +535,6 @@ def test_a_marker_that_arrives_during_loading_is_replayed_once() -> None:
         assert await asyncio.wait_for(_settled(runtime, log), TIMEOUT) is ErrorCode.NONE
         assert ledger.replayed == [b"5+", b"a", b"6-"]
 
-    in_ledgers(main)
-
 
 async def _settled(runtime: Runtime, log: FakeLog) -> ErrorCode:
     settled = asyncio.create_task(runtime.settle(PARTITION))
@@ -588,8 +543,8 @@ async def _settled(runtime: Runtime, log: FakeLog) -> ErrorCode:
     return await settled
 
 
-def test_a_marker_emptied_by_compaction_still_ends_its_transaction() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_marker_emptied_by_compaction_still_ends_its_transaction() -> None:
+    async with running_ledgers() as runtime:
         opened = encode_batch([b"a"], keys=[b"k"], timestamps=1, producer_id=5, transactional=True)
         marker = encode_marker(EndMarker(5, 0, True, 0), 1)
         header = read_header(marker)
@@ -600,5 +555,3 @@ def test_a_marker_emptied_by_compaction_still_ends_its_transaction() -> None:
         log._batches = [(0, opened), (1, marker)]
         log.end_offset = log.epoch_start_offset = 2
         assert (await loaded(runtime, log)).replayed == [b"5-"]
-
-    in_ledgers(main)

@@ -14,7 +14,7 @@ from tests.broker.coordinator.runtime.test_runtime import (
     Runtime,
     batch,
     loaded,
-    run,
+    running_runtime,
     until,
 )
 
@@ -67,8 +67,8 @@ async def standing_by(runtime: Runtime, log: FollowedLog) -> FollowedLog:
 
 
 @pytest.mark.parametrize("count", [20, 200])
-def test_a_new_coordinator_replays_only_what_its_standby_has_not(count: int) -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_new_coordinator_replays_only_what_its_standby_has_not(count: int) -> None:
+    async with running_runtime() as runtime:
         values = [b"%d" % number for number in range(count)]
         log = await standing_by(runtime, FollowedLog(*values))
         assert runtime.check(PARTITION) is ErrorCode.NOT_COORDINATOR
@@ -77,31 +77,25 @@ def test_a_new_coordinator_replays_only_what_its_standby_has_not(count: int) -> 
         assert (await loaded(runtime, log)).replayed == [*values, b"last"]
         assert log.reads == 1
 
-    run(main)
 
-
-def test_a_standby_replays_only_what_is_committed() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_standby_replays_only_what_is_committed() -> None:
+    async with running_runtime() as runtime:
         log = FollowedLog(b"a", b"b")
         log.commit(1)
         await standing_by(runtime, log)
         assert log.reads == 1
 
-    run(main)
-
 
 @pytest.mark.parametrize("others", [(), (b"x",), (b"x", b"y", b"z")])
-def test_a_standby_forgets_records_that_were_truncated(others: tuple[bytes, ...]) -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_standby_forgets_records_that_were_truncated(others: tuple[bytes, ...]) -> None:
+    async with running_runtime() as runtime:
         log = await standing_by(runtime, FollowedLog(b"a", b"lost"))
         log.replace_from(1, *others)
         assert (await loaded(runtime, log)).replayed == [b"a", *others]
 
-    run(main)
 
-
-def test_a_standby_notices_a_truncation_during_its_read() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_standby_notices_a_truncation_during_its_read() -> None:
+    async with running_runtime() as runtime:
         log = await standing_by(runtime, FollowedLog(b"a", b"lost"))
         log.held = asyncio.Event()
         log.add(b"lost too")
@@ -110,32 +104,26 @@ def test_a_standby_notices_a_truncation_during_its_read() -> None:
         log.held.set()
         assert (await loaded(runtime, log)).replayed == [b"a", b"x", b"y"]
 
-    run(main)
 
-
-def test_a_standby_starts_over_if_records_were_deleted_before_it_read_them() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_standby_starts_over_if_records_were_deleted_before_it_read_them() -> None:
+    async with running_runtime() as runtime:
         log = await standing_by(runtime, FollowedLog(b"a"))
         log.add(b"tombstone")
         log.add(b"b")
         log.start_offset = 2
         assert (await loaded(runtime, log)).replayed == [b"b"]
 
-    run(main)
 
-
-def test_a_standby_starts_over_if_compaction_has_overtaken_it() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_standby_starts_over_if_compaction_has_overtaken_it() -> None:
+    async with running_runtime() as runtime:
         log = await standing_by(runtime, FollowedLog(b"deleted", b"b"))
         del log._batches[0]
         log.has_lost_tombstones = True
         assert (await loaded(runtime, log)).replayed == [b"b"]
 
-    run(main)
 
-
-def test_a_former_coordinator_stands_by_again() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_a_former_coordinator_stands_by_again() -> None:
+    async with running_runtime() as runtime:
         log = await standing_by(runtime, FollowedLog(b"a"))
         (await loaded(runtime, log)).replayed.append(b"ahead of the log")
         runtime.unload(PARTITION)
@@ -145,15 +133,12 @@ def test_a_former_coordinator_stands_by_again() -> None:
         assert (await loaded(runtime, log)).replayed == [b"a"]
         assert log.reads == 0
 
-    run(main)
 
-
-def test_a_standby_counts_as_loading_until_it_has_caught_up(
+async def test_a_standby_counts_as_loading_until_it_has_caught_up(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(standby, "FEW_RECORDS", 1)
-
-    async def main(runtime: Runtime) -> None:
+    async with running_runtime() as runtime:
         short, long = FollowedLog(b"a"), FollowedLog(b"a", b"b")
         runtime.standbys.add(0, short)
         runtime.standbys.add(1, long)
@@ -161,13 +146,10 @@ def test_a_standby_counts_as_loading_until_it_has_caught_up(
         await until(lambda: long.rounds > 0)
         assert runtime.standbys.loading() == []
 
-    run(main)
 
-
-def test_a_standby_that_has_given_up_counts_as_loading_until_it_succeeds() -> None:
+async def test_a_standby_that_has_given_up_counts_as_loading_until_it_succeeds() -> None:
     """Otherwise the controller would elect it, although other replicas are ready."""
-
-    async def main(runtime: Runtime) -> None:
+    async with running_runtime() as runtime:
         log = FollowedLog(b"a", b"broken")
         failed = runtime.standbys.add(PARTITION, log)
         await until(lambda: failed.retry_at is not None)
@@ -177,11 +159,9 @@ def test_a_standby_that_has_given_up_counts_as_loading_until_it_succeeds() -> No
         await until(lambda: log.rounds > 0)
         assert runtime.standbys.loading() == []
 
-    run(main)
 
-
-def test_partitions_that_will_move_here_are_replayed_first() -> None:
-    async def main(runtime: Runtime) -> None:
+async def test_partitions_that_will_move_here_are_replayed_first() -> None:
+    async with running_runtime() as runtime:
         other, preferred = FollowedLog(b"a"), FollowedLog(b"a")
         other.held = asyncio.Event()
         runtime.standbys.add(0, other)
@@ -189,18 +169,14 @@ def test_partitions_that_will_move_here_are_replayed_first() -> None:
         await until(lambda: other.reads > 0)
         assert preferred.reads == 1
 
-    run(main)
 
-
-def test_a_log_that_cannot_be_replayed_is_not_read_again_and_again(
+async def test_a_log_that_cannot_be_replayed_is_not_read_again_and_again(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    async def main(runtime: Runtime) -> None:
+    async with running_runtime() as runtime:
         broken, other = FollowedLog(b"a", b"broken"), FollowedLog(b"a")
         runtime.standbys.add(0, broken)
         await standing_by(runtime, other)
         await until(lambda: other.rounds > 3)
         assert broken.reads == 2
-
-    run(main)
     assert "cannot replay topic-0 as a standby coordinator: not a page" in caplog.text

@@ -13,7 +13,7 @@ import pytest
 
 import pegel
 from dev.support.certificates import ALICE, AUTHORITY, NODE, STRANGER
-from dev.support.node import NodeUnderTest, run, running_node
+from dev.support.node import NodeUnderTest, running_node
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.node.errors import NodeError
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
@@ -43,8 +43,12 @@ def basic(text: str) -> str:
     return "Basic " + base64.b64encode(text.encode()).decode()
 
 
-def test_users_of_the_cluster_can_log_in_and_probes_need_not() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_users_of_the_cluster_can_log_in_and_probes_need_not() -> None:
+    async with running_node(
+        users="alice:secret",
+        http_authentication="basic",
+        connection_failed_authentication_delay_ms=0,
+    ) as node:
         assert await status(node, "/readyz") == await status(node, "/healthz") == 200
         for path in ("/", "/metrics", "/v1/groups"):
             assert await status(node, path) == 401
@@ -59,16 +63,15 @@ def test_users_of_the_cluster_can_log_in_and_probes_need_not() -> None:
         await node.node.channel.call("alter_credentials", AlterCredentialsRequest(gone), 10.0)
         assert await status(node, "/", basic("alice:secret")) == 401, "at once"
 
-    run(
-        main,
-        users="alice:secret",
-        http_authentication="basic",
-        connection_failed_authentication_delay_ms=0,
-    )
 
+async def test_certificates_and_tokens() -> None:
+    async with running_node(
+        certificate=NODE,
+        http_authentication="bearer,certificate",
+        http_tokens_file="/tokens",
+        files={"/tokens": "prometheus:t0ken\n"},
+    ) as node:
 
-def test_certificates_and_tokens() -> None:
-    async def main(node: NodeUnderTest) -> None:
         def context(certificate: str | None = None) -> ssl.SSLContext:
             made = ssl.create_default_context(cafile=AUTHORITY)
             if certificate is not None:
@@ -83,22 +86,11 @@ def test_certificates_and_tokens() -> None:
         with pytest.raises(OSError):  # noqa: PT011 (by an authority that nobody here knows)
             await status(node, "/metrics", context=context(STRANGER))
 
-    run(
-        main,
-        certificate=NODE,
-        http_authentication="bearer,certificate",
-        http_tokens_file="/tokens",
-        files={"/tokens": "prometheus:t0ken\n"},
-    )
 
-
-def test_a_missing_token_file_stops_the_node() -> None:
-    async def main() -> None:
-        with pytest.raises(NodeError, match=r"http\.tokens\.file: /none cannot be read"):
-            async with running_node(http_authentication="bearer", http_tokens_file="/none"):
-                pass
-
-    asyncio.run(main())
+async def test_a_missing_token_file_stops_the_node() -> None:
+    with pytest.raises(NodeError, match=r"http\.tokens\.file: /none cannot be read"):
+        async with running_node(http_authentication="bearer", http_tokens_file="/none"):
+            pass
 
 
 @pytest.mark.parametrize(
@@ -121,8 +113,13 @@ def test_settings_that_admit_nobody_or_everybody_are_rejected(
         NodeConfig(1, str(tmp_path), {1: ("127.0.0.1", 9093)}, settings=settings)
 
 
-def test_with_acls_visitors_need_rights() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_with_acls_visitors_need_rights() -> None:
+    async with running_node(
+        users="admin:s\nalice:s",
+        http_authentication="basic",
+        super_users="User:admin",
+        authorizer_class_name=STANDARD_AUTHORIZER,
+    ) as node:
         assert await status(node, "/metrics", basic("admin:s")) == 200
         assert await status(node, "/metrics", basic("alice:s")) == 403
         assert await status(node, "/readyz") == 200
@@ -131,11 +128,3 @@ def test_with_acls_visitors_need_rights() -> None:
         async with pegel.AsyncClient(f"{host}:{port}", credentials=credentials) as client:
             await client.admin.allow("alice", "describe", cluster=True)
         assert await status(node, "/metrics", basic("alice:s")) == 200
-
-    run(
-        main,
-        users="admin:s\nalice:s",
-        http_authentication="basic",
-        super_users="User:admin",
-        authorizer_class_name=STANDARD_AUTHORIZER,
-    )

@@ -13,7 +13,7 @@ from urllib.parse import urljoin
 
 import pytest
 
-from dev.support.node import NodeUnderTest, produce, records, run
+from dev.support.node import NodeUnderTest, produce, records, running_node
 from pegel_broker.node.http_part import HttpPart
 from pegel_controller.metadata import MetadataImage
 from pegel_tools.addons.page import live
@@ -75,8 +75,8 @@ def _has_risen(changes: Any) -> bool:
     return bool(partitions) and partitions[0][5:8] == [0, 2, [2]]
 
 
-def test_browsers_get_the_page_and_programs_get_json() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_browsers_get_the_page_and_programs_get_json() -> None:
+    async with running_node(pages=True) as node:
         head, page = await ask(node, "/", "accept: text/html,*/*\r\n")
         assert b"<!doctype html>" in page
         assert "default-src 'none'" in head
@@ -92,11 +92,9 @@ def test_browsers_get_the_page_and_programs_get_json() -> None:
         head, _ = await ask(node, "/page/../../secret")
         assert " 404 " in head.splitlines()[0] + " "
 
-    run(main, pages=True)
 
-
-def test_all_visitors_see_the_water_rise_and_nothing_is_read_without_visitors() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_all_visitors_see_the_water_rise_and_nothing_is_read_without_visitors() -> None:
+    async with running_node(pages=True) as node:
         await node.create("t")
         page = node.node.part(HttpPart).page
         assert page is not None
@@ -116,13 +114,10 @@ def test_all_visitors_see_the_water_rise_and_nothing_is_read_without_visitors() 
             while page.loaded.live.viewers or page.loaded.live.is_looking:
                 await asyncio.sleep(0.01)
 
-    run(main, pages=True)
 
-
-def test_all_tabs_share_one_source_of_events(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_all_tabs_share_one_source_of_events(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(live, "_KEPT_SECONDS", 600.0)  # no tab is too late for the changes
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(pages=True) as node:
         await node.create("t")
         page = node.node.part(HttpPart).page
         assert page is not None
@@ -149,20 +144,16 @@ def test_all_tabs_share_one_source_of_events(monkeypatch: pytest.MonkeyPatch) ->
         assert "view" in (await poll(1))["updates"][0], "that was too long ago"
         assert page.loaded.live.is_watched
 
-    run(main, pages=True)
 
-
-def test_groups_are_visible_to_authorized_users() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_groups_are_visible_to_authorized_users() -> None:
+    async with running_node(pages=True, page_access="look") as node:
         head, told = await ask(node, "/v1/groups")
         assert " 403" in head
         assert "page.access" in json.loads(told)["error"]
 
-    run(main, pages=True, page_access="look")
 
-
-def test_permissions_of_visitors() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_permissions_of_visitors() -> None:
+    async with running_node(pages=True) as node:
         await node.create("t")
         head, told = await ask(node, "/page/api/explain?topic=t&partition=0")
         assert "broker 1 leads t-0" in json.loads(told)["why"]
@@ -183,29 +174,22 @@ def test_permissions_of_visitors() -> None:
         head, _ = await ask(node, "/page/api/about", OWN + "content-length: 3000000\r\n")
         assert " 413" in head
 
-    run(main, pages=True)
 
-
-def test_without_access_there_is_no_page() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_without_access_there_is_no_page() -> None:
+    async with running_node(pages=True, page_access="none") as node:
         assert json.loads((await ask(node, "/", "accept: text/html\r\n"))[1])["node_id"] == 1
         assert " 404" in (await ask(node, "/page/"))[0]
 
-    run(main, pages=True, page_access="none")
 
-
-def test_a_node_without_known_brokers_shows_no_other_cluster(
+async def test_a_node_without_known_brokers_shows_no_other_cluster(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """It must not connect to whatever listens on localhost:9092."""
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(pages=True) as node:
         monkeypatch.setattr("pegel_broker.addons.page.routes._image", lambda _: MetadataImage())
         head, told = await ask(node, "/page/api/health")
         assert " 502" in head
         assert "yet to hear of a broker" in json.loads(told)["error"]
-
-    run(main, pages=True)
 
 
 @pytest.mark.process

@@ -14,7 +14,7 @@ import pytest
 
 from dev.support.certificates import NODE
 from dev.support.disk_queue import LoopDiskQueues
-from dev.support.node import NodeUnderTest, produce, records, run
+from dev.support.node import NodeUnderTest, produce, records, running_node
 from dev.support.schema_registry import schema_registry
 from pegel import AsyncClient, Plain
 from pegel.metrics.access import Access
@@ -48,8 +48,8 @@ def _places(page: Any) -> list[tuple[int, int]]:
     return [(r["partition"], r["offset"]) for r in page["records"]]
 
 
-def test_records_are_paged_in_both_directions_without_duplicates() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_records_are_paged_in_both_directions_without_duplicates() -> None:
+    async with running_node(pages=True) as node:
         await node.create("t", partitions=2)
         client = await node.connect()
         for partition in (0, 1):
@@ -82,21 +82,17 @@ def test_records_are_paged_in_both_directions_without_duplicates() -> None:
         assert page["scanned"] == 60
         assert (await get(node, "records", topic="t", at="now"))["records"] == []
 
-    run(main, pages=True)
-
 
 @pytest.mark.skipif(not Path("/proc/net/if_inet6").exists(), reason="needs IPv6 on Linux")
-def test_the_page_of_a_broker_with_an_ipv6_address() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_page_of_a_broker_with_an_ipv6_address() -> None:
+    async with running_node(pages=True, host="::1") as node:
         assert node.node.addresses.client is not None
         assert node.node.addresses.client[0] == "::1"
         assert "problems" in await get(node, "health")
 
-    run(main, pages=True, host="::1")
 
-
-def test_a_search_reports_progress_and_misses_nothing() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_search_reports_progress_and_misses_nothing() -> None:
+    async with running_node(pages=True) as node:
         await node.create("t", partitions=2)
         async with _client(node) as client:
             values = [b'{"n":%d,"who":{"id":"%d"}}' % (n, n % 1_000) for n in range(60_000)]
@@ -120,11 +116,9 @@ def test_a_search_reports_progress_and_misses_nothing() -> None:
                 assert (seen, read) == (count, 60_001)
         assert "PATH=VALUE" in (await get(node, "records", topic="t", field="n"))["error"]
 
-    run(main, pages=True)
 
-
-def test_a_long_value_can_be_downloaded() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_long_value_can_be_downloaded() -> None:
+    async with running_node(pages=True) as node:
         await node.create("t")
         async with _client(node) as client:
             await client.send("t", b"x" * 100_000)
@@ -136,11 +130,9 @@ def test_a_long_value_can_be_downloaded() -> None:
         head, _ = await ask(node, "/page/api/content?topic=t&partition=0&offset=1")
         assert " 400" in head
 
-    run(main, pages=True)
 
-
-def test_partitions_without_a_committed_offset_are_counted_and_reset_too() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_partitions_without_a_committed_offset_are_counted_and_reset_too() -> None:
+    async with running_node(pages=True) as node:
         await node.create("t", partitions=3)
         async with _client(node) as client:
             for partition in range(3):
@@ -161,13 +153,10 @@ def test_partitions_without_a_committed_offset_are_counted_and_reset_too() -> No
         ]
         assert (await get(node, "groups"))["groups"][0]["lag"] == 0
 
-    run(main, pages=True)
 
-
-def test_a_record_is_produced_and_shown_as_typed() -> None:
+async def test_a_record_is_produced_and_shown_as_typed() -> None:
     markup = "<script>alert(1)</script>"
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(pages=True) as node:
         await node.create("t")
         told = await post(node, "produce", topic="t", key="k", value=markup, headers=[["h", "1"]])
         assert (told["partition"], told["offset"]) == (0, 0)
@@ -188,15 +177,17 @@ def test_a_record_is_produced_and_shown_as_typed() -> None:
         )
         assert "missing" in (await post(node, "produce", topic="t"))["error"]
 
-    run(main, pages=True)
 
-
-def test_records_written_with_a_schema_registry_are_decoded() -> None:
+async def test_records_written_with_a_schema_registry_are_decoded() -> None:
     with schema_registry() as registry:
         data = avro(registry, ADDRESS, {"city": "Köln"})
         registry.proof = f"Basic {b64encode(b'pegel:a secret').decode()}"
 
-        async def main(node: NodeUnderTest) -> None:
+        settings = {
+            "schema_registry_url": registry.url,
+            "schema_registry_basic_auth_user_info": "pegel:a secret",
+        }
+        async with running_node(pages=True, **settings) as node:
             await node.create("t")
             async with _client(node) as client:
                 await client.send("t", data, key=b"\0\0\0\0\x09unknown")
@@ -212,19 +203,13 @@ def test_records_written_with_a_schema_registry_are_decoded() -> None:
             assert (record["key"]["schema"], record["key"]["kind"]) == (9, "hex")
             assert "no such schema" in record["key"]["remark"]
 
-        settings = {
-            "schema_registry_url": registry.url,
-            "schema_registry_basic_auth_user_info": "pegel:a secret",
-        }
-        run(main, pages=True, **settings)
 
-
-def test_a_search_fails_if_it_cannot_decode_what_it_searches() -> None:
+async def test_a_search_fails_if_it_cannot_decode_what_it_searches() -> None:
     with schema_registry() as registry:
         data = avro(registry, ADDRESS, {"city": "Bonn"})
         registry.is_away = True
 
-        async def main(node: NodeUnderTest) -> None:
+        async with running_node(pages=True, schema_registry_url=registry.url) as node:
             await node.create("t")
             async with _client(node) as client:
                 await client.send("t", data, key=b"k")
@@ -232,11 +217,9 @@ def test_a_search_fails_if_it_cannot_decode_what_it_searches() -> None:
             assert page["error"].startswith("not everything can be searched: ")
             assert _places(await get(node, "records", topic="t", key="k")) == [(0, 0)]
 
-        run(main, pages=True, schema_registry_url=registry.url)
 
-
-def test_records_of_internal_topics_are_not_decoded_with_schemas() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_records_of_internal_topics_are_not_decoded_with_schemas() -> None:
+    async with running_node(pages=True) as node:
         await node.create("t")
         async with _client(node) as client:
             await client.admin.alter_group_offsets("g", {("t", 0): 0})  # type: ignore[dict-item]
@@ -244,11 +227,9 @@ def test_records_of_internal_topics_are_not_decoded_with_schemas() -> None:
         assert found
         assert all("schema" not in record["key"] for record in found)
 
-    run(main, pages=True)
 
-
-def test_an_offset_reset_has_a_preview() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_an_offset_reset_has_a_preview() -> None:
+    async with running_node(pages=True) as node:
         await node.create("t")
         async with _client(node) as client:
             await client.send_many("t", [b"x"] * 10)
@@ -264,11 +245,10 @@ def test_an_offset_reset_has_a_preview() -> None:
         assert [g["group"] for g in (await get(node, "groups"))["groups"]] == ["g"]
         assert "no offsets" in (await post(node, "reset", group="other", to="latest"))["error"]
 
-    run(main, pages=True)
 
+async def test_changes_have_a_preview() -> None:
+    async with running_node(pages=True) as node:
 
-def test_changes_have_a_preview() -> None:
-    async def main(node: NodeUnderTest) -> None:
         async def change(what: str, **about: object) -> list[Any]:
             """Returns the preview, which is the same as the result."""
             planned, done = [await post(node, what, **about, execute=do) for do in (False, True)]
@@ -319,11 +299,9 @@ def test_changes_have_a_preview() -> None:
             ]
             assert "t" not in {topic.name for topic in await client.admin.list_topics()}
 
-    run(main, pages=True)
 
-
-def test_the_state_of_the_cluster() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_state_of_the_cluster() -> None:
+    async with running_node(pages=True) as node:
         await node.create("t")
         assert (await get(node, "health"))["health"] == "healthy"
         found = await get(node, "cluster")
@@ -333,32 +311,31 @@ def test_the_state_of_the_cluster() -> None:
         settings = (await get(node, "settings", topic="t"))["settings"]
         assert {s["name"]: s["about"] for s in settings}["retention.ms"].startswith("How long")
 
-    run(main, pages=True)
 
-
-def test_visitors_with_read_only_access_change_nothing() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_visitors_with_read_only_access_change_nothing() -> None:
+    async with running_node(pages=True, page_access="look") as node:
         await node.create("t")
         assert "page.access" in (await get(node, "records", topic="t"))["error"]
         assert "page.access" in (await post(node, "produce", topic="t", value="x"))["error"]
         assert (await get(node, "health"))["health"] == "healthy"
 
-    run(main, pages=True, page_access="look")
 
-
-def test_with_authentication_users_read_with_their_own_rights() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_with_authentication_users_read_with_their_own_rights() -> None:
+    async with running_node(users="alice:secret", http_authentication="basic") as node:
         shown = base64.b64encode(b"alice:secret").decode()
         headers = f"authorization: Basic {shown}\r\n"
         assert (await get(node, "groups", headers))["groups"] == []
         assert (await ask(node, "/page/api/groups"))[1] != b""
         assert " 401" in (await ask(node, "/page/api/groups"))[0]
 
-    run(main, users="alice:secret", http_authentication="basic")
 
-
-def test_reading_an_empty_topic_requires_read_rights() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_reading_an_empty_topic_requires_read_rights() -> None:
+    async with running_node(
+        users="admin:s\nalice:s",
+        http_authentication="basic",
+        super_users="User:admin",
+        authorizer_class_name=STANDARD_AUTHORIZER,
+    ) as node:
         shown = base64.b64encode(b"alice:s").decode()
         headers = f"authorization: Basic {shown}\r\n"
         host, port = node.node.addresses.client or ("", 0)
@@ -371,25 +348,15 @@ def test_reading_an_empty_topic_requires_read_rights() -> None:
             await admin.admin.allow("alice", "read", topic="t")
             assert (await get(node, "records", headers, topic="t"))["records"] == []
 
-    run(
-        main,
-        users="admin:s\nalice:s",
-        http_authentication="basic",
-        super_users="User:admin",
-        authorizer_class_name=STANDARD_AUTHORIZER,
-    )
 
-
-def test_with_authentication_a_page_without_logins_says_how_to_enable_them() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_with_authentication_a_page_without_logins_says_how_to_enable_them() -> None:
+    async with running_node(users="alice:secret", pages=True) as node:
         assert "http.authentication" in (await get(node, "groups"))["error"]
         assert "error" not in await get(node, "health")
 
-    run(main, users="alice:secret", pages=True)
 
-
-def test_a_standalone_page_reads_any_cluster_and_changes_none() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_standalone_page_reads_any_cluster_and_changes_none() -> None:
+    async with running_node() as node:
         await node.create("t")
         server, site = new_page_server(
             lambda: _client(node), Access.READ, RealClock(), RealNetwork(), LoopDiskQueues()
@@ -402,28 +369,23 @@ def test_a_standalone_page_reads_any_cluster_and_changes_none() -> None:
             await site.close()
             await server.close()
 
-    run(main)
 
-
-def test_the_page_does_not_bypass_client_certificates() -> None:
-    async def main(node: NodeUnderTest) -> None:
-        await node.create("t")
-        head, told = await ask(node, "/page/api/records?topic=t")
-        assert " 403" in head
-        assert "asks who reads" in json.loads(told)["error"]
-
-    run(
-        main,
+async def test_the_page_does_not_bypass_client_certificates() -> None:
+    async with running_node(
         further=(ListenerConfig("OUT", "SSL", ("127.0.0.1", 0)),),
         certificate=NODE,
         only_tls=False,
         pages=True,
         listener_name_out_ssl_client_auth="required",
-    )
+    ) as node:
+        await node.create("t")
+        head, told = await ask(node, "/page/api/records?topic=t")
+        assert " 403" in head
+        assert "asks who reads" in json.loads(told)["error"]
 
 
-def test_who_has_a_lock_and_who_waits() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_who_has_a_lock_and_who_waits() -> None:
+    async with running_node(pages=True) as node:
         assert (await get(node, "locks"))["locks"] == []
         client = await node.connect()
         first, token = await enter(client, "a/b")
@@ -433,5 +395,3 @@ def test_who_has_a_lock_and_who_waits() -> None:
         assert lock["owner"].pop("since_ms") > 0
         assert lock["owner"] == {"session": f"{first:x}", "name": "host-1", "token": str(token)}
         assert [place["name"] for place in lock["waiting"]] == ["host-1"]
-
-    run(main, pages=True)

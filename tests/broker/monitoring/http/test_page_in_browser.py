@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from dev.support.browser import open_page
-from dev.support.node import NodeUnderTest, produce, records, run
+from dev.support.node import produce, records, running_node
 from pegel.admin.types import LogDir
 from pegel_tools.health.verdict import ClusterFacts, judge, verdict_document
 from tests.tools.health.test_losses import cluster, topic
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.browser
 
 
-def test_the_water_rises_in_a_browser() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_water_rises_in_a_browser() -> None:
+    async with running_node(pages=True) as node:
         assert node.node.addresses.http is not None
         host, port = node.node.addresses.http
         await node.create("orders")
@@ -36,11 +36,9 @@ def test_the_water_rises_in_a_browser() -> None:
             await page.get_by_role("button", name="中文").click()
             await gauge.get_by_text("安全 1,234").wait_for()
 
-    run(main, pages=True)
 
-
-def test_records_are_saved_as_they_are_shown() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_records_are_saved_as_they_are_shown() -> None:
+    async with running_node(pages=True) as node:
         assert node.node.addresses.http is not None
         host, port = node.node.addresses.http
         await node.create("orders")
@@ -56,10 +54,8 @@ def test_records_are_saved_as_they_are_shown() -> None:
             assert len(told[0]["value"]) < 40_000
             assert [r.get("cut") for r in told] == [True, None, None]
 
-    run(main, pages=True)
 
-
-def test_a_phone_shows_what_became_of_a_share_groups_jobs() -> None:
+async def test_a_phone_shows_what_became_of_a_share_groups_jobs() -> None:
     partition = {"topic": "jobs", "lag": 6, "seconds": 5, "committed": 0, "end": 20}
     partition |= {"waiting": 1, "taken": 2, "retrying": 3, "given_up": 1, "rejected": 3}
     partitions = [partition | {"partition": n, "dead_letter_topic": "failed"} for n in range(2)]
@@ -68,7 +64,7 @@ def test_a_phone_shows_what_became_of_a_share_groups_jobs() -> None:
     async def told(route: Route) -> None:
         await route.fulfill(json=group)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(pages=True) as node:
         assert node.node.addresses.http is not None
         host, port = node.node.addresses.http
         async with open_page("about:blank", width=390, height=664, locale="en") as page:
@@ -82,10 +78,8 @@ def test_a_phone_shows_what_became_of_a_share_groups_jobs() -> None:
                 assert box is not None
                 assert box["x"] + box["width"] <= 390
 
-    run(main, pages=True)
 
-
-def test_four_causes_and_their_next_steps_fit_on_the_first_screen_of_a_phone() -> None:
+async def test_four_causes_and_their_next_steps_fit_on_the_first_screen_of_a_phone() -> None:
     """``test_verdict.py`` of the simulation looks for the cause in that many lines."""
     width, height = 390, 664  # what the bars of a phone's browser leave
     topics = [topic(1, (1,), name=f"{n}" * 249) for n in range(3)]
@@ -99,7 +93,7 @@ def test_four_causes_and_their_next_steps_fit_on_the_first_screen_of_a_phone() -
     async def told(route: Route) -> None:
         await route.fulfill(json={"last": 1, "updates": [{"verdict": verdict}]})
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(pages=True) as node:
         assert node.node.addresses.http is not None
         host, port = node.node.addresses.http
         async with open_page("about:blank", width=width, height=height, locale="en") as page:
@@ -111,5 +105,3 @@ def test_four_causes_and_their_next_steps_fit_on_the_first_screen_of_a_phone() -
             assert box is not None
             assert box["y"] + box["height"] <= height, json.dumps(verdict)
             assert await page.evaluate("document.documentElement.scrollWidth") <= width
-
-    run(main, pages=True)

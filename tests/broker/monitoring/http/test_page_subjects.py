@@ -9,7 +9,7 @@ from collections.abc import Iterator
 import pytest
 
 from dev.support.browser import open_page
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from dev.support.schema_registry import SchemaRegistry, schema_registry
 from pegel import AsyncClient, Plain
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
@@ -31,8 +31,8 @@ def registry(monkeypatch: pytest.MonkeyPatch) -> Iterator[SchemaRegistry]:
         yield running
 
 
-def test_subjects_and_their_changes(registry: SchemaRegistry) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_subjects_and_their_changes(registry: SchemaRegistry) -> None:
+    async with running_node(pages=True, schema_registry_url=registry.url) as node:
         await node.create("orders")
         assert (await get(node, "subjects"))["subjects"] == [
             {"subject": "orders-value", "topic": "orders"},
@@ -50,13 +50,17 @@ def test_subjects_and_their_changes(registry: SchemaRegistry) -> None:
         registry.is_away = True
         assert "503" in (await get(node, "subjects"))["error"]
 
-    run(main, pages=True, schema_registry_url=registry.url)
 
-
-def test_viewers_see_the_subjects_of_topics_that_they_may_describe(
+async def test_viewers_see_the_subjects_of_topics_that_they_may_describe(
     registry: SchemaRegistry,
 ) -> None:
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node(
+        users="admin:s\nalice:s",
+        http_authentication="basic",
+        super_users="User:admin",
+        authorizer_class_name=STANDARD_AUTHORIZER,
+        schema_registry_url=registry.url,
+    ) as node:
         alice = f"authorization: Basic {b64encode(b'alice:s').decode()}\r\n"
         host, port = node.node.addresses.client or ("", 0)
         async with AsyncClient(f"{host}:{port}", credentials=Plain("admin", "s")) as admin:
@@ -68,19 +72,10 @@ def test_viewers_see_the_subjects_of_topics_that_they_may_describe(
             (shown,) = (await get(node, "subjects", alice))["subjects"]
             assert (await get(node, "subject", alice, subject=shown["subject"]))["version"] == 2
 
-    run(
-        main,
-        users="admin:s\nalice:s",
-        http_authentication="basic",
-        super_users="User:admin",
-        authorizer_class_name=STANDARD_AUTHORIZER,
-        schema_registry_url=registry.url,
-    )
-
 
 @pytest.mark.browser
-def test_changes_in_a_browser(registry: SchemaRegistry) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_changes_in_a_browser(registry: SchemaRegistry) -> None:
+    async with running_node(pages=True, schema_registry_url=registry.url) as node:
         host, port = node.node.addresses.http or ("", 0)
         async with open_page(f"http://{host}:{port}/", locale="en") as page:
             await page.get_by_role("link", name="Schemas").click()
@@ -90,5 +85,3 @@ def test_changes_in_a_browser(registry: SchemaRegistry) -> None:
             await page.get_by_text("新增 1 行，移除 0 行").wait_for()
             await page.get_by_role("link", name="shop/money.proto，版本 1").click()
             await page.get_by_role("heading", name="shop/money.proto").wait_for()
-
-    run(main, pages=True, schema_registry_url=registry.url)

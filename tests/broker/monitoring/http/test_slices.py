@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel.metrics import Column, Point, Reading, exposition
 from pegel.metrics.declaration import HISTOGRAM
 from pegel.metrics.http import HttpRequest, Route
@@ -137,25 +137,27 @@ def on_a_large_node(ask: Callable[[Callable[[str], bytes]], None]) -> None:
     """Runs ``ask`` with a node of 1,000 partitions; it gets pages by their path, like the HTTP
     thread."""
 
-    async def main(under_test: NodeUnderTest) -> None:
-        for name in NAMES:
-            await under_test.create(name, EACH)
-        replicas = under_test.node.replicas
-        assert replicas is not None
-        async with asyncio.timeout(120):
-            while (
-                sum(isinstance(h.core.state, Leader) for h in replicas.unsorted()) < TOPICS * EACH
-            ):
-                await asyncio.sleep(0.01)
-        _, slow = server.routes(under_test.node.components)
+    async def main() -> None:
+        async with running_node() as under_test:
+            for name in NAMES:
+                await under_test.create(name, EACH)
+            replicas = under_test.node.replicas
+            assert replicas is not None
+            async with asyncio.timeout(120):
+                while (
+                    sum(isinstance(h.core.state, Leader) for h in replicas.unsorted())
+                    < TOPICS * EACH
+                ):
+                    await asyncio.sleep(0.01)
+            _, slow = server.routes(under_test.node.components)
 
-        def page(path: str) -> bytes:
-            route: Route = slow[path]
-            return route(HttpRequest(path, (), "")).body
+            def page(path: str) -> bytes:
+                route: Route = slow[path]
+                return route(HttpRequest(path, (), "")).body
 
-        await asyncio.to_thread(ask, page)
+            await asyncio.to_thread(ask, page)
 
-    run(main)
+    asyncio.run(main())
 
 
 def check(watch: Watch) -> None:

@@ -12,7 +12,7 @@ from typing import Any, cast
 import pytest
 
 from dev.support.calls import counting_calls
-from dev.support.replicas import TOPIC, TOPIC_ID, WALL_MS, LoopClock, Member, Replicas, run, until
+from dev.support.replicas import TOPIC, TOPIC_ID, WALL_MS, LoopClock, Member, Replicas, until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import encode_batch
 from pegel_broker.addons.queues.group.group import ShareGroup
@@ -92,166 +92,148 @@ def _create_one_on_each(replicas: Replicas, **config: object) -> None:
     replicas.tell()
 
 
-def test_lag_does_not_depend_on_the_replicas_of_the_coordinator() -> None:
+async def test_lag_does_not_depend_on_the_replicas_of_the_coordinator() -> None:
     """Nor does the lag in seconds. Otherwise groups could stall unnoticed if their topics have
     fewer replicas than there are brokers."""
-
-    async def main() -> None:
-        async with Replicas(3) as replicas:
-            _create_one_on_each(replicas)
-            for _ in range(9):
-                await replicas.produce(2, b"x", partition=1)
-            for member in replicas.members.values():
-                async with _coordinator(member, {"behind": {1: 2}, "level": {1: 9}}) as lag:
-                    await lag.look()
-                    assert lag.lags["behind", TOPIC] == Lag(7, WRITTEN, None)
-                    assert lag.lags["behind", TOPIC].seconds(WRITTEN + LATER) == LATER
-                    assert lag.lags["level", TOPIC] == Lag(0, 0.0, 0.0)
-                    assert lag.progress["behind", TOPIC] == OffsetProgress(offsets=2, lag_max=7)
-                    assert lag.members == {"behind": 1, "level": 1}
-
-    run(main)
-
-
-def test_the_lag_of_a_share_group_is_what_it_has_not_completed() -> None:
-    async def main() -> None:
-        async with Replicas(3) as replicas:
-            _create_one_on_each(replicas)
-            for _ in range(9):
-                await replicas.produce(2, b"x", partition=1)
-            ok = ErrorCode.NONE
-            done = {
-                0: StateSummary(ok, start=0),
-                1: StateSummary(ok, start=2, completed=3),
-                2: StateSummary(ok),
-            }
-            async with _coordinator(replicas.members[1], {}, done) as lag:
-                await lag.look()
-                assert lag.lags["workers", TOPIC] == Lag(4, WRITTEN, None)
-            done[1] = StateSummary(ok)  # no member has asked for this partition yet
-            for begin_ms, left in ((EARLIEST, 9), (LATEST, 0)):
-                async with _coordinator(replicas.members[1], {}, done, begin_ms) as lag:
-                    await lag.look()
-                    assert lag.lags["workers", TOPIC].records == left
-            done[0] = StateSummary(ErrorCode.COORDINATOR_NOT_AVAILABLE)
-            async with _coordinator(replicas.members[1], {}, done) as lag:
-                await lag.look()
-                assert not lag.lags, "unknown is not zero"
-
-    run(main)
-
-
-def test_a_leaderless_partition_does_not_hide_the_lag_of_others() -> None:
-    async def main() -> None:
-        async with Replicas(3) as replicas:
-            _create_one_on_each(replicas)
-            for _ in range(9):
-                await replicas.produce(2, b"x", partition=1)
-            groups = {"behind": {0: 0, 1: 2, 2: 0}, "level": {0: 0, 1: 9, 2: 0}}
-            async with _coordinator(replicas.members[1], groups) as lag:
-                await lag.look()
-                assert lag.lags["behind", TOPIC].records == 7
-                assert lag.lags["level", TOPIC].records == 0
-                await replicas.kill(3)  # and it has not been detected yet
+    async with Replicas(3) as replicas:
+        _create_one_on_each(replicas)
+        for _ in range(9):
+            await replicas.produce(2, b"x", partition=1)
+        for member in replicas.members.values():
+            async with _coordinator(member, {"behind": {1: 2}, "level": {1: 9}}) as lag:
                 await lag.look()
                 assert lag.lags["behind", TOPIC] == Lag(7, WRITTEN, None)
-                # Unknown is not zero.
-                assert ("level", TOPIC) not in lag.lags
-                partition = replicas.image.topics_by_name[TOPIC].partitions[2]
-                replicas.commit(
-                    [
-                        r.PartitionChangeRecord(
-                            TOPIC_ID,
-                            2,
-                            partition.isr,
-                            (),
-                            (),
-                            -1,
-                            partition.leader_epoch + 1,
-                            partition.partition_epoch + 1,
-                        )
-                    ]
-                )
-                replicas.tell(1, 2)
+                assert lag.lags["behind", TOPIC].seconds(WRITTEN + LATER) == LATER
+                assert lag.lags["level", TOPIC] == Lag(0, 0.0, 0.0)
+                assert lag.progress["behind", TOPIC] == OffsetProgress(offsets=2, lag_max=7)
+                assert lag.members == {"behind": 1, "level": 1}
+
+
+async def test_the_lag_of_a_share_group_is_what_it_has_not_completed() -> None:
+    async with Replicas(3) as replicas:
+        _create_one_on_each(replicas)
+        for _ in range(9):
+            await replicas.produce(2, b"x", partition=1)
+        ok = ErrorCode.NONE
+        done = {
+            0: StateSummary(ok, start=0),
+            1: StateSummary(ok, start=2, completed=3),
+            2: StateSummary(ok),
+        }
+        async with _coordinator(replicas.members[1], {}, done) as lag:
+            await lag.look()
+            assert lag.lags["workers", TOPIC] == Lag(4, WRITTEN, None)
+        done[1] = StateSummary(ok)  # no member has asked for this partition yet
+        for begin_ms, left in ((EARLIEST, 9), (LATEST, 0)):
+            async with _coordinator(replicas.members[1], {}, done, begin_ms) as lag:
                 await lag.look()
-                assert set(lag.lags) == {("behind", TOPIC)}
-                assert lag.lags["behind", TOPIC] == Lag(7, WRITTEN, None)
+                assert lag.lags["workers", TOPIC].records == left
+        done[0] = StateSummary(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+        async with _coordinator(replicas.members[1], {}, done) as lag:
+            await lag.look()
+            assert not lag.lags, "unknown is not zero"
 
-    run(main)
 
-
-def test_a_lagging_replica_does_not_determine_the_log_end() -> None:
-    async def main() -> None:
-        async with Replicas(3) as replicas:
-            replicas.create(1, 2, 3, follower_replication_throttled_replicas="*")
-            replicas.tell()
-            three = replicas.members[3]
-            for _ in range(10):
-                await replicas.produce(1, b"x")
-            await until(lambda: three.high_watermark == 10)
-            # It leaves the ISR and cannot return, because its fetches are held.
-            replicas.alter = lambda item: m.AlterPartitionResult(
-                item.topic_id, item.partition, ErrorCode.INELIGIBLE_REPLICA
+async def test_a_leaderless_partition_does_not_hide_the_lag_of_others() -> None:
+    async with Replicas(3) as replicas:
+        _create_one_on_each(replicas)
+        for _ in range(9):
+            await replicas.produce(2, b"x", partition=1)
+        groups = {"behind": {0: 0, 1: 2, 2: 0}, "level": {0: 0, 1: 9, 2: 0}}
+        async with _coordinator(replicas.members[1], groups) as lag:
+            await lag.look()
+            assert lag.lags["behind", TOPIC].records == 7
+            assert lag.lags["level", TOPIC].records == 0
+            await replicas.kill(3)  # and it has not been detected yet
+            await lag.look()
+            assert lag.lags["behind", TOPIC] == Lag(7, WRITTEN, None)
+            # Unknown is not zero.
+            assert ("level", TOPIC) not in lag.lags
+            partition = replicas.image.topics_by_name[TOPIC].partitions[2]
+            replicas.commit(
+                [
+                    r.PartitionChangeRecord(
+                        TOPIC_ID,
+                        2,
+                        partition.isr,
+                        (),
+                        (),
+                        -1,
+                        partition.leader_epoch + 1,
+                        partition.partition_epoch + 1,
+                    )
+                ]
             )
-            turn = three.manager._fetchers._throttled.turn
-            await turn.acquire()
-            now = replicas.partition
-            replicas.commit([replace(now, isr=(1, 2), partition_epoch=now.partition_epoch + 1)])
-            replicas.tell()
-            for _ in range(50):
-                await replicas.produce(1, b"x")
-            async with _coordinator(three, {"behind": {0: 4}, "further": {0: 20}}) as lag:
-                await lag.look()
-                assert three.high_watermark < 20
-                assert lag.lags["behind", TOPIC].records == 56
-                assert lag.lags["further", TOPIC] == Lag(40, WRITTEN, None)
-
-    run(main)
+            replicas.tell(1, 2)
+            await lag.look()
+            assert set(lag.lags) == {("behind", TOPIC)}
+            assert lag.lags["behind", TOPIC] == Lag(7, WRITTEN, None)
 
 
-def test_deleted_records_are_not_lag() -> None:
+async def test_a_lagging_replica_does_not_determine_the_log_end() -> None:
+    async with Replicas(3) as replicas:
+        replicas.create(1, 2, 3, follower_replication_throttled_replicas="*")
+        replicas.tell()
+        three = replicas.members[3]
+        for _ in range(10):
+            await replicas.produce(1, b"x")
+        await until(lambda: three.high_watermark == 10)
+        # It leaves the ISR and cannot return, because its fetches are held.
+        replicas.alter = lambda item: m.AlterPartitionResult(
+            item.topic_id, item.partition, ErrorCode.INELIGIBLE_REPLICA
+        )
+        turn = three.manager._fetchers._throttled.turn
+        await turn.acquire()
+        now = replicas.partition
+        replicas.commit([replace(now, isr=(1, 2), partition_epoch=now.partition_epoch + 1)])
+        replicas.tell()
+        for _ in range(50):
+            await replicas.produce(1, b"x")
+        async with _coordinator(three, {"behind": {0: 4}, "further": {0: 20}}) as lag:
+            await lag.look()
+            assert three.high_watermark < 20
+            assert lag.lags["behind", TOPIC].records == 56
+            assert lag.lags["further", TOPIC] == Lag(40, WRITTEN, None)
+
+
+async def test_deleted_records_are_not_lag() -> None:
     """Deleted by DeleteRecords or by retention, wherever the replica is."""
-
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            _create_one_on_each(replicas)
-            for _ in range(9):
-                await replicas.produce(2, b"x", partition=1)
-            groups = {"behind": {1: 2}}
-            here, elsewhere = replicas.members[2], replicas.members[1]
-            async with _coordinator(here, groups) as one, _coordinator(elsewhere, groups) as other:
-                for start, left in ((0, 7), (5, 4), (9, 0)):
-                    trimmed = here.manager.delete_records(TOPIC, 1, start, 10_000)
-                    if isinstance(trimmed, asyncio.Future):
-                        await trimmed
-                    for lag in (one, other):
-                        await lag.look()
-                        found = lag.lags["behind", TOPIC]
-                        assert found.records == left
-                        assert found.unread_since == (WRITTEN if left else 0.0)
-
-    run(main)
-
-
-def test_with_log_append_time_the_age_of_a_record_starts_at_its_append() -> None:
-    async def main() -> None:
-        async with Replicas(2) as replicas:
-            _create_one_on_each(replicas, message_timestamp_type="LogAppendTime")
-            two = replicas.members[2]
-            records = memoryview(encode_batch([b"x", b"y"], timestamps=WALL_MS - 3_600_000))
-            appended = two.manager.produce(TOPIC, 1, records, 1, 10_000)
-            if not isinstance(appended, PartitionProduceResult):
-                await until(lambda: appended.done)
-            await until(lambda: two.replica(1).core.high_watermark == 2)
-            for member in replicas.members.values():
-                async with _coordinator(member, {"behind": {1: 0}}) as lag:
+    async with Replicas(2) as replicas:
+        _create_one_on_each(replicas)
+        for _ in range(9):
+            await replicas.produce(2, b"x", partition=1)
+        groups = {"behind": {1: 2}}
+        here, elsewhere = replicas.members[2], replicas.members[1]
+        async with _coordinator(here, groups) as one, _coordinator(elsewhere, groups) as other:
+            for start, left in ((0, 7), (5, 4), (9, 0)):
+                trimmed = here.manager.delete_records(TOPIC, 1, start, 10_000)
+                if isinstance(trimmed, asyncio.Future):
+                    await trimmed
+                for lag in (one, other):
                     await lag.look()
-                    assert lag.lags["behind", TOPIC] == Lag(2, WRITTEN, None)
+                    found = lag.lags["behind", TOPIC]
+                    assert found.records == left
+                    assert found.unread_since == (WRITTEN if left else 0.0)
 
-    run(main)
+
+async def test_with_log_append_time_the_age_of_a_record_starts_at_its_append() -> None:
+    async with Replicas(2) as replicas:
+        _create_one_on_each(replicas, message_timestamp_type="LogAppendTime")
+        two = replicas.members[2]
+        records = memoryview(encode_batch([b"x", b"y"], timestamps=WALL_MS - 3_600_000))
+        appended = two.manager.produce(TOPIC, 1, records, 1, 10_000)
+        if not isinstance(appended, PartitionProduceResult):
+            await until(lambda: appended.done)
+        await until(lambda: two.replica(1).core.high_watermark == 2)
+        for member in replicas.members.values():
+            async with _coordinator(member, {"behind": {1: 0}}) as lag:
+                await lag.look()
+                assert lag.lags["behind", TOPIC] == Lag(2, WRITTEN, None)
 
 
-def test_offsets_of_groups_that_are_not_shown_are_not_read(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_offsets_of_groups_that_are_not_shown_are_not_read(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(group_lag, "MAX_SERIES", 2)
 
     async def calls(replicas: Replicas, offsets: int) -> int:
@@ -266,21 +248,15 @@ def test_offsets_of_groups_that_are_not_shown_are_not_read(monkeypatch: pytest.M
             assert (list(committed), lag.dropped) == ([("a", TOPIC), ("b", TOPIC)], 1)
             return counted.calls
 
-    async def main() -> None:
-        async with Replicas(1) as replicas:
-            assert await calls(replicas, 10) == await calls(replicas, 100)
-
-    run(main)
+    async with Replicas(1) as replicas:
+        assert await calls(replicas, 10) == await calls(replicas, 100)
 
 
-def test_the_lag_of_groups_with_many_offsets_is_computed_less_often() -> None:
-    async def main() -> None:
-        async with Replicas(1) as replicas:
-            _create_one_on_each(replicas)
-            for groups, pause in ((1, INTERVAL), (10, 3 * INTERVAL)):
-                many = {f"g{n}": dict.fromkeys(range(1_500), 0) for n in range(groups)}
-                async with _coordinator(replicas.members[1], many) as lag:
-                    await lag.look()
-                    assert lag.pause() == pytest.approx(pause)
-
-    run(main)
+async def test_the_lag_of_groups_with_many_offsets_is_computed_less_often() -> None:
+    async with Replicas(1) as replicas:
+        _create_one_on_each(replicas)
+        for groups, pause in ((1, INTERVAL), (10, 3 * INTERVAL)):
+            many = {f"g{n}": dict.fromkeys(range(1_500), 0) for n in range(groups)}
+            async with _coordinator(replicas.members[1], many) as lag:
+                await lag.look()
+                assert lag.pause() == pytest.approx(pause)

@@ -218,30 +218,27 @@ class Hours(RealClock):
         return self.ahead
 
 
-def test_new_keys_are_loaded_and_old_ones_kept_while_their_location_is_unavailable() -> None:
-    async def main() -> None:
-        place, clock = Place(KEY), Hours()
-        issuer = Issuer(
-            "place", place.load, RULES, clock, refresh=3600.0, retry=3600.0, retry_max=3600.0
-        )
-        assert (await issuer.prove(KEY.token())).user == "alice", "the first one waits for keys"
-        await issuer.prove(KEY.token())
-        assert place.looks == 1
-        new = SigningKey("new")
-        place.keys = (KEY, new)
-        for _ in range(3):
-            with pytest.raises(UnknownKeyError):
-                await issuer.prove(new.token())
-        assert place.looks == 1, "made-up names of keys have nobody asked all the time"
-        clock.ahead = issuer_module.UNKNOWN_KEY_INTERVAL
-        found = await asyncio.gather(*(issuer.prove(new.token()) for _ in range(5)))
-        assert {proven.user for proven in found} == {"alice"}
-        assert place.looks == 2
-        place.keys = ()
-        clock.ahead *= 2
+async def test_new_keys_are_loaded_and_old_ones_kept_while_their_location_is_unavailable() -> None:
+    place, clock = Place(KEY), Hours()
+    issuer = Issuer(
+        "place", place.load, RULES, clock, refresh=3600.0, retry=3600.0, retry_max=3600.0
+    )
+    assert (await issuer.prove(KEY.token())).user == "alice", "the first one waits for keys"
+    await issuer.prove(KEY.token())
+    assert place.looks == 1
+    new = SigningKey("new")
+    place.keys = (KEY, new)
+    for _ in range(3):
         with pytest.raises(UnknownKeyError):
-            await issuer.prove(SigningKey("newer").token())
-        assert place.looks == 3
-        assert (await issuer.prove(new.token())).user == "alice"
-
-    asyncio.run(main())
+            await issuer.prove(new.token())
+    assert place.looks == 1, "made-up names of keys have nobody asked all the time"
+    clock.ahead = issuer_module.UNKNOWN_KEY_INTERVAL
+    found = await asyncio.gather(*(issuer.prove(new.token()) for _ in range(5)))
+    assert {proven.user for proven in found} == {"alice"}
+    assert place.looks == 2
+    place.keys = ()
+    clock.ahead *= 2
+    with pytest.raises(UnknownKeyError):
+        await issuer.prove(SigningKey("newer").token())
+    assert place.looks == 3
+    assert (await issuer.prove(new.token())).user == "alice"

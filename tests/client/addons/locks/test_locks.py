@@ -8,7 +8,7 @@ from contextlib import AsyncExitStack, suppress
 
 import pytest
 
-from dev.support.node import NodeUnderTest, run, running_node
+from dev.support.node import NodeUnderTest, running_node
 from pegel import (
     AsyncClient,
     BrokerError,
@@ -58,8 +58,8 @@ async def until(condition) -> None:
         await asyncio.sleep(0)
 
 
-def test_clients_take_turns_in_order_with_growing_tokens() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_clients_take_turns_in_order_with_growing_tokens() -> None:
+    async with running_node() as node:
         inside: list[int] = []
         log: list[tuple[int, int]] = []
 
@@ -88,49 +88,46 @@ def test_clients_take_turns_in_order_with_growing_tokens() -> None:
         assert first.token < tokens[0]
         assert tokens == sorted(set(tokens))
 
-    run(main)
 
+async def test_waiting_ends_in_time_or_when_cancelled_and_leaves_nothing_behind() -> None:
+    async with running_node() as node, connect(node) as one, connect(node) as two:
+        async with one.lock("x", timeout=0):
+            for timeout in (0, 0.01):
+                with pytest.raises(LockTimeoutError, match="pegel locks"):
+                    await two.lock("x").acquire(timeout)
 
-def test_waiting_ends_in_time_or_when_cancelled_and_leaves_nothing_behind() -> None:
-    async def main(node: NodeUnderTest) -> None:
-        async with connect(node) as one, connect(node) as two:
-            async with one.lock("x", timeout=0):
-                for timeout in (0, 0.01):
-                    with pytest.raises(LockTimeoutError, match="pegel locks"):
-                        await two.lock("x").acquire(timeout)
-
-                async def wait() -> None:
-                    async with two.lock("x"):
-                        raise AssertionError
-
-                waiting = asyncio.create_task(wait())
-                await until(lambda: len(keys(node)) == 2)
-                waiting.cancel()
-                await asyncio.wait([waiting])
-                assert waiting.cancelled()
-                early = asyncio.create_task(wait())
-                await asyncio.sleep(0)
-                early.cancel()  # perhaps before its request has left
-                await asyncio.wait([early])
-                await until(lambda: len(keys(node)) == 1)
-            await until(lambda: not keys(node))
-
-    run(main)
-
-
-def test_nobody_waits_for_himself() -> None:
-    async def main(node: NodeUnderTest) -> None:
-        async with connect(node) as client, client.lock("x") as outer, client.lock("y"):
-            with pytest.raises(LockError, match="owner of the lock 'x' already"):
-                async with client.lock("x"):
+            async def wait() -> None:
+                async with two.lock("x"):
                     raise AssertionError
-            outer.check()
 
-    run(main)
+            waiting = asyncio.create_task(wait())
+            await until(lambda: len(keys(node)) == 2)
+            waiting.cancel()
+            await asyncio.wait([waiting])
+            assert waiting.cancelled()
+            early = asyncio.create_task(wait())
+            await asyncio.sleep(0)
+            early.cancel()  # perhaps before its request has left
+            await asyncio.wait([early])
+            await until(lambda: len(keys(node)) == 1)
+        await until(lambda: not keys(node))
 
 
-def test_the_block_is_cancelled_when_the_lock_is_lost() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_nobody_waits_for_himself() -> None:
+    async with (
+        running_node() as node,
+        connect(node) as client,
+        client.lock("x") as outer,
+        client.lock("y"),
+    ):
+        with pytest.raises(LockError, match="owner of the lock 'x' already"):
+            async with client.lock("x"):
+                raise AssertionError
+        outer.check()
+
+
+async def test_the_block_is_cancelled_when_the_lock_is_lost() -> None:
+    async with running_node() as node:
         cleaned_up: list[int] = []
 
         async def work(client: AsyncClient) -> None:
@@ -158,11 +155,10 @@ def test_the_block_is_cancelled_when_the_lock_is_lost() -> None:
             await end_sessions(node)
             assert await held.lost.wait()
 
-    run(main)
 
+async def test_an_error_in_the_block_stays_the_error() -> None:
+    async with running_node() as node:
 
-def test_an_error_in_the_block_stays_the_error() -> None:
-    async def main(node: NodeUnderTest) -> None:
         async def work(client: AsyncClient) -> None:
             async with client.lock("x", ttl=60) as lock:
                 await end_sessions(node)
@@ -176,11 +172,10 @@ def test_an_error_in_the_block_stays_the_error() -> None:
                 await work(client)
             assert "the lock 'x' is lost" in caught.value.__notes__[0]
 
-    run(main)
 
+async def test_a_block_that_ignores_the_loss_ends_with_an_error() -> None:
+    async with running_node() as node:
 
-def test_a_block_that_ignores_the_loss_ends_with_an_error() -> None:
-    async def main(node: NodeUnderTest) -> None:
         async def work(client: AsyncClient) -> None:
             async with client.lock("x", ttl=60):
                 await end_sessions(node)
@@ -192,11 +187,10 @@ def test_a_block_that_ignores_the_loss_ends_with_an_error() -> None:
                 await work(client)
             await asyncio.sleep(0)  # no cancellation is left over
 
-    run(main)
 
+async def test_a_task_that_is_cancelled_by_others_too_stays_cancelled() -> None:
+    async with running_node() as node:
 
-def test_a_task_that_is_cancelled_by_others_too_stays_cancelled() -> None:
-    async def main(node: NodeUnderTest) -> None:
         async def work(client: AsyncClient) -> None:
             async with client.lock("x", ttl=60) as lock:
                 await end_sessions(node)
@@ -212,11 +206,10 @@ def test_a_task_that_is_cancelled_by_others_too_stays_cancelled() -> None:
             await asyncio.wait([working])
             assert working.cancelled()
 
-    run(main)
 
+async def test_the_block_is_cancelled_once_however_often_the_loss_is_told() -> None:
+    async with running_node() as node:
 
-def test_the_block_is_cancelled_once_however_often_the_loss_is_told() -> None:
-    async def main(node: NodeUnderTest) -> None:
         async def work(client: AsyncClient) -> None:
             async with client.lock("x") as lock:
                 loop = asyncio.get_running_loop()
@@ -232,12 +225,11 @@ def test_the_block_is_cancelled_once_however_often_the_loss_is_told() -> None:
             with pytest.raises(LockLostError):
                 await work(client)
 
-    run(main)
-
 
 @pytest.mark.parametrize("only_entering", [True, False])
-def test_the_block_is_cancelled_in_wait_for_too(only_entering: bool) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_block_is_cancelled_in_wait_for_too(only_entering: bool) -> None:
+    async with running_node() as node:
+
         async def work(client: AsyncClient) -> None:
             async with AsyncExitStack() as stack:
                 entering = stack.enter_async_context(client.lock("x", ttl=60))
@@ -250,26 +242,21 @@ def test_the_block_is_cancelled_in_wait_for_too(only_entering: bool) -> None:
             with pytest.raises(LockLostError):
                 await (work(client) if only_entering else asyncio.wait_for(work(client), 60))
 
-    run(main)
+
+async def test_a_lock_that_is_lost_before_the_block_begins_cancels_it_too() -> None:
+    async with running_node() as node, connect(node) as client:
+        lock = await client.lock("x").acquire()
+        lock._session.end("ended")
+        task = asyncio.current_task()
+        assert task is not None
+        lock._cancel_when_lost(task)
+        with pytest.raises(asyncio.CancelledError) as cancelled:
+            await asyncio.sleep(0)
+        with pytest.raises(LockLostError):
+            await lock._leave_block(cancelled.value)
 
 
-def test_a_lock_that_is_lost_before_the_block_begins_cancels_it_too() -> None:
-    async def main(node: NodeUnderTest) -> None:
-        async with connect(node) as client:
-            lock = await client.lock("x").acquire()
-            lock._session.end("ended")
-            task = asyncio.current_task()
-            assert task is not None
-            lock._cancel_when_lost(task)
-            with pytest.raises(asyncio.CancelledError) as cancelled:
-                await asyncio.sleep(0)
-            with pytest.raises(LockLostError):
-                await lock._leave_block(cancelled.value)
-
-    run(main)
-
-
-def test_without_the_cluster_the_lock_is_lost_in_time(
+async def test_without_the_cluster_the_lock_is_lost_in_time(
     caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def never(*_: object) -> None:
@@ -279,7 +266,8 @@ def test_without_the_cluster_the_lock_is_lost_in_time(
     monkeypatch.setattr("pegel.addons.locks.turns._LEAVE_WAIT", None)
     monkeypatch.setattr("pegel.addons.locks.turns.Contender._leave", never)
 
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
+
         async def work(client: AsyncClient) -> None:
             async with client.lock("x", ttl=2):
                 await node.node.stop(controlled=False)
@@ -288,26 +276,24 @@ def test_without_the_cluster_the_lock_is_lost_in_time(
         async with connect(node, request_timeout=0.5) as client:
             with pytest.raises(LockLostError, match="has confirmed it for"):
                 await work(client)
-
-    run(main)
     assert "not renewed, and lost in" in caplog.text
 
 
 def test_a_name_that_is_too_long_is_refused_without_more_ado(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    async def main(node: NodeUnderTest) -> None:
-        async with connect(node) as client:
+    async def main() -> None:
+        async with running_node() as node, connect(node) as client:
             with pytest.raises(BrokerError, match="40 fewer for the name of a lock"):
                 await client.lock("x" * 1020).acquire()
             await asyncio.gather(*client._locks._contender._background)
 
-    run(main)
+    asyncio.run(main())
     assert "is not released" not in caplog.text
 
 
-def test_a_closed_client_gives_up_its_locks() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_closed_client_gives_up_its_locks() -> None:
+    async with running_node() as node:
         one = connect(node)
         lock = await one.lock("x", ttl=60).acquire()
         async with connect(node) as two:
@@ -317,12 +303,10 @@ def test_a_closed_client_gives_up_its_locks() -> None:
             assert lock.lost.is_set()
             assert (await waiting).token > lock.token
 
-    run(main)
-
 
 def test_a_client_can_be_closed_while_it_waits(caplog: pytest.LogCaptureFixture) -> None:
-    async def main(node: NodeUnderTest) -> None:
-        async with connect(node) as one, one.lock("x"):
+    async def main() -> None:
+        async with running_node() as node, connect(node) as one, one.lock("x"):
             two = connect(node)
             waiting = asyncio.create_task(two.lock("x").acquire())
             await until(lambda: len(keys(node)) == 2)
@@ -331,28 +315,30 @@ def test_a_client_can_be_closed_while_it_waits(caplog: pytest.LogCaptureFixture)
                 await waiting
             assert len((await one.state.entries("locks/")).entries) == 1
 
-    run(main)
+    asyncio.run(main())
     assert "pegel.state" not in [record.name for record in caplog.records]
 
 
-def test_an_election_is_seen_by_everybody() -> None:
-    async def main(node: NodeUnderTest) -> None:
-        async with connect(node) as one, connect(node) as two, connect(node) as other:
-            seen = other.election("scheduler").observe()
-            assert await anext(seen) is None
-            async with one.election("scheduler", me="host-1") as leadership:
-                first = Leader("host-1", leadership.token)
-                assert await anext(seen) == first
-                assert await two.election("scheduler").leader() == first
-                next_one = asyncio.create_task(two.election("scheduler", me="host-2").campaign())
-                await until(lambda: len(keys(node)) == 2)
-            second = await next_one
-            assert await anext(seen) == Leader("host-2", second.token)
-            await second.resign()
-            assert await anext(seen) is None
-            await seen.aclose()
-
-    run(main)
+async def test_an_election_is_seen_by_everybody() -> None:
+    async with (
+        running_node() as node,
+        connect(node) as one,
+        connect(node) as two,
+        connect(node) as other,
+    ):
+        seen = other.election("scheduler").observe()
+        assert await anext(seen) is None
+        async with one.election("scheduler", me="host-1") as leadership:
+            first = Leader("host-1", leadership.token)
+            assert await anext(seen) == first
+            assert await two.election("scheduler").leader() == first
+            next_one = asyncio.create_task(two.election("scheduler", me="host-2").campaign())
+            await until(lambda: len(keys(node)) == 2)
+        second = await next_one
+        assert await anext(seen) == Leader("host-2", second.token)
+        await second.resign()
+        assert await anext(seen) is None
+        await seen.aclose()
 
 
 def test_code_that_blocks_the_event_loop_keeps_its_lock() -> None:

@@ -63,23 +63,20 @@ def test_one_that_ended_meanwhile_is_replaced() -> None:
     assert opened(Controllers(60)) == (2, 60 + 8)
 
 
-def test_unused_sessions_are_closed_before_there_are_many() -> None:
-    async def main() -> None:
-        controllers = Controllers()
-        sessions = sessions_at(controllers)
-        used = await sessions.get(10)
-        used.kept["locks/x/1"] = "the lock 'x'"
-        for ttl in range(11, 31):
-            await sessions.get(ttl)
-        await asyncio.sleep(0)
-        closed = [r.session_id for r in controllers.requests if r.kind == SessionRequestKind.CLOSE]
-        assert closed == [*range(2, 15)]
-        assert not used.is_over
-        await sessions.close()
-        closed = [r.session_id for r in controllers.requests if r.kind == SessionRequestKind.CLOSE]
-        assert sorted(closed) == [*range(1, 22)]
-
-    asyncio.run(main())
+async def test_unused_sessions_are_closed_before_there_are_many() -> None:
+    controllers = Controllers()
+    sessions = sessions_at(controllers)
+    used = await sessions.get(10)
+    used.kept["locks/x/1"] = "the lock 'x'"
+    for ttl in range(11, 31):
+        await sessions.get(ttl)
+    await asyncio.sleep(0)
+    closed = [r.session_id for r in controllers.requests if r.kind == SessionRequestKind.CLOSE]
+    assert closed == [*range(2, 15)]
+    assert not used.is_over
+    await sessions.close()
+    closed = [r.session_id for r in controllers.requests if r.kind == SessionRequestKind.CLOSE]
+    assert sorted(closed) == [*range(1, 22)]
 
 
 def test_it_is_not_renewed_for_an_event_loop_that_has_ended() -> None:

@@ -76,37 +76,30 @@ def reads(revision: int, value: bytes = b"") -> StateTransactionResponse:
     return StateTransactionResponse(revision=revision, results=[StateResult(entries=entries)])
 
 
-def test_a_watch_that_is_ahead_of_its_cluster_says_so() -> None:
+async def test_a_watch_that_is_ahead_of_its_cluster_says_so() -> None:
     """As after a restore; a broker would just wait for that revision."""
-
-    async def main() -> None:
-        async with three_brokers(0, STATE_APIS) as (brokers, cluster):
-            brokers.clear_scripts()
-            brokers.script(API, WatchStateResponse(error_code=ErrorCode.REQUEST_TIMED_OUT))
-            brokers.script(ApiKey.STATE_TRANSACTION, reads(12))
-            changes = State(StateRequests(cluster), Watches(cluster)).watch(from_revision=101)
-            with pytest.raises(OffsetOutOfRangeError, match="restored or replaced"):
-                await anext(changes)
-
-    asyncio.run(main())
+    async with three_brokers(0, STATE_APIS) as (brokers, cluster):
+        brokers.clear_scripts()
+        brokers.script(API, WatchStateResponse(error_code=ErrorCode.REQUEST_TIMED_OUT))
+        brokers.script(ApiKey.STATE_TRANSACTION, reads(12))
+        changes = State(StateRequests(cluster), Watches(cluster)).watch(from_revision=101)
+        with pytest.raises(OffsetOutOfRangeError, match="restored or replaced"):
+            await anext(changes)
 
 
 @pytest.mark.parametrize("revision", [12, 100, 101])
-def test_after_an_interruption_follow_yields_the_values_of_a_restored_cluster(
+async def test_after_an_interruption_follow_yields_the_values_of_a_restored_cluster(
     revision: int,
 ) -> None:
-    async def main() -> None:
-        async with three_brokers(0, STATE_APIS) as (brokers, cluster):
-            brokers.clear_scripts()
-            failed = WatchStateResponse(error_code=ErrorCode.REQUEST_TIMED_OUT)
-            other = WatchStateResponse(revision=101, events=[StateEventData(revision=101, key="b")])
-            brokers.script(API, failed, other)
-            after = [reads(revision, b"restored")] * 2
-            brokers.script(ApiKey.STATE_TRANSACTION, reads(100, b"old"), *after)
-            async with aclosing(State(StateRequests(cluster), Watches(cluster)).follow()) as values:
-                assert [await anext(values), await anext(values)] == [
-                    {"a": b"old"},
-                    {"a": b"restored"},
-                ]
-
-    asyncio.run(main())
+    async with three_brokers(0, STATE_APIS) as (brokers, cluster):
+        brokers.clear_scripts()
+        failed = WatchStateResponse(error_code=ErrorCode.REQUEST_TIMED_OUT)
+        other = WatchStateResponse(revision=101, events=[StateEventData(revision=101, key="b")])
+        brokers.script(API, failed, other)
+        after = [reads(revision, b"restored")] * 2
+        brokers.script(ApiKey.STATE_TRANSACTION, reads(100, b"old"), *after)
+        async with aclosing(State(StateRequests(cluster), Watches(cluster)).follow()) as values:
+            assert [await anext(values), await anext(values)] == [
+                {"a": b"old"},
+                {"a": b"restored"},
+            ]

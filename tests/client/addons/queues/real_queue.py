@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 
 import pegel
@@ -45,14 +46,12 @@ def crash(client: pegel.AsyncClient) -> None:
             client._cluster.pool.drop(node_id, keeper.session._purpose)
 
 
-def with_real_queue(body: Callable[[RealQueue], Awaitable[None]]) -> None:
-    async def main() -> None:
-        async with asyncio.timeout(120), running_node() as node:
-            assert node.node.addresses.client is not None
-            host, port = node.node.addresses.client
-            async with pegel.AsyncClient(f"{host}:{port}") as client:
-                for topic in ("jobs", "failed"):
-                    await client.create_topic(topic, partitions=1)
-                await body(RealQueue(f"{host}:{port}", client))
-
-    asyncio.run(main())
+@asynccontextmanager
+async def real_queue() -> AsyncIterator[RealQueue]:
+    async with asyncio.timeout(120), running_node() as node:
+        assert node.node.addresses.client is not None
+        host, port = node.node.addresses.client
+        async with pegel.AsyncClient(f"{host}:{port}") as client:
+            for topic in ("jobs", "failed"):
+                await client.create_topic(topic, partitions=1)
+            yield RealQueue(f"{host}:{port}", client)

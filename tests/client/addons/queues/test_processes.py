@@ -8,7 +8,8 @@ import os
 import subprocess
 import sys
 import uuid
-from contextlib import suppress
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 
 import psutil
@@ -28,16 +29,14 @@ def job(value):
     return pegel.Job("t", uuid.UUID(int=1), 0, 0, 0, None, value.encode(), (), 1)
 
 
-def with_child(body):
-    async def main():
-        caller = Processes(Handler(handle, None), 1, None)
-        try:
-            await caller.start()
-            await body(caller)
-        finally:
-            await caller.close()
-
-    asyncio.run(main())
+@asynccontextmanager
+async def running_child() -> AsyncIterator[Processes]:
+    caller = Processes(Handler(handle, None), 1, None)
+    try:
+        await caller.start()
+        yield caller
+    finally:
+        await caller.close()
 
 
 def have_ended(pids):
@@ -60,36 +59,38 @@ def test_every_way_in_which_a_call_can_end(caplog):
         "exits in a task": "SystemExit: 3",  # the next job must not get that error too
     }
 
-    async def body(caller):
-        for value, says in expected.items():
-            failure = await caller.attempt(job(value))
-            assert (failure.text[: len(says)], failure.is_final) == (says, value == "rejects")
-            assert value != "raises" or "child_handlers.py" in str(failure.error)
-        for value in ("awaits", "awaits", "is signalled", "logs"):
-            assert await caller.attempt(job(value)) is None
-        (child,) = caller._children  # one that dies between two jobs is charged to neither
-        child._process.kill()
-        await child._life
-        assert await caller.attempt(job("good")) is None
+    async def body() -> None:
+        async with running_child() as caller:
+            for value, says in expected.items():
+                failure = await caller.attempt(job(value))
+                assert (failure.text[: len(says)], failure.is_final) == (says, value == "rejects")
+                assert value != "raises" or "child_handlers.py" in str(failure.error)
+            for value in ("awaits", "awaits", "is signalled", "logs"):
+                assert await caller.attempt(job(value)) is None
+            (child,) = caller._children  # one that dies between two jobs is charged to neither
+            child._process.kill()
+            await child._life
+            assert await caller.attempt(job("good")) is None
 
-    with_child(body)
+    asyncio.run(body())
     assert caplog.record_tuples == [("shop", logging.INFO, "order 17")]
 
 
-def test_printed_lines_stay_whole_and_survive_a_crash(capfd):
-    with_child(lambda caller: caller.attempt(job("prints")))
+async def test_printed_lines_stay_whole_and_survive_a_crash(capfd):
+    async with running_child() as caller:
+        await caller.attempt(job("prints"))
     assert capfd.readouterr().out == "a line of another child\norder 17 is done\n"
 
 
 @pytest.mark.parametrize("end", ["timeout", "cancellation"])
-def test_a_call_is_ended_with_its_subprocesses(caplog, monkeypatch, end):
+async def test_a_call_is_ended_with_its_subprocesses(caplog, monkeypatch, end):
     limits = []
 
     def noted_timeout(_seconds):
         limits.append(asyncio.timeout_at(None))
         return limits[-1]
 
-    async def body(caller):
+    async with running_child() as caller:
         monkeypatch.setattr(asyncio, "timeout", noted_timeout)
         attempt = asyncio.create_task(caller.attempt(job("hangs")))
         while not caplog.messages:
@@ -102,21 +103,17 @@ def test_a_call_is_ended_with_its_subprocesses(caplog, monkeypatch, end):
             await asyncio.wait([attempt])
         until(lambda: have_ended(caplog.messages[0].split()), "all processes have ended")
 
-    with_child(body)
 
-
-def test_a_signal_to_all_processes_does_not_end_those_that_are_starting(monkeypatch):
+async def test_a_signal_to_all_processes_does_not_end_those_that_are_starting(monkeypatch):
     class Signalled(subprocess.Popen):
         def __init__(self, *arguments, **options):
             super().__init__(*arguments, **options)
             self.terminate()
 
-    async def body(caller):
+    monkeypatch.setattr(subprocess, "Popen", Signalled)
+    async with running_child() as caller:
         assert await caller.attempt(job("is signalled")) is None
         assert [child.is_usable for child in caller._children] == [True]
-
-    monkeypatch.setattr(subprocess, "Popen", Signalled)
-    with_child(body)
 
 
 PROGRAM = """

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import gc
-from collections.abc import Awaitable, Callable, Iterable, Iterator
-from contextlib import closing, suppress
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from contextlib import asynccontextmanager, closing, suppress
 from itertools import islice
 from typing import Any
 
@@ -233,25 +233,21 @@ async def is_closed_by_another_task(client: pegel.AsyncClient) -> None:
     task.cancel()
 
 
-def run(
-    monkeypatch: pytest.MonkeyPatch, body: Callable[[str, FakeShares], Awaitable[None]]
-) -> None:
-    async def main() -> None:
-        shares = FakeShares(monkeypatch, jobs=2)
-        async with asyncio.timeout(60), FakeCluster() as cluster:
-            cluster.add_topic("t")
-            await body(cluster.bootstrap, shares)
-
-    asyncio.run(main())
+@asynccontextmanager
+async def fake_queue(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[tuple[str, FakeShares]]:
+    shares = FakeShares(monkeypatch, jobs=2)
+    async with asyncio.timeout(60), FakeCluster() as cluster:
+        cluster.add_topic("t")
+        yield cluster.bootstrap, shares
 
 
 @pytest.mark.parametrize(("program", "outcome"), ENDINGS, ids=[p.__name__ for p, _ in ENDINGS])
-def test_ending(monkeypatch: pytest.MonkeyPatch, program: Program, outcome: int) -> None:
+async def test_ending(monkeypatch: pytest.MonkeyPatch, program: Program, outcome: int) -> None:
     def in_a_thread(bootstrap: str) -> None:
         with suppress(ZeroDivisionError), pegel.Client(bootstrap) as client:
             program(client)
 
-    async def body(bootstrap: str, shares: FakeShares) -> None:
+    async with fake_queue(monkeypatch) as (bootstrap, shares):
         if asyncio.iscoroutinefunction(program):
             with suppress(ZeroDivisionError):
                 async with pegel.AsyncClient(bootstrap) as client:
@@ -260,30 +256,29 @@ def test_ending(monkeypatch: pytest.MonkeyPatch, program: Program, outcome: int)
             await asyncio.to_thread(in_a_thread, bootstrap)
         assert shares.told[0, 0][-1] == outcome
 
-    run(monkeypatch, body)
 
-
-def test_a_forgotten_queue_gives_its_job_back_and_says_so(
+async def test_a_forgotten_queue_gives_its_job_back_and_says_so(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    async def body(bootstrap: str, shares: FakeShares) -> None:
-        async with pegel.AsyncClient(bootstrap) as client:
-            await anext(client.queue("t", group="g"))
-            gc.collect(1)
-            await shares.hears(0, 0, RELEASE)
-
-    run(monkeypatch, body)
+    async with (
+        fake_queue(monkeypatch) as (bootstrap, shares),
+        pegel.AsyncClient(bootstrap) as client,
+    ):
+        await anext(client.queue("t", group="g"))
+        gc.collect(1)
+        await shares.hears(0, 0, RELEASE)
     assert "t-0@0 does not count as done: the queue was not closed" in caplog.text
 
 
-def test_a_release_that_comes_too_late_says_so(
+async def test_a_release_that_comes_too_late_says_so(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    async def body(bootstrap: str, _shares: FakeShares) -> None:
-        async with pegel.AsyncClient(bootstrap) as client, client.queue("t", group="g") as queue:
-            first = await anext(queue)
-            await anext(queue)
-            first.release()
-
-    run(monkeypatch, body)
+    async with (
+        fake_queue(monkeypatch) as (bootstrap, _),
+        pegel.AsyncClient(bootstrap) as client,
+        client.queue("t", group="g") as queue,
+    ):
+        first = await anext(queue)
+        await anext(queue)
+        first.release()
     assert "release() comes too late for the job t-0@0" in caplog.text

@@ -9,16 +9,16 @@ import pytest
 
 import pegel
 from pegel_tools.addons.queues.explain import explain_share_group
-from tests.client.addons.queues.real_queue import RealQueue, crash, with_real_queue
+from tests.client.addons.queues.real_queue import crash, real_queue
 
 
 @pytest.mark.parametrize("attempts", [1, 3])
-def test_only_the_job_that_kills_its_workers_is_a_dead_letter(attempts: int) -> None:
+async def test_only_the_job_that_kills_its_workers_is_a_dead_letter(attempts: int) -> None:
     """Neither those that wait behind it, nor those that were done before it."""
     jobs = [b"before", b"poison", b"behind", b"last"]
     begun: list[bytes | None] = []
 
-    async def body(real: RealQueue) -> None:
+    async with real_queue() as real:
         await real.write(*jobs)
         while b"last" not in begun:
             async with real.client.queue(
@@ -33,16 +33,14 @@ def test_only_the_job_that_kills_its_workers_is_a_dead_letter(attempts: int) -> 
         ((value, headers),) = await real.letters()
         assert (value, headers["pegel.attempts"]) == (b"poison", b"%d" % attempts)
         assert await real.left() == 0
-
-    with_real_queue(body)
     assert (begun.count(b"poison"), begun.count(b"behind")) == (attempts, 1)
 
 
-def test_large_jobs_get_their_dead_letters(caplog: pytest.LogCaptureFixture) -> None:
+async def test_large_jobs_get_their_dead_letters(caplog: pytest.LogCaptureFixture) -> None:
     """A copy if it fits when it is compressed; otherwise, where the job is."""
     text, noise = b"two apples, " * 1_000, random.Random(0).randbytes(3_000)
 
-    async def body(real: RealQueue) -> None:
+    async with real_queue() as real:
         await real.client.admin.alter_config("topic", "failed", {"max.message.bytes": 2_000})
         await real.write(text, noise)
         async with real.client.queue("jobs", group="g", dead_letters="failed") as queue:
@@ -50,13 +48,11 @@ def test_large_jobs_get_their_dead_letters(caplog: pytest.LogCaptureFixture) -> 
                 (await anext(queue)).reject()
         letters = [(value, headers["pegel.origin"]) for value, headers in await real.letters()]
         assert letters == [(text, b"jobs-0@0"), (None, b"jobs-0@1")]
-
-    with_real_queue(body)
     assert "jobs-0@1 is too large for 'failed'" in caplog.text
 
 
-def test_a_job_stays_for_as_long_as_its_dead_letter_is_refused() -> None:
-    async def body(real: RealQueue) -> None:
+async def test_a_job_stays_for_as_long_as_its_dead_letter_is_refused() -> None:
+    async with real_queue() as real:
         # A compacted topic takes no record without a key.
         await real.client.admin.alter_config("topic", "failed", {"cleanup.policy": "compact"})
         await real.client.admin.alter_config("group", "g", {"share.delivery.count.limit": 2})
@@ -67,13 +63,10 @@ def test_a_job_stays_for_as_long_as_its_dead_letter_is_refused() -> None:
                     (await anext(queue)).reject()
         assert await real.left() == 1
 
-    with_real_queue(body)
 
-
-def test_skipped_jobs_are_reported(caplog: pytest.LogCaptureFixture) -> None:
+async def test_skipped_jobs_are_reported(caplog: pytest.LogCaptureFixture) -> None:
     said = "it has skipped 2 jobs written before its first worker started"
-
-    async def body(real: RealQueue) -> None:
+    async with real_queue() as real:
         admin = real.client.admin
         await real.client.send_many("jobs", [b"early", b"early"])
         async with real.client.queue("jobs", group="g") as queue:
@@ -86,5 +79,3 @@ def test_skipped_jobs_are_reported(caplog: pytest.LogCaptureFixture) -> None:
         how, skipped = explain_share_group(group, await admin.group_lag("g"))
         assert how.text.endswith("no jobs are left")
         assert skipped.text.startswith(said)
-
-    with_real_queue(body)

@@ -51,60 +51,50 @@ class FakeGroup:
         return response
 
 
-def test_a_member_leaves_although_its_first_heartbeat_has_no_answer_yet(
+async def test_a_member_leaves_although_its_first_heartbeat_has_no_answer_yet(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """The coordinator knows it, and would keep its partitions from the others for 45 s."""
-
-    async def main() -> None:
-        group = FakeGroup(monkeypatch)
-        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
-            cluster.add_topic("t")
-            async with asyncio.timeout(60):
-                member = ShareMember(client._cluster, "g", ["t"])
-                group.answers.clear()
-                member.start()
-                while not group.told:
-                    await asyncio.sleep(0.001)
-                closing = asyncio.create_task(member.close())
-                await asyncio.sleep(0)
-                group.answers.set()
-                await closing
-            assert not group.told
-
-    asyncio.run(main())
+    group = FakeGroup(monkeypatch)
+    async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+        cluster.add_topic("t")
+        async with asyncio.timeout(60):
+            member = ShareMember(client._cluster, "g", ["t"])
+            group.answers.clear()
+            member.start()
+            while not group.told:
+                await asyncio.sleep(0.001)
+            closing = asyncio.create_task(member.close())
+            await asyncio.sleep(0)
+            group.answers.set()
+            await closing
+        assert not group.told
 
 
-def test_a_member_learns_its_partitions_although_an_answer_was_lost(
+async def test_a_member_learns_its_partitions_although_an_answer_was_lost(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    async def main() -> None:
-        group = FakeGroup(monkeypatch)
-        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
-            cluster.add_topic("t", 2)
-            member = ShareMember(client._cluster, "g", ["t"])
-            async with asyncio.timeout(60):
-                member.start()
-                await member.changed.wait()
-                member.changed.clear()
-                cluster.script(ApiKey.SHARE_GROUP_HEARTBEAT, Fault.DROP_AFTER)
-                group.target = [1]
-                await member.changed.wait()
-                assert [partition for _, partition in member.places] == [1]
-                await member.close()
-
-    asyncio.run(main())
-
-
-def test_a_member_that_never_found_its_coordinator_is_closed_at_once() -> None:
-    async def main() -> None:
-        async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
-            cluster.script(ApiKey.FIND_COORDINATOR, Fault.SILENCE)
-            member = ShareMember(client._cluster, "g", ["t"])
+    group = FakeGroup(monkeypatch)
+    async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+        cluster.add_topic("t", 2)
+        member = ShareMember(client._cluster, "g", ["t"])
+        async with asyncio.timeout(60):
             member.start()
-            while not any(m.api_key == ApiKey.FIND_COORDINATOR for _, m in cluster.log):
-                await asyncio.sleep(0.001)
+            await member.changed.wait()
+            member.changed.clear()
+            cluster.script(ApiKey.SHARE_GROUP_HEARTBEAT, Fault.DROP_AFTER)
+            group.target = [1]
+            await member.changed.wait()
+            assert [partition for _, partition in member.places] == [1]
             await member.close()
-            assert not any(m.api_key == ApiKey.SHARE_GROUP_HEARTBEAT for _, m in cluster.log)
 
-    asyncio.run(main())
+
+async def test_a_member_that_never_found_its_coordinator_is_closed_at_once() -> None:
+    async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+        cluster.script(ApiKey.FIND_COORDINATOR, Fault.SILENCE)
+        member = ShareMember(client._cluster, "g", ["t"])
+        member.start()
+        while not any(m.api_key == ApiKey.FIND_COORDINATOR for _, m in cluster.log):
+            await asyncio.sleep(0.001)
+        await member.close()
+        assert not any(m.api_key == ApiKey.SHARE_GROUP_HEARTBEAT for _, m in cluster.log)

@@ -27,7 +27,7 @@ from pegel.addons.queues.offsets import set_start_offsets
 from pegel.addons.queues.work_options import WorkOptions
 from pegel.runtime.timeouts import end_tasks
 from pegel.types import TopicPartition
-from tests.client.addons.queues.real_queue import RealQueue, crash, with_real_queue
+from tests.client.addons.queues.real_queue import RealQueue, crash, real_queue
 
 AT_ONCE, NEVER = (0.0, 0.0), (3600.0, 3600.0)
 
@@ -71,7 +71,7 @@ async def errors_of(real: RealQueue) -> dict[bytes | None, tuple[int, str]]:
     }
 
 
-def test_every_way_in_which_a_function_can_fail() -> None:
+async def test_every_way_in_which_a_function_can_fail() -> None:
     """There are more attempts than deliveries, and the jobs are older than the group."""
     calls: Counter[str] = Counter()
 
@@ -98,7 +98,7 @@ def test_every_way_in_which_a_function_can_fail() -> None:
             case "rejects":
                 job.reject()
 
-    async def body(real: RealQueue) -> None:
+    async with real_queue() as real:
         names = ["good", "raises", "recovers", "exits", "cancels", "releases", "rejects"]
         names += ["escapes", "interrupts", "explains"]
         await real.client.send_many("jobs", [*map(pegel.to_json, names), b"{"])
@@ -118,29 +118,29 @@ def test_every_way_in_which_a_function_can_fail() -> None:
             b'"releases"': (7, "the worker released it"),
             b'"rejects"': (1, "the worker rejected it"),
         }
-
-    with_real_queue(body)
     assert (calls["good"], calls["recovers"], calls["raises"]) == (1, 7, 7)
 
 
-def test_a_future_that_the_function_returns_is_waited_for(caplog: pytest.LogCaptureFixture) -> None:
+async def test_a_future_that_the_function_returns_is_waited_for(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     def fail(job: pegel.Job) -> None:
         raise ValueError(job.value.decode())
 
-    async def body(real: RealQueue) -> None:
-        await real.write(b"\x1b[2J")
-        async with working(real, lambda job: pool.submit(fail, job), attempts=2, backoff=AT_ONCE):
-            await drained(real)
-        assert await errors_of(real) == {b"\x1b[2J": (2, "ValueError: \x1b[2J")}
-
     with ThreadPoolExecutor() as pool:
-        with_real_queue(body)
+        async with real_queue() as real:
+            await real.write(b"\x1b[2J")
+            async with working(
+                real, lambda job: pool.submit(fail, job), attempts=2, backoff=AT_ONCE
+            ):
+                await drained(real)
+            assert await errors_of(real) == {b"\x1b[2J": (2, "ValueError: \x1b[2J")}
     logged = [record.getMessage() for record in caplog.records if record.name == "pegel.worker"]
     assert [text.rpartition(": ")[2] for text in logged] == [r"\x1b[2J"] * 2
 
 
 @pytest.mark.parametrize("kind", ["thread", "task", "task that hides it", "lambda"])
-def test_a_function_that_hangs_has_failed(kind: str) -> None:
+async def test_a_function_that_hangs_has_failed(kind: str) -> None:
     over = threading.Event()
 
     async def hang(_job: pegel.Job) -> None:
@@ -157,51 +157,47 @@ def test_a_function_that_hangs_has_failed(kind: str) -> None:
     threads: list[int] = []
     handlers = {"thread": block, "lambda": lambda job: hang(job)}  # noqa: PLW0108
 
-    async def body(real: RealQueue) -> None:
-        await real.write(b"job")
-        handler = handlers.get(kind, hang)
-        async with working(real, handler, attempts=2, backoff=AT_ONCE, timeout=0.1):
-            await drained(real)
-        ((attempts, error),) = (await errors_of(real)).values()
-        assert (attempts, error.split(":")[0]) == (2, "TimeoutError")
-        if kind == "thread":
-            assert (threads, "has not returned" in error) == ([1], True)
-
     try:
-        with_real_queue(body)
+        async with real_queue() as real:
+            await real.write(b"job")
+            handler = handlers.get(kind, hang)
+            async with working(real, handler, attempts=2, backoff=AT_ONCE, timeout=0.1):
+                await drained(real)
+            ((attempts, error),) = (await errors_of(real)).values()
+            assert (attempts, error.split(":")[0]) == (2, "TimeoutError")
+            if kind == "thread":
+                assert (threads, "has not returned" in error) == ([1], True)
     finally:
         over.set()
 
 
-def test_jobs_whose_threads_end_every_worker_become_dead_letters(monkeypatch) -> None:
+async def test_jobs_whose_threads_end_every_worker_become_dead_letters(monkeypatch) -> None:
     monkeypatch.setattr(worker, "STUCK_MAX", 2)
     over = threading.Event()
 
-    async def body(real: RealQueue) -> None:
-        await real.client.admin.alter_config("group", "g", {"share.delivery.count.limit": 3})
-        await real.write(b"1", b"2")
-        options = {"group": "g", "dead_letters": "failed", "backoff": NEVER, "timeout": 0.01}
-        for _ in range(2):
-            with pytest.raises(pegel.PegelError, match=r"2 calls .* are still running"):
-                await real.client.work("jobs", lambda _: over.wait(), **options)
-        async with working(real, lambda _: over.wait(), **options):
-            await drained(real)
-        assert (await errors_of(real)).keys() == {b"1", b"2"}
-
     try:
-        with_real_queue(body)
+        async with real_queue() as real:
+            await real.client.admin.alter_config("group", "g", {"share.delivery.count.limit": 3})
+            await real.write(b"1", b"2")
+            options = {"group": "g", "dead_letters": "failed", "backoff": NEVER, "timeout": 0.01}
+            for _ in range(2):
+                with pytest.raises(pegel.PegelError, match=r"2 calls .* are still running"):
+                    await real.client.work("jobs", lambda _: over.wait(), **options)
+            async with working(real, lambda _: over.wait(), **options):
+                await drained(real)
+            assert (await errors_of(real)).keys() == {b"1", b"2"}
     finally:
         over.set()
 
 
-def test_a_thread_that_succeeds_after_its_timeout_has_done_the_job(caplog) -> None:
+async def test_a_thread_that_succeeds_after_its_timeout_has_done_the_job(caplog) -> None:
     over, calls = threading.Event(), []
 
     def handle(job: pegel.Job) -> None:
         calls.append(job.deliveries)
         over.wait()
 
-    async def body(real: RealQueue) -> None:
+    async with real_queue() as real:
         await real.write(b"job")
         async with working(real, handle, attempts=100_000, backoff=(0.01, 0.01), timeout=0.01):
             await until(lambda: "has not returned" in caplog.text)
@@ -209,13 +205,10 @@ def test_a_thread_that_succeeds_after_its_timeout_has_done_the_job(caplog) -> No
             await drained(real)
         assert (calls, await real.letters()) == ([1], [])
 
-    with_real_queue(body)
 
-
-def test_a_task_that_ignores_its_cancellation_does_not_keep_its_job(monkeypatch) -> None:
+async def test_a_task_that_ignores_its_cancellation_does_not_keep_its_job(monkeypatch) -> None:
     monkeypatch.setattr(in_process, "_CLEAN_UP", 0.0)
-
-    async def body(real: RealQueue) -> None:
+    async with real_queue() as real:
         over = asyncio.Event()
 
         async def handle(_job: pegel.Job) -> None:
@@ -229,15 +222,16 @@ def test_a_task_that_ignores_its_cancellation_does_not_keep_its_job(monkeypatch)
             over.set()
         assert (await errors_of(real))[b"job"][0] == 2
 
-    with_real_queue(body)
-
 
 @pytest.mark.parametrize(("concurrency", "logged"), [(2, "still running"), (1, "it is done")])
-def test_a_job_that_is_delivered_again_does_not_run_again(caplog, concurrency, logged) -> None:
+async def test_a_job_that_is_delivered_again_does_not_run_again(
+    caplog, concurrency, logged
+) -> None:
     caplog.set_level("INFO", "pegel.worker")
     calls = []
 
-    async def body(real: RealQueue) -> None:
+    async with real_queue() as real:
+
         async def handle(job: pegel.Job) -> None:
             calls.append(job.deliveries)
             crash(real.client)
@@ -248,13 +242,10 @@ def test_a_job_that_is_delivered_again_does_not_run_again(caplog, concurrency, l
             await drained(real)
         assert (calls, await real.letters(), logged in caplog.text) == ([1], [], True)
 
-    with_real_queue(body)
 
-
-def test_a_job_runs_again_after_a_reset_that_its_worker_has_missed() -> None:
+async def test_a_job_runs_again_after_a_reset_that_its_worker_has_missed() -> None:
     calls = []
-
-    async def body(real: RealQueue) -> None:
+    async with real_queue() as real:
         await real.write(b"job")
         async with working(real, lambda job: calls.append(job.value)):
             await drained(real)
@@ -266,12 +257,10 @@ def test_a_job_runs_again_after_a_reset_that_its_worker_has_missed() -> None:
             member._beating, member._epoch, member._is_unsure = None, 0, True
             member._leaving.clear()
             await drained(real)
-
-    with_real_queue(body)
     assert calls == [b"job", b"job"]
 
 
-def test_a_job_that_ends_the_event_loop_uses_up_its_deliveries() -> None:
+async def test_a_job_that_ends_the_event_loop_uses_up_its_deliveries() -> None:
     """``SystemExit`` in any task ends ``asyncio.run``, even if the task is awaited."""
     deliveries = []
 
@@ -290,7 +279,7 @@ def test_a_job_that_ends_the_event_loop_uses_up_its_deliveries() -> None:
         with pytest.raises(SystemExit):
             asyncio.run(live(bootstrap))
 
-    async def body(real: RealQueue) -> None:
+    async with real_queue() as real:
         await real.client.admin.alter_config("group", "g", {"share.delivery.count.limit": 3})
         await real.write(b"job")
         for _ in range(2):
@@ -300,12 +289,10 @@ def test_a_job_that_ends_the_event_loop_uses_up_its_deliveries() -> None:
             await drained(real)
         assert (await errors_of(real)).keys() == {b"job"}
 
-    with_real_queue(body)
-
 
 @pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
 @pytest.mark.parametrize("decorator", ["drops", "drops in a task", "runs"])
-def test_a_coroutine_that_a_decorator_drops_has_not_done_its_job(decorator: str) -> None:
+async def test_a_coroutine_that_a_decorator_drops_has_not_done_its_job(decorator: str) -> None:
     async def send(job: pegel.Job) -> None:
         done.append(job.value)
 
@@ -320,7 +307,8 @@ def test_a_coroutine_that_a_decorator_drops_has_not_done_its_job(decorator: str)
     def runs(job: pegel.Job) -> None:
         asyncio.run(send(job))
 
-    async def body(real: RealQueue) -> None:
+    done: list[bytes | None] = []
+    async with real_queue() as real:
         await real.write(b"1", b"2")
         handler = {"drops": drops, "drops in a task": drops_in_a_task, "runs": runs}[decorator]
         async with working(real, handler, attempts=1):
@@ -328,9 +316,6 @@ def test_a_coroutine_that_a_decorator_drops_has_not_done_its_job(decorator: str)
         errors = [error for _, error in (await errors_of(real)).values()]
         assert (len(done), len(errors)) == ((2, 0) if decorator == "runs" else (0, 2))
         assert all("never awaited" in error for error in errors)
-
-    done: list[bytes | None] = []
-    with_real_queue(body)
 
 
 @pytest.mark.parametrize("kind", ["thread", "task"])
@@ -373,7 +358,7 @@ def test_the_id_of_a_job_differs_when_its_topic_is_created_again() -> None:
     assert (first.origin == second.origin, first.id == second.id) == (True, False)
 
 
-def test_a_job_that_waits_holds_up_no_other_and_outlasts_deployments() -> None:
+async def test_a_job_that_waits_holds_up_no_other_and_outlasts_deployments() -> None:
     seen: list[tuple[bytes | None, int]] = []
 
     def handle(job: pegel.Job) -> None:
@@ -381,22 +366,19 @@ def test_a_job_that_waits_holds_up_no_other_and_outlasts_deployments() -> None:
         if job.value == b"fails":
             raise ConnectionError
 
-    async def body(real: RealQueue) -> None:
+    async with real_queue() as real:
         await real.client.admin.alter_config("group", "g", {"share.delivery.count.limit": 3})
         await real.write(b"fails", b"good")
         for life in range(4):
             async with working(real, handle, backoff=NEVER):
                 await until(lambda: len(seen) == 2 + life)  # noqa: B023
         assert (await real.left(), await real.letters()) == (1, [])
-
-    with_real_queue(body)
     assert seen == [(b"fails", 1), (b"good", 1), *[(b"fails", 1)] * 3]
 
 
-def test_a_worker_that_is_stopped_finishes_its_jobs_and_gives_back_the_others() -> None:
+async def test_a_worker_that_is_stopped_finishes_its_jobs_and_gives_back_the_others() -> None:
     begun: list[bytes | None] = []
-
-    async def body(real: RealQueue) -> None:
+    async with real_queue() as real:
         go_on = asyncio.Event()
 
         async def handle(job: pegel.Job) -> None:
@@ -412,14 +394,12 @@ def test_a_worker_that_is_stopped_finishes_its_jobs_and_gives_back_the_others() 
                 assert (job.value, job.deliveries) == (b"3", 1)
             go_on.set()
         assert await real.left() == 0
-
-    with_real_queue(body)
     assert begun == [b"1", b"2"]
 
 
 @pytest.mark.parametrize("end", ["cancel", "close"])
-def test_a_worker_that_is_ended_gives_back_its_jobs(end: str) -> None:
-    async def body(real: RealQueue) -> None:
+async def test_a_worker_that_is_ended_gives_back_its_jobs(end: str) -> None:
+    async with real_queue() as real:
         begun = asyncio.Event()
 
         async def handle(_job: pegel.Job) -> None:
@@ -440,11 +420,10 @@ def test_a_worker_that_is_ended_gives_back_its_jobs(end: str) -> None:
         async with real.client.queue("jobs", group="g") as queue:
             assert (await anext(queue)).deliveries == 1
 
-    with_real_queue(body)
 
+async def test_a_job_that_runs_beside_one_that_kills_workers_is_no_dead_letter() -> None:
+    async with real_queue() as real:
 
-def test_a_job_that_runs_beside_one_that_kills_workers_is_no_dead_letter() -> None:
-    async def body(real: RealQueue) -> None:
         async def live_once() -> None:
             """Until the worker dies, or no job is left."""
             has_died = asyncio.Event()
@@ -467,17 +446,15 @@ def test_a_job_that_runs_beside_one_that_kills_workers_is_no_dead_letter() -> No
             await live_once()
         assert ((await errors_of(real)).keys(), await real.left()) == ({b"poison"}, 0)
 
-    with_real_queue(body)
 
-
-def test_a_group_that_is_meant_to_begin_at_the_end_does(caplog: pytest.LogCaptureFixture) -> None:
-    async def body(real: RealQueue) -> None:
+async def test_a_group_that_is_meant_to_begin_at_the_end_does(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    async with real_queue() as real:
         await real.client.admin.alter_config("group", "g", {"share.auto.offset.reset": "latest"})
         await real.client.send("jobs", b"early")
         async with working(real, lambda _job: None):
             await until(lambda: "it has skipped 1 job" in caplog.text)
-
-    with_real_queue(body)
 
 
 @pytest.mark.parametrize("seed", range(5))

@@ -189,18 +189,17 @@ def test_of_several_headers_the_last_one_applies() -> None:
     assert framed(None, [(VALUE_HEADER, one)], VALUE_HEADER) is None
 
 
-def test_a_schema_is_requested_once_and_only_for_framed_data(registry: SchemaRegistry) -> None:
+async def test_a_schema_is_requested_once_and_only_for_framed_data(
+    registry: SchemaRegistry,
+) -> None:
     data = [avro(registry, TEXT, text) for text in "abc"]
     registry.asked.clear()
     small_number = (5).to_bytes(8, "big")
     schemas = Schemas(Registry(registry.url), RealClock())
 
-    async def main() -> None:
-        found = await schemas.read(map(framed, [*data, None, b"", b"text", small_number]))
-        assert sorted(each.text for each in found.values()) == ['"a"', '"b"', '"c"']
-        assert await schemas.read(map(framed, data)) == found
-
-    asyncio.run(main())
+    found = await schemas.read(map(framed, [*data, None, b"", b"text", small_number]))
+    assert sorted(each.text for each in found.values()) == ['"a"', '"b"', '"c"']
+    assert await schemas.read(map(framed, data)) == found
     assert registry.asked == ["/schemas/ids/1"]
 
 

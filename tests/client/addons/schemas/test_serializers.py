@@ -255,14 +255,14 @@ def test_schema_ids_in_headers(registry: SchemaRegistry) -> None:
                 assert [(r.key, r.value) for r in islice(consumer, 2)] == [(value, value)] * 2
 
 
-def test_a_worker_finds_the_schema_id_in_a_header(registry: SchemaRegistry) -> None:
+async def test_a_worker_finds_the_schema_id_in_a_header(registry: SchemaRegistry) -> None:
     headers: list[tuple[str, bytes | None]] = []
     data = avro(registry, ADDRESS, {"city": "Köln"}, headers=headers)
     deserializer = pegel.SchemaRegistry(registry.url).avro_deserializer()
     job = Job("t", uuid.UUID(int=1), 0, 0, 0, None, data, tuple(headers), 1)
     values: list[object] = []
     handler = Handler(lambda job: values.append(job.value), deserializer)
-    assert asyncio.run(InProcess(handler, None).attempt(job)) is None
+    assert await InProcess(handler, None).attempt(job) is None
     assert values == [{"city": "Köln"}]
 
 
@@ -353,7 +353,7 @@ async def _answer(registry: SchemaRegistry) -> None:
     registry.answers.set()
 
 
-def test_the_event_loop_does_not_wait_for_the_registry(
+async def test_the_event_loop_does_not_wait_for_the_registry(
     registry: SchemaRegistry, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("pegel.addons.schemas.registry.TIMEOUT", 120.0)
@@ -368,47 +368,41 @@ def test_the_event_loop_does_not_wait_for_the_registry(
             await asyncio.gather(*(producer.send("t", i, partition=0) for i in range(10)), many)
             await answer
 
-    async def body() -> None:
-        async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap) as client:
-            cluster.add_topic("t")
-            await write(client)
-            await write(client, interceptors=[pegel.ProducerInterceptor()])
-            _silence(registry)
-            async with client.consumer(
-                "t", offset_reset="earliest", value_deserializer=ours.avro_deserializer()
-            ) as consumer:
-                assert await consumer.next_batch(timeout=0.05) is None
-                answer = asyncio.create_task(_answer(registry))
-                found = [(await anext(consumer)).value for _ in range(24)]
-                assert found == [*range(12), *range(12)]
-                await answer
-
-    asyncio.run(body())
+    async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap) as client:
+        cluster.add_topic("t")
+        await write(client)
+        await write(client, interceptors=[pegel.ProducerInterceptor()])
+        _silence(registry)
+        async with client.consumer(
+            "t", offset_reset="earliest", value_deserializer=ours.avro_deserializer()
+        ) as consumer:
+            assert await consumer.next_batch(timeout=0.05) is None
+            answer = asyncio.create_task(_answer(registry))
+            found = [(await anext(consumer)).value for _ in range(24)]
+            assert found == [*range(12), *range(12)]
+            await answer
 
 
-def test_a_consumer_that_waits_for_the_registry_can_be_stopped(
+async def test_a_consumer_that_waits_for_the_registry_can_be_stopped(
     registry: SchemaRegistry, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("pegel.addons.schemas.registry.TIMEOUT", 120.0)
     data = avro(registry, ADDRESS, {"city": "Köln"})
     _silence(registry)
 
-    async def body() -> None:
-        async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap) as client:
-            cluster.add_topic("t")
-            await client.send("t", data)
-            read = pegel.SchemaRegistry(registry.url).avro_deserializer()
-            async with client.consumer(
-                "t", offset_reset="earliest", value_deserializer=read
-            ) as consumer:
-                waiting = asyncio.create_task(consumer.next_batch())
-                while not registry.asked:
-                    await asyncio.sleep(0.001)
-                consumer.stop()
-                assert await waiting is None
-                registry.answers.set()
-
-    asyncio.run(body())
+    async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap) as client:
+        cluster.add_topic("t")
+        await client.send("t", data)
+        read = pegel.SchemaRegistry(registry.url).avro_deserializer()
+        async with client.consumer(
+            "t", offset_reset="earliest", value_deserializer=read
+        ) as consumer:
+            waiting = asyncio.create_task(consumer.next_batch())
+            while not registry.asked:
+                await asyncio.sleep(0.001)
+            consumer.stop()
+            assert await waiting is None
+            registry.answers.set()
 
 
 def test_missing_keys_and_values_need_no_schema(registry: SchemaRegistry) -> None:

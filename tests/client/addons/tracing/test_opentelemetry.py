@@ -125,26 +125,22 @@ def test_a_trace_from_the_producer_to_the_processing_code() -> None:
     }
 
 
-def test_a_batch_has_a_link_for_each_record() -> None:
+async def test_a_batch_has_a_link_for_each_record() -> None:
     spans = Spans()
-
-    async def main() -> None:
-        async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap) as client:
-            await client.create_topic("t")
-            async with client.producer(interceptors=[spans.telemetry]) as producer:
-                await producer.send_many("t", [b"0", b"1"], keys=[b"a", b"b"])
-            await client.send("t", b"not traced")
-            async with client.consumer(
-                "t", offset_reset="earliest", interceptors=[spans.telemetry]
-            ) as consumer:
-                batch = await consumer.next_batch()
-                assert batch is not None
-                assert len(batch) == 2
-                with spans.tracer.start_as_current_span("job"), spans.telemetry.process(batch):
-                    pass
-                assert len(await consumer.next_batch() or ()) == 1
-
-    asyncio.run(main())
+    async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap) as client:
+        await client.create_topic("t")
+        async with client.producer(interceptors=[spans.telemetry]) as producer:
+            await producer.send_many("t", [b"0", b"1"], keys=[b"a", b"b"])
+        await client.send("t", b"not traced")
+        async with client.consumer(
+            "t", offset_reset="earliest", interceptors=[spans.telemetry]
+        ) as consumer:
+            batch = await consumer.next_batch()
+            assert batch is not None
+            assert len(batch) == 2
+            with spans.tracer.start_as_current_span("job"), spans.telemetry.process(batch):
+                pass
+            assert len(await consumer.next_batch() or ()) == 1
     sent = [_ids(span) for span in spans.take("send t")]
     received, untraced = spans.take("poll t")
     [processed] = spans.take("process t")

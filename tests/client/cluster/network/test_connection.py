@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import Callable, Coroutine
 
 import pytest
 
@@ -22,16 +21,6 @@ from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 
-Body = Callable[[FakeCluster], Coroutine[None, None, None]]
-
-
-def _run(body: Body) -> None:
-    async def main() -> None:
-        async with FakeCluster() as cluster:
-            await body(cluster)
-
-    asyncio.run(main())
-
 
 async def _open(broker: FakeBroker, timeout: float = 5.0) -> Connection:
     return await Connection.open(
@@ -39,8 +28,8 @@ async def _open(broker: FakeBroker, timeout: float = 5.0) -> Connection:
     )
 
 
-def test_the_highest_common_versions_are_used() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_the_highest_common_versions_are_used() -> None:
+    async with FakeCluster() as cluster:
         cluster.versions[ApiKey.METADATA] = 7
         connection = await _open(cluster.brokers[1])
         assert connection.version_for(ApiKey.METADATA) == 7
@@ -49,24 +38,19 @@ def test_the_highest_common_versions_are_used() -> None:
             connection.send(DescribeLogDirsRequest())
         connection.close()
 
-    _run(body)
-
 
 @pytest.mark.parametrize("highest", [0, 1, 2, 3])
-def test_api_versions_is_retried_in_version_0_for_old_brokers(highest: int) -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_api_versions_is_retried_in_version_0_for_old_brokers(highest: int) -> None:
+    async with FakeCluster() as cluster:
         cluster.versions[ApiKey.API_VERSIONS] = highest
         connection = await _open(cluster.brokers[1])
         assert connection.version_for(ApiKey.METADATA) == 13
         connection.close()
 
-    _run(body)
 
-
-def test_a_broker_that_disconnects_after_a_new_version_gets_the_oldest_from_then_on() -> None:
+async def test_a_broker_that_disconnects_after_a_new_version_gets_the_oldest_from_then_on() -> None:
     """As Azure Event Hubs does."""
-
-    async def body(cluster: FakeCluster) -> None:
+    async with FakeCluster() as cluster:
         cluster.script(ApiKey.API_VERSIONS, Fault.DROP)
         pool = _pool()
         endpoint = Endpoint(1, "127.0.0.1", cluster.brokers[1].port)
@@ -78,11 +62,9 @@ def test_a_broker_that_disconnects_after_a_new_version_gets_the_oldest_from_then
         with pytest.raises(ConnectionFailedError, match="closed the connection"):
             await _open(cluster.brokers[1])
 
-    _run(body)
 
-
-def test_a_rejected_handshake_is_an_error() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_rejected_handshake_is_an_error() -> None:
+    async with FakeCluster() as cluster:
         refused = ApiVersionsResponse(error_code=42)
         cluster.script(ApiKey.API_VERSIONS, refused)
         with pytest.raises(UnsupportedVersionError):
@@ -91,11 +73,9 @@ def test_a_rejected_handshake_is_an_error() -> None:
         with pytest.raises(RequestTimeoutError):
             await _open(cluster.brokers[1], timeout=0.05)
 
-    _run(body)
 
-
-def test_requests_are_pipelined_and_matched_with_their_responses() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_requests_are_pipelined_and_matched_with_their_responses() -> None:
+    async with FakeCluster() as cluster:
         cluster.add_topic("t")
         connection = await _open(cluster.brokers[1])
         calls = [
@@ -108,11 +88,9 @@ def test_requests_are_pipelined_and_matched_with_their_responses() -> None:
         assert connection.in_flight == 0
         connection.close()
 
-    _run(body)
 
-
-def test_a_late_response_is_dropped() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_late_response_is_dropped() -> None:
+    async with FakeCluster() as cluster:
         connection = await _open(cluster.brokers[1])
         answered = asyncio.Event()
 
@@ -126,11 +104,9 @@ def test_a_late_response_is_dropped() -> None:
         assert await connection.request(DescribeClusterRequest()) is not None
         connection.close()
 
-    _run(body)
 
-
-def test_a_broken_connection_fails_all_requests_at_once() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_a_broken_connection_fails_all_requests_at_once() -> None:
+    async with FakeCluster() as cluster:
         connection = await _open(cluster.brokers[1])
         cluster.script(ApiKey.METADATA, Fault.SILENCE, Fault.SILENCE, Fault.DROP)
         calls = [asyncio.create_task(connection.request(MetadataRequest())) for _ in range(3)]
@@ -140,15 +116,10 @@ def test_a_broken_connection_fails_all_requests_at_once() -> None:
         with pytest.raises(ConnectionFailedError):
             connection.send(MetadataRequest())
 
-    _run(body)
 
-
-def test_a_refused_connection() -> None:
-    async def main() -> None:
-        with pytest.raises(ConnectionFailedError, match=r"127\.0\.0\.1:1"):
-            await Connection.open(RealNetwork(), RealClock(), "127.0.0.1", 1, timeout=1.0)
-
-    asyncio.run(main())
+async def test_a_refused_connection() -> None:
+    with pytest.raises(ConnectionFailedError, match=r"127\.0\.0\.1:1"):
+        await Connection.open(RealNetwork(), RealClock(), "127.0.0.1", 1, timeout=1.0)
 
 
 def _pool(options: ClientOptions | None = None) -> ConnectionPool:
@@ -156,8 +127,8 @@ def _pool(options: ClientOptions | None = None) -> ConnectionPool:
     return ConnectionPool(RealNetwork(), RealClock(), random.Random(1), options)
 
 
-def test_callers_share_a_connection_attempt_but_not_across_purposes() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_callers_share_a_connection_attempt_but_not_across_purposes() -> None:
+    async with FakeCluster() as cluster:
         pool = _pool()
         endpoint = Endpoint(1, "127.0.0.1", cluster.brokers[1].port)
         same = await asyncio.gather(*(pool.get(endpoint) for _ in range(5)))
@@ -167,11 +138,9 @@ def test_callers_share_a_connection_attempt_but_not_across_purposes() -> None:
         assert len(cluster.brokers[1].connections) == 2
         await pool.close()
 
-    _run(body)
 
-
-def test_the_pause_before_reconnecting_grows_and_is_reset_by_success() -> None:
-    async def body(cluster: FakeCluster) -> None:
+async def test_the_pause_before_reconnecting_grows_and_is_reset_by_success() -> None:
+    async with FakeCluster() as cluster:
         pool = _pool()
         broker = cluster.brokers[1]
         endpoint = Endpoint(1, "127.0.0.1", broker.port)
@@ -185,35 +154,27 @@ def test_the_pause_before_reconnecting_grows_and_is_reset_by_success() -> None:
         assert not pool.is_failing(endpoint)
         await pool.close()
 
-    _run(body)
+
+async def test_a_broker_at_a_new_address_gets_a_new_connection() -> None:
+    async with FakeCluster(2) as cluster:
+        pool = _pool()
+        first = await pool.get(Endpoint(1, "127.0.0.1", cluster.brokers[1].port))
+        moved = Endpoint(1, "127.0.0.1", cluster.brokers[2].port)
+        second = await pool.get(moved)
+        assert second is not first
+        assert first.closed
+        await pool.close()
+        assert second.closed
 
 
-def test_a_broker_at_a_new_address_gets_a_new_connection() -> None:
-    async def main() -> None:
-        async with FakeCluster(2) as cluster:
-            pool = _pool()
-            first = await pool.get(Endpoint(1, "127.0.0.1", cluster.brokers[1].port))
-            moved = Endpoint(1, "127.0.0.1", cluster.brokers[2].port)
-            second = await pool.get(moved)
-            assert second is not first
-            assert first.closed
-            await pool.close()
-            assert second.closed
-
-    asyncio.run(main())
-
-
-def test_a_request_for_an_old_address_does_not_block_the_new_one() -> None:
-    async def main() -> None:
-        async with FakeCluster(2) as cluster:
-            pool = _pool()
-            old, new = (Endpoint(1, "127.0.0.1", cluster.brokers[n].port) for n in (1, 2))
-            async with asyncio.timeout(60):
-                first, second = await asyncio.gather(pool.get(old), pool.get(new))
-            assert first is second is pool.ready(new)
-            await pool.close()
-
-    asyncio.run(main())
+async def test_a_request_for_an_old_address_does_not_block_the_new_one() -> None:
+    async with FakeCluster(2) as cluster:
+        pool = _pool()
+        old, new = (Endpoint(1, "127.0.0.1", cluster.brokers[n].port) for n in (1, 2))
+        async with asyncio.timeout(60):
+            first, second = await asyncio.gather(pool.get(old), pool.get(new))
+        assert first is second is pool.ready(new)
+        await pool.close()
 
 
 def test_pauses_are_limited() -> None:
@@ -230,21 +191,16 @@ def test_pauses_are_limited() -> None:
 @pytest.mark.parametrize(
     ("host", "port"), [("x" * 300, 9092), ("a..b", 9092), ("a\0b", 9092), ("127.0.0.1", 2**31)]
 )
-def test_an_invalid_address_is_a_failed_connection(host: str, port: int) -> None:
+async def test_an_invalid_address_is_a_failed_connection(host: str, port: int) -> None:
     """Addresses come from others: brokers in the metadata, nodes as they register."""
-
-    async def main() -> None:
-        with pytest.raises(ConnectionFailedError, match="cannot connect"):
-            await Connection.open(RealNetwork(), RealClock(), host, port, timeout=5.0)
-
-    asyncio.run(main())
+    with pytest.raises(ConnectionFailedError, match="cannot connect"):
+        await Connection.open(RealNetwork(), RealClock(), host, port, timeout=5.0)
 
 
 @pytest.mark.parametrize("end", ["close", "drop", "drop_all"])
-def test_a_replaced_connection_is_closed_with_its_successors(end: str) -> None:
+async def test_a_replaced_connection_is_closed_with_its_successors(end: str) -> None:
     """Its session was about to expire (KIP-368), and a response is still pending."""
-
-    async def body(cluster: FakeCluster) -> None:
+    async with FakeCluster() as cluster:
         pool = _pool()
         endpoint = Endpoint(1, "127.0.0.1", cluster.brokers[1].port)
         first = await pool.get(endpoint)
@@ -267,5 +223,3 @@ def test_a_replaced_connection_is_closed_with_its_successors(end: str) -> None:
         with pytest.raises(ConnectionFailedError):
             await asked
         await pool.close()
-
-    _run(body)

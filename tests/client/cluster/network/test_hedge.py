@@ -39,7 +39,7 @@ def test_an_abandoned_request_may_fail_silently() -> None:
     assert told == []
 
 
-def test_a_failed_broker_is_retried_while_another_one_hangs() -> None:
+async def test_a_failed_broker_is_retried_while_another_one_hangs() -> None:
     """It may just have been starting."""
     asked: list[int] = []
 
@@ -51,22 +51,16 @@ def test_a_failed_broker_is_retried_while_another_one_hangs() -> None:
             raise ConnectionFailedError("refused")
         return endpoint.node_id
 
-    async def main() -> None:
-        async with asyncio.timeout(120):
-            assert await ask_hedged([Endpoint(1, "a", 1), Endpoint(2, "b", 2)], ask) == 2
-
-    asyncio.run(main())
+    async with asyncio.timeout(120):
+        assert await ask_hedged([Endpoint(1, "a", 1), Endpoint(2, "b", 2)], ask) == 2
     assert asked == [1, 2, 2, 2]
 
 
-def test_it_fails_once_all_brokers_have_failed() -> None:
+async def test_it_fails_once_all_brokers_have_failed() -> None:
     async def ask(endpoint: Endpoint) -> int:
         await asyncio.sleep(0.4 if endpoint.node_id == 1 else 0)
         raise ConnectionFailedError("refused")
 
-    async def main() -> None:
-        async with asyncio.timeout(120):
-            with pytest.raises(ConnectionFailedError, match="no broker answers"):
-                await ask_hedged([Endpoint(1, "a", 1), Endpoint(2, "b", 2)], ask)
-
-    asyncio.run(main())
+    async with asyncio.timeout(120):
+        with pytest.raises(ConnectionFailedError, match="no broker answers"):
+            await ask_hedged([Endpoint(1, "a", 1), Endpoint(2, "b", 2)], ask)

@@ -29,45 +29,39 @@ def lose_packets(cluster):
         accepted.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, program)
 
 
-def test_every_kind_of_request_goes_on_over_a_new_connection():
-    async def main():
-        async with (
-            FakeCluster() as cluster,
-            AsyncClient(cluster.bootstrap, options=PATIENT) as client,
-        ):
-            log = cluster.add_topic("t").partitions[0]
-            await client.send("t", b"before")
-            async with client.consumer("t", offset_reset="earliest") as consumer:
-                assert (await anext(consumer)).value == b"before"
-                lose_packets(cluster)
-                async with asyncio.timeout(120):
-                    _, ends, record = await asyncio.gather(
-                        client.send("t", b"after"), consumer.beginning_offsets(), anext(consumer)
-                    )
-            assert ends == {("t", 0): 0}
-            assert record.value == b"after"
-            assert log.values() == [b"before", b"after"]
-
-    asyncio.run(main())
+async def test_every_kind_of_request_goes_on_over_a_new_connection():
+    async with (
+        FakeCluster() as cluster,
+        AsyncClient(cluster.bootstrap, options=PATIENT) as client,
+    ):
+        log = cluster.add_topic("t").partitions[0]
+        await client.send("t", b"before")
+        async with client.consumer("t", offset_reset="earliest") as consumer:
+            assert (await anext(consumer)).value == b"before"
+            lose_packets(cluster)
+            async with asyncio.timeout(120):
+                _, ends, record = await asyncio.gather(
+                    client.send("t", b"after"), consumer.beginning_offsets(), anext(consumer)
+                )
+        assert ends == {("t", 0): 0}
+        assert record.value == b"after"
+        assert log.values() == [b"before", b"after"]
 
 
-def test_a_peer_that_does_not_read_is_still_heard():
+async def test_a_peer_that_does_not_read_is_still_heard():
     class Deaf(asyncio.Protocol):
         def connection_made(self, transport):
             accepted.append(transport)
             transport.pause_reading()
 
-    async def main():
-        listener = await RealNetwork().listen(Deaf, "127.0.0.1", 0)
-        transport, _ = await RealNetwork().connect(asyncio.Protocol, *listener.address)
-        transport.write(bytes(32 * 1024 * 1024))
-        for _ in range(20):  # for longer than the retransmissions would take
-            await asyncio.sleep(0.1)
-            assert not is_unheard(transport)
-        assert transport.get_write_buffer_size() > 0
-        for each in (transport, *accepted):
-            each.abort()
-        listener.close()
-
     accepted = []
-    asyncio.run(main())
+    listener = await RealNetwork().listen(Deaf, "127.0.0.1", 0)
+    transport, _ = await RealNetwork().connect(asyncio.Protocol, *listener.address)
+    transport.write(bytes(32 * 1024 * 1024))
+    for _ in range(20):  # for longer than the retransmissions would take
+        await asyncio.sleep(0.1)
+        assert not is_unheard(transport)
+    assert transport.get_write_buffer_size() > 0
+    for each in (transport, *accepted):
+        each.abort()
+    listener.close()

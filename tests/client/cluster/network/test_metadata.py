@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 
 import pytest
-import uvloop
 
 from dev.support.fake_apis import on_metadata
 from dev.support.fake_broker import FakeBroker, FakeCluster, Fault, stale_metadata
@@ -40,20 +40,18 @@ from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel.types import TopicPartition
 
-Body = Callable[[FakeCluster, Cluster], Coroutine[None, None, None]]
 
-
-def _run(body: Body, brokers: int = 1, **options: float) -> None:
-    async def main() -> None:
-        async with FakeCluster(brokers) as fake:
-            fake.add_topic("t", partitions=brokers)
-            cluster = _cluster(fake.bootstrap, **options)
-            try:
-                await body(fake, cluster)
-            finally:
-                await cluster.close()
-
-    asyncio.run(main())
+@asynccontextmanager
+async def connected(
+    brokers: int = 1, **options: float
+) -> AsyncIterator[tuple[FakeCluster, Cluster]]:
+    async with FakeCluster(brokers) as fake:
+        fake.add_topic("t", partitions=brokers)
+        cluster = _cluster(fake.bootstrap, **options)
+        try:
+            yield fake, cluster
+        finally:
+            await cluster.close()
 
 
 def _cluster(bootstrap: str, **options: float) -> Cluster:
@@ -127,8 +125,8 @@ def test_the_reason_for_a_missing_leader_is_reported(replicas: list[int], reason
     assert reason in (view.no_leader("t", 0) or "")
 
 
-def test_outdated_metadata_from_a_lagging_broker_is_ignored() -> None:
-    async def body(fake: FakeCluster, cluster: Cluster) -> None:
+async def test_outdated_metadata_from_a_lagging_broker_is_ignored() -> None:
+    async with connected(brokers=2) as (fake, cluster):
         fake.move("t", 0, 2)
         await cluster.metadata.topic("t")
         fake.script(ApiKey.METADATA, stale_metadata)
@@ -137,14 +135,11 @@ def test_outdated_metadata_from_a_lagging_broker_is_ignored() -> None:
         assert leader is not None
         assert leader.node_id == 2
 
-    _run(body, brokers=2)
 
-
-def test_waiting_for_metadata_causes_no_busy_loop() -> None:
+async def test_waiting_for_metadata_causes_no_busy_loop() -> None:
     """A refresh without the topic has just completed, and the next one needs an iteration of the
     event loop to start."""
-
-    async def body(fake: FakeCluster, cluster: Cluster) -> None:
+    async with connected() as (_, cluster):
         metadata = cluster.metadata
         metadata.request_refresh()
         task = metadata._refreshing
@@ -156,11 +151,9 @@ def test_waiting_for_metadata_causes_no_busy_loop() -> None:
         await metadata.refresh()
         assert "t" in metadata.view.topics
 
-    _run(body)
 
-
-def test_simultaneous_callers_share_a_refresh() -> None:
-    async def body(fake: FakeCluster, cluster: Cluster) -> None:
+async def test_simultaneous_callers_share_a_refresh() -> None:
+    async with connected() as (fake, cluster):
         await asyncio.gather(*(cluster.metadata.topic("t") for _ in range(20)))
         assert len(fake.requests(MetadataRequest)) == 1
         for _ in range(10):
@@ -168,22 +161,17 @@ def test_simultaneous_callers_share_a_refresh() -> None:
         await cluster.metadata.refresh()
         assert len(fake.requests(MetadataRequest)) <= 3
 
-    _run(body)
 
-
-def test_old_metadata_is_refreshed() -> None:
-    async def body(fake: FakeCluster, cluster: Cluster) -> None:
+async def test_old_metadata_is_refreshed() -> None:
+    async with connected(metadata_max_age=0.02) as (fake, cluster):
         await cluster.metadata.topic("t")
         while len(fake.requests(MetadataRequest)) < 4:
             await asyncio.sleep(0.005)
 
-    _run(body, metadata_max_age=0.02)
 
-
-def test_refreshes_become_rarer_the_longer_a_broker_is_silent() -> None:
+async def test_refreshes_become_rarer_the_longer_a_broker_is_silent() -> None:
     """Not ten times a second for each producer while a hung broker has no successor."""
-
-    async def body(_: FakeCluster, cluster: Cluster) -> None:
+    async with connected() as (_, cluster):
         asked: list[float] = []
 
         def refresh() -> None:
@@ -198,19 +186,15 @@ def test_refreshes_become_rarer_the_longer_a_broker_is_silent() -> None:
         assert len([at for at in asked if at <= 3.0]) >= 25  # a failover takes about as long
         assert len([at for at in asked if at > 20.0]) <= 20
 
-    _run(body)
 
-
-def test_if_a_broker_does_not_respond_another_is_asked() -> None:
-    async def body(fake: FakeCluster, cluster: Cluster) -> None:
+async def test_if_a_broker_does_not_respond_another_is_asked() -> None:
+    async with connected(brokers=2) as (fake, cluster):
         fake.script(ApiKey.METADATA, Fault.SILENCE)
         assert (await cluster.metadata.topic("t", timeout=1.5)).name == "t"
 
-    _run(body, brokers=2)
 
-
-def test_any_broker_can_be_asked_even_after_all_have_moved() -> None:
-    async def body(fake: FakeCluster, cluster: Cluster) -> None:
+async def test_any_broker_can_be_asked_even_after_all_have_moved() -> None:
+    async with connected(brokers=3) as (fake, cluster):
         await cluster.metadata.topic("t")
         fake.brokers[1].stop()
         await cluster.metadata.refresh()
@@ -222,11 +206,9 @@ def test_any_broker_can_be_asked_even_after_all_have_moved() -> None:
         with pytest.raises(TopicNotFoundError):
             await cluster.metadata.topic("nope")
 
-    _run(body, brokers=3)
 
-
-def test_invalid_topic_names() -> None:
-    async def body(fake: FakeCluster, cluster: Cluster) -> None:
+async def test_invalid_topic_names() -> None:
+    async with connected() as (fake, cluster):
         with pytest.raises(TopicNotFoundError):
             await cluster.metadata.topic("nope")
         fake.script(ApiKey.METADATA, ErrorCode.INVALID_TOPIC_EXCEPTION)
@@ -234,35 +216,29 @@ def test_invalid_topic_names() -> None:
             await cluster.metadata.topic("no/slash")
         assert cluster.metadata._wanted == {}
 
-    _run(body)
 
-
-def test_a_recently_created_topic_is_awaited() -> None:
-    async def body(fake: FakeCluster, cluster: Cluster) -> None:
+async def test_a_recently_created_topic_is_awaited() -> None:
+    async with connected(topic_grace=1.0) as (fake, cluster):
         waiting = asyncio.create_task(cluster.metadata.topic("soon"))
         while not fake.requests(MetadataRequest):
             await asyncio.sleep(0)
         fake.add_topic("soon")
         assert (await waiting).name == "soon"
 
-    _run(body, topic_grace=1.0)
 
-
-def test_one_callers_timeout_does_not_end_the_wait_of_others() -> None:
-    async def body(fake: FakeCluster, cluster: Cluster) -> None:
+async def test_one_callers_timeout_does_not_end_the_wait_of_others() -> None:
+    async with connected(topic_grace=60.0, request_timeout=60.0) as (fake, cluster):
         waiting = asyncio.create_task(cluster.metadata.topic("new"))
         with pytest.raises(TopicNotFoundError):
             await cluster.metadata.topic("new", timeout=1.0)  # time to connect, on a busy machine
         fake.add_topic("new")
         assert (await waiting).name == "new"
 
-    _run(body, topic_grace=60.0, request_timeout=60.0)
 
-
-def test_a_deleted_topic_is_not_auto_created_by_requests_for_others() -> None:
+async def test_a_deleted_topic_is_not_auto_created_by_requests_for_others() -> None:
     """A client that used the topic, or created it, continues to request its metadata."""
+    async with connected(topic_grace=1.0) as (fake, cluster):
 
-    async def body(fake: FakeCluster, cluster: Cluster) -> None:
         def created() -> set[str | None]:
             asked = [r for r in fake.requests(MetadataRequest) if isinstance(r, MetadataRequest)]
             topics = [r.topics or [] for r in asked if r.allow_auto_topic_creation]
@@ -283,11 +259,9 @@ def test_a_deleted_topic_is_not_auto_created_by_requests_for_others() -> None:
             await metadata.topic("new", create=True)
         assert created() == {"new"}
 
-    _run(body, topic_grace=1.0)
-
 
 @pytest.mark.parametrize("lacks", ["create", "write"])
-def test_who_may_not_create_a_missing_topic_is_told_so(lacks: str) -> None:
+async def test_who_may_not_create_a_missing_topic_is_told_so(lacks: str) -> None:
     """The brokers' error is the same for both rights."""
 
     def answer(broker: FakeBroker, message: Message, version: int) -> Message:
@@ -296,24 +270,20 @@ def test_who_may_not_create_a_missing_topic_is_told_so(lacks: str) -> None:
         code = ErrorCode.TOPIC_AUTHORIZATION_FAILED if is_denied else ErrorCode.NONE
         return on_metadata(broker.cluster, broker.node_id, message, version, code)
 
-    async def body(fake: FakeCluster, cluster: Cluster) -> None:
+    async with connected(topic_grace=60.0, request_timeout=60.0) as (fake, cluster):
         fake.script(ApiKey.METADATA, *[answer] * 10)
         with pytest.raises(AuthorizationError, match=f"pegel rights allow <user> {lacks} new"):
             await cluster.metadata.topic("new", create=True, needs="write")
 
-    _run(body, topic_grace=60.0, request_timeout=60.0)
 
-
-def test_no_broker_responds() -> None:
-    async def body(fake: FakeCluster, cluster: Cluster) -> None:
+async def test_no_broker_responds() -> None:
+    async with connected() as (fake, cluster):
         fake.brokers[1].hung = True
         with pytest.raises(ConnectionFailedError, match=str(fake.brokers[1].port)):
             await cluster.metadata.refresh(timeout=0.05)
         await cluster.close()
         with pytest.raises(ClosedError):
             await cluster.metadata.refresh()
-
-    _run(body)
 
 
 @pytest.mark.parametrize(
@@ -334,19 +304,16 @@ def test_invalid_bootstrap_addresses(text: str) -> None:
         parse_bootstrap(text)
 
 
-def test_an_error_shows_the_whole_timeout_and_not_the_rest_of_it() -> None:
+async def test_an_error_shows_the_whole_timeout_and_not_the_rest_of_it() -> None:
     """Not "No broker answered within 0.135 s", the time left after an error and its retries."""
-
-    async def body(fake: FakeCluster, cluster: Cluster) -> None:
+    async with connected() as (fake, cluster):
         fake.script(ApiKey.METADATA, ErrorCode.LEADER_NOT_AVAILABLE, Fault.SILENCE)
         with pytest.raises(ConnectionFailedError, match=r"within 0\.4 s"):
             await cluster.metadata.topic("t", timeout=0.4)
 
-    _run(body)
 
-
-def test_an_error_from_a_broker_is_reported_rather_than_a_final_timeout() -> None:
-    async def body(fake: FakeCluster, cluster: Cluster) -> None:
+async def test_an_error_from_a_broker_is_reported_rather_than_a_final_timeout() -> None:
+    async with connected() as (fake, cluster):
         fake.script(ApiKey.LIST_OFFSETS, *[ErrorCode.KAFKA_STORAGE_ERROR] * 1_000)
         wanted = {TopicPartition("t", 0): LATEST}
         with pytest.raises(BrokerError, match="KAFKA_STORAGE_ERROR"):
@@ -355,30 +322,25 @@ def test_an_error_from_a_broker_is_reported_rather_than_a_final_timeout() -> Non
         with pytest.raises(RequestTimeoutError, match=r"did not answer in 0\.3 s"):
             await list_offsets(cluster, wanted, timeout=0.3)
 
-    _run(body)
 
-
-def test_a_refresh_that_is_due_can_be_requested_again() -> None:
+@pytest.mark.uvloop
+async def test_a_refresh_that_is_due_can_be_requested_again() -> None:
     """With uvloop, handles that are due do not know their time."""
-
-    async def main() -> None:
-        async with FakeCluster() as fake:
-            cluster = _cluster(fake.bootstrap)
-            for _ in range(2):
-                cluster.metadata.refresh_within(0.0)
-            await cluster.close()
-
-    uvloop.run(main())
+    async with FakeCluster() as fake:
+        cluster = _cluster(fake.bootstrap)
+        for _ in range(2):
+            cluster.metadata.refresh_within(0.0)
+        await cluster.close()
 
 
 @pytest.mark.parametrize(
     ("seconds", "timeout"),
     [([0.001, 2.0], 5.0), ([2.0], 5.0), ([1.25, 1.25], 10.0), ([3.0, 3.0], 15.0)],
 )
-def test_only_a_link_that_stays_slow_gives_a_hung_broker_more_time(
+async def test_only_a_link_that_stays_slow_gives_a_hung_broker_more_time(
     seconds, timeout, monkeypatch
 ) -> None:
-    async def body(_: FakeCluster, cluster: Cluster) -> None:
+    async with connected() as (_, cluster):
         clock, delays, timeouts, ask = _Clock(), [*seconds, 0.0], [], metadata.ask
 
         async def slow_ask(*arguments, timeout):
@@ -393,5 +355,3 @@ def test_only_a_link_that_stays_slow_gives_a_hung_broker_more_time(
         while delays:
             await cluster.metadata.fetch(None, timeout=60)
         assert timeouts[-1] == timeout
-
-    _run(body)

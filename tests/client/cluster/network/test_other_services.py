@@ -8,7 +8,7 @@ from collections.abc import Callable, Coroutine
 import pytest
 
 from dev.support.fake_broker import FakeCluster
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel import AsyncClient
 from pegel.cluster.network.connection import Connection
 from pegel.errors import ConnectionFailedError
@@ -28,8 +28,8 @@ _CALLS: dict[str, Callable[[AsyncClient], Coroutine[None, None, object]]] = {
 
 
 @pytest.mark.parametrize("port", ["http", "controller"])
-def test_the_service_on_a_wrong_port_is_named_at_once(port: str) -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_the_service_on_a_wrong_port_is_named_at_once(port: str) -> None:
+    async with running_node(pages=True) as node:
         address = getattr(node.node.addresses, port)
         assert address is not None
         what = {"http": "is an HTTP port", "controller": "is the port of a controller"}[port]
@@ -40,11 +40,9 @@ def test_the_service_on_a_wrong_port_is_named_at_once(port: str) -> None:
                         await call(client)
             assert "clients use the port of a broker" in str(refused.value)
 
-    run(main, pages=True)
 
-
-def test_a_wrong_port_beside_a_broker_does_no_harm() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_a_wrong_port_beside_a_broker_does_no_harm() -> None:
+    async with running_node(pages=True) as node:
         assert node.node.addresses.http is not None
         host, port = node.node.addresses.http
         async with FakeCluster() as cluster:
@@ -54,10 +52,8 @@ def test_a_wrong_port_beside_a_broker_does_no_harm() -> None:
                     async with asyncio.timeout(_PATIENCE):
                         await call(client)
 
-    run(main, pages=True)
 
-
-def test_a_server_that_disconnects_and_then_hangs_delays_nobody() -> None:
+async def test_a_server_that_disconnects_and_then_hangs_delays_nobody() -> None:
     class Moody(asyncio.Protocol):
         """Closes the connection after the first bytes, unless they are few."""
 
@@ -68,31 +64,25 @@ def test_a_server_that_disconnects_and_then_hangs_delays_nobody() -> None:
             if len(data) > 10:
                 self.transport.close()
 
-    async def main() -> None:
-        server = await asyncio.get_running_loop().create_server(Moody, "127.0.0.1", 0)
-        port = server.sockets[0].getsockname()[1]
-        with pytest.raises(ConnectionFailedError, match="closed the connection") as refused:
-            await Connection.open(RealNetwork(), RealClock(), "127.0.0.1", port, timeout=_TIMEOUT)
-        assert not refused.value.shut_out
-        server.close()
-
-    asyncio.run(main())
+    server = await asyncio.get_running_loop().create_server(Moody, "127.0.0.1", 0)
+    port = server.sockets[0].getsockname()[1]
+    with pytest.raises(ConnectionFailedError, match="closed the connection") as refused:
+        await Connection.open(RealNetwork(), RealClock(), "127.0.0.1", port, timeout=_TIMEOUT)
+    assert not refused.value.shut_out
+    server.close()
 
 
-def test_a_server_that_always_disconnects_is_retried() -> None:
+async def test_a_server_that_always_disconnects_is_retried() -> None:
     """A proxy does that until the broker behind it is up."""
 
     class HangingUp(asyncio.Protocol):
         def connection_made(self, transport: asyncio.BaseTransport) -> None:
             transport.close()
 
-    async def main() -> None:
-        server = await asyncio.get_running_loop().create_server(HangingUp, "127.0.0.1", 0)
-        port = server.sockets[0].getsockname()[1]
-        async with AsyncClient(f"127.0.0.1:{port}") as client:
-            with pytest.raises(ConnectionFailedError, match="closed the connection") as refused:
-                await client.admin.list_topics(timeout=0.5)
-        assert not refused.value.shut_out
-        server.close()
-
-    asyncio.run(main())
+    server = await asyncio.get_running_loop().create_server(HangingUp, "127.0.0.1", 0)
+    port = server.sockets[0].getsockname()[1]
+    async with AsyncClient(f"127.0.0.1:{port}") as client:
+        with pytest.raises(ConnectionFailedError, match="closed the connection") as refused:
+            await client.admin.list_topics(timeout=0.5)
+    assert not refused.value.shut_out
+    server.close()

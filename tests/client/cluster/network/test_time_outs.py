@@ -59,14 +59,11 @@ def closed_port() -> Iterator[str]:
 
 
 @pytest.mark.parametrize("call", CALLS)
-def test_a_call_times_out_without_a_broker(call: str, closed_port: str) -> None:
-    async def body() -> None:
-        async with AsyncClient(closed_port, options=_OPTIONS) as client:
-            async with asyncio.timeout(_PATIENCE):
-                with pytest.raises(ConnectionFailedError, match="cannot connect to"):
-                    await CALLS[call](client, 1.0)  # time to connect, on a busy machine
-
-    asyncio.run(body())
+async def test_a_call_times_out_without_a_broker(call: str, closed_port: str) -> None:
+    async with AsyncClient(closed_port, options=_OPTIONS) as client:
+        async with asyncio.timeout(_PATIENCE):
+            with pytest.raises(ConnectionFailedError, match="cannot connect to"):
+                await CALLS[call](client, 1.0)  # time to connect, on a busy machine
 
 
 @pytest.mark.parametrize(
@@ -80,20 +77,17 @@ def test_a_call_times_out_without_a_broker(call: str, closed_port: str) -> None:
         lambda c, t: c.admin.list_groups(timeout=t),
     ],
 )
-def test_a_call_times_out_while_the_broker_it_needs_is_unreachable(call: Call) -> None:
-    async def body() -> None:
-        async with FakeCluster(2) as fake:
-            fake.add_topic("t")
-            other = f"127.0.0.1:{fake.brokers[2].port}"
-            options = ClientOptions(request_timeout=120.0, connect_timeout=120.0)
-            async with AsyncClient(other, options=options) as client:
-                await client.admin.list_topics()
-                fake.brokers[1].hung = True
-                async with asyncio.timeout(_PATIENCE):
-                    with pytest.raises(RequestTimeoutError):
-                        await call(client, 0.5)
-
-    asyncio.run(body())
+async def test_a_call_times_out_while_the_broker_it_needs_is_unreachable(call: Call) -> None:
+    async with FakeCluster(2) as fake:
+        fake.add_topic("t")
+        other = f"127.0.0.1:{fake.brokers[2].port}"
+        options = ClientOptions(request_timeout=120.0, connect_timeout=120.0)
+        async with AsyncClient(other, options=options) as client:
+            await client.admin.list_topics()
+            fake.brokers[1].hung = True
+            async with asyncio.timeout(_PATIENCE):
+                with pytest.raises(RequestTimeoutError):
+                    await call(client, 0.5)
 
 
 def test_a_call_times_out_if_brokers_do_not_respond() -> None:
@@ -109,274 +103,224 @@ def test_a_call_times_out_if_brokers_do_not_respond() -> None:
         asyncio.run(body(CALLS[name]))
 
 
-def test_a_batch_that_takes_longer_than_the_timeout_is_no_error() -> None:
+async def test_a_batch_that_takes_longer_than_the_timeout_is_no_error() -> None:
     """Even if it is the very first response that takes longer."""
-
-    async def body() -> None:
-        async with FakeCluster() as fake:
-            fake.add_topic("t")
-            fake.script(ApiKey.METADATA, Fault.SILENCE)
-            async with AsyncClient(fake.bootstrap, options=_OPTIONS) as client:
-                consumer = client.consumer("t", offset_reset="earliest")
-                assert await consumer.next_batch(timeout=0) is None
-                assert await consumer.next_batch(timeout=0.05) is None
-                await consumer.close()
-
-    asyncio.run(body())
+    async with FakeCluster() as fake:
+        fake.add_topic("t")
+        fake.script(ApiKey.METADATA, Fault.SILENCE)
+        async with AsyncClient(fake.bootstrap, options=_OPTIONS) as client:
+            consumer = client.consumer("t", offset_reset="earliest")
+            assert await consumer.next_batch(timeout=0) is None
+            assert await consumer.next_batch(timeout=0.05) is None
+            await consumer.close()
 
 
 @pytest.mark.parametrize("call", CALLS_FOR_A_TOPIC)
-def test_a_short_timeout_takes_precedence_over_the_wait_for_new_topics(call: str) -> None:
-    async def body() -> None:
-        async with (
-            FakeCluster() as fake,
-            AsyncClient(fake.bootstrap, options=_OPTIONS) as client,
-            asyncio.timeout(_PATIENCE),
-        ):
-            with pytest.raises(TopicNotFoundError, match=r"topic 't'|t: "):
-                await CALLS[call](client, 1.0)  # time to connect, on a busy machine
-
-    asyncio.run(body())
+async def test_a_short_timeout_takes_precedence_over_the_wait_for_new_topics(call: str) -> None:
+    async with (
+        FakeCluster() as fake,
+        AsyncClient(fake.bootstrap, options=_OPTIONS) as client,
+        asyncio.timeout(_PATIENCE),
+    ):
+        with pytest.raises(TopicNotFoundError, match=r"topic 't'|t: "):
+            await CALLS[call](client, 1.0)  # time to connect, on a busy machine
 
 
 @pytest.mark.parametrize("call", ["next_batch", "committed"])
-def test_an_earlier_error_is_reported_if_the_last_request_gets_no_response(
+async def test_an_earlier_error_is_reported_if_the_last_request_gets_no_response(
     call: str,
 ) -> None:
-    async def body() -> None:
-        async with FakeCluster() as fake:
-            fake.script(ApiKey.METADATA, FakeBroker.answer, *[Fault.SILENCE] * 20)
-            async with AsyncClient(fake.bootstrap, options=_OPTIONS) as client:
-                with pytest.raises(TopicNotFoundError, match=r"topic 't'"):
-                    await CALLS[call](client, 1.0)  # time to connect, on a busy machine
-
-    asyncio.run(body())
+    async with FakeCluster() as fake:
+        fake.script(ApiKey.METADATA, FakeBroker.answer, *[Fault.SILENCE] * 20)
+        async with AsyncClient(fake.bootstrap, options=_OPTIONS) as client:
+            with pytest.raises(TopicNotFoundError, match=r"topic 't'"):
+                await CALLS[call](client, 1.0)  # time to connect, on a busy machine
 
 
-def test_each_caller_of_an_unknown_topic_has_its_own_timeout() -> None:
-    async def body() -> None:
-        async with (
-            FakeCluster() as fake,
-            AsyncClient(fake.bootstrap, options=_OPTIONS) as client,
-        ):
-            patient = asyncio.create_task(client.send("t", b"1"))
-            await asyncio.sleep(0)
-            with pytest.raises(TopicNotFoundError):
-                await client.send("t", b"2", timeout=1.0)  # time to connect, on a busy machine
-            fake.add_topic("t")
-            assert (await patient).offset == 0
-
-    asyncio.run(body())
+async def test_each_caller_of_an_unknown_topic_has_its_own_timeout() -> None:
+    async with (
+        FakeCluster() as fake,
+        AsyncClient(fake.bootstrap, options=_OPTIONS) as client,
+    ):
+        patient = asyncio.create_task(client.send("t", b"1"))
+        await asyncio.sleep(0)
+        with pytest.raises(TopicNotFoundError):
+            await client.send("t", b"2", timeout=1.0)  # time to connect, on a busy machine
+        fake.add_topic("t")
+        assert (await patient).offset == 0
 
 
 @pytest.mark.parametrize("call", CALLS)
-def test_missing_credentials_are_reported_at_once(call: str) -> None:
+async def test_missing_credentials_are_reported_at_once(call: str) -> None:
     """A broker that requires authentication answers ApiVersions, and disconnects at the next
     request."""
-
-    async def body() -> None:
-        async with FakeCluster() as fake:
-            for api in (ApiKey.METADATA, ApiKey.CREATE_TOPICS, ApiKey.DELETE_TOPICS):
-                fake.script(api, *[Fault.DROP] * 100)
-            async with AsyncClient(fake.bootstrap, options=_OPTIONS) as client:
-                async with asyncio.timeout(_PATIENCE):
-                    with pytest.raises(
-                        ConnectionFailedError, match="if it requires authentication"
-                    ):
-                        await CALLS[call](client, 100.0)
-
-    asyncio.run(body())
+    async with FakeCluster() as fake:
+        for api in (ApiKey.METADATA, ApiKey.CREATE_TOPICS, ApiKey.DELETE_TOPICS):
+            fake.script(api, *[Fault.DROP] * 100)
+        async with AsyncClient(fake.bootstrap, options=_OPTIONS) as client:
+            async with asyncio.timeout(_PATIENCE):
+                with pytest.raises(ConnectionFailedError, match="if it requires authentication"):
+                    await CALLS[call](client, 100.0)
 
 
-def test_a_client_that_was_admitted_before_waits_for_disconnecting_brokers() -> None:
-    async def body() -> None:
-        async with FakeCluster() as fake:
-            fake.add_topic("t")
-            async with AsyncClient(fake.bootstrap, options=_OPTIONS) as client:
-                await client.send("t", b"v")
-                fake.add_topic("u")
-                fake.script(ApiKey.METADATA, *[Fault.DROP] * 10)
-                assert (await client.send("u", b"v", timeout=20.0)).offset == 0
-
-    asyncio.run(body())
+async def test_a_client_that_was_admitted_before_waits_for_disconnecting_brokers() -> None:
+    async with FakeCluster() as fake:
+        fake.add_topic("t")
+        async with AsyncClient(fake.bootstrap, options=_OPTIONS) as client:
+            await client.send("t", b"v")
+            fake.add_topic("u")
+            fake.script(ApiKey.METADATA, *[Fault.DROP] * 10)
+            assert (await client.send("u", b"v", timeout=20.0)).offset == 0
 
 
 @pytest.mark.parametrize("topic", [b"t", None, 5])
-def test_a_topic_that_is_not_a_string_is_rejected_and_not_remembered(topic: Any) -> None:
-    async def body() -> None:
-        async with FakeCluster() as fake:
-            fake.add_topic("t")
-            async with AsyncClient(fake.bootstrap, options=_OPTIONS) as client:
-                calls: list[Callable[[], Coroutine[Any, Any, object]]] = [
-                    lambda: client.send(topic, b"v"),
-                    lambda: client.send_many(topic, [b"v"]),
-                    lambda: client.consumer(topic).start(),
-                    lambda: client.consumer(partitions=[(topic, 0)]).start(),
-                    lambda: client.consumer(topic, group="g").start(),
-                ]
-                for call in calls:
-                    with pytest.raises(
-                        TypeError, match=r"a topic's name is text|\(topic, number\)"
-                    ):
-                        await call()
-                assert (await client.send("t", b"v")).offset == 0
-
-    asyncio.run(body())
+async def test_a_topic_that_is_not_a_string_is_rejected_and_not_remembered(topic: Any) -> None:
+    async with FakeCluster() as fake:
+        fake.add_topic("t")
+        async with AsyncClient(fake.bootstrap, options=_OPTIONS) as client:
+            calls: list[Callable[[], Coroutine[Any, Any, object]]] = [
+                lambda: client.send(topic, b"v"),
+                lambda: client.send_many(topic, [b"v"]),
+                lambda: client.consumer(topic).start(),
+                lambda: client.consumer(partitions=[(topic, 0)]).start(),
+                lambda: client.consumer(topic, group="g").start(),
+            ]
+            for call in calls:
+                with pytest.raises(TypeError, match=r"a topic's name is text|\(topic, number\)"):
+                    await call()
+            assert (await client.send("t", b"v")).offset == 0
 
 
 @pytest.mark.parametrize("partition", ["0", 1.0, b"0", True])
-def test_a_partition_that_is_not_a_number_is_rejected_and_not_remembered(partition: Any) -> None:
-    async def body() -> None:
-        async with FakeCluster() as fake:
-            fake.add_topic("t", 2)
-            async with AsyncClient(fake.bootstrap, options=_OPTIONS) as client:
-                for call in (
-                    lambda: client.send("t", b"v", partition=partition),
-                    lambda: client.send_many("t", [b"v"], partition=partition),
-                ):
-                    with pytest.raises(TypeError, match="a partition is an int, not"):
-                        await call()
-                with pytest.raises(TypeError, match="a partition is a pair"):
-                    client.consumer(partitions=[("t", partition)])
-                assert (await client.send("t", b"v", partition=1)).offset == 0
-
-    asyncio.run(body())
-
-
-def test_names_that_are_not_strings_are_rejected_by_the_call() -> None:
-    async def body() -> None:
-        async with FakeCluster() as fake, AsyncClient(fake.bootstrap) as client:
-            for name in ("group", "instance_id", "rack"):
-                settings: dict[str, Any] = {"group": "g", name: b"bytes"}
-                with pytest.raises(TypeError, match=f"{name} is text, not bytes"):
-                    client.consumer("t", **settings)
-        with pytest.raises(TypeError, match="client_id is text, not bytes"):
-            ClientOptions(client_id=b"bytes")  # type: ignore[arg-type]
-
-    asyncio.run(body())
+async def test_a_partition_that_is_not_a_number_is_rejected_and_not_remembered(
+    partition: Any,
+) -> None:
+    async with FakeCluster() as fake:
+        fake.add_topic("t", 2)
+        async with AsyncClient(fake.bootstrap, options=_OPTIONS) as client:
+            for call in (
+                lambda: client.send("t", b"v", partition=partition),
+                lambda: client.send_many("t", [b"v"], partition=partition),
+            ):
+                with pytest.raises(TypeError, match="a partition is an int, not"):
+                    await call()
+            with pytest.raises(TypeError, match="a partition is a pair"):
+                client.consumer(partitions=[("t", partition)])
+            assert (await client.send("t", b"v", partition=1)).offset == 0
 
 
-def test_after_a_timeout_a_broker_gets_a_new_connection() -> None:
+async def test_names_that_are_not_strings_are_rejected_by_the_call() -> None:
+    async with FakeCluster() as fake, AsyncClient(fake.bootstrap) as client:
+        for name in ("group", "instance_id", "rack"):
+            settings: dict[str, Any] = {"group": "g", name: b"bytes"}
+            with pytest.raises(TypeError, match=f"{name} is text, not bytes"):
+                client.consumer("t", **settings)
+    with pytest.raises(TypeError, match="client_id is text, not bytes"):
+        ClientOptions(client_id=b"bytes")  # type: ignore[arg-type]
+
+
+async def test_after_a_timeout_a_broker_gets_a_new_connection() -> None:
     """The network may have lost the old one, and resend its data much later."""
-
-    async def body() -> None:
-        async with FakeCluster(1) as fake:
-            at = Endpoint(1, "127.0.0.1", fake.brokers[1].port)
-            pool = ConnectionPool(RealNetwork(), RealClock(), random.Random(1), ClientOptions())
-            fake.script(ApiKey.METADATA, Fault.SILENCE)
-            first = await pool.get(at)
-            with pytest.raises(RequestTimeoutError):
-                await pool.ask(at, MetadataRequest(), MetadataResponse, timeout=0.05)
-            assert await pool.ask(at, MetadataRequest(), MetadataResponse, timeout=_PATIENCE)
-            assert pool.ready(at) not in {None, first}
-            assert not first.closed, "the answer may still come"
-            await pool.close()
-            assert first.closed
-
-    asyncio.run(body())
+    async with FakeCluster(1) as fake:
+        at = Endpoint(1, "127.0.0.1", fake.brokers[1].port)
+        pool = ConnectionPool(RealNetwork(), RealClock(), random.Random(1), ClientOptions())
+        fake.script(ApiKey.METADATA, Fault.SILENCE)
+        first = await pool.get(at)
+        with pytest.raises(RequestTimeoutError):
+            await pool.ask(at, MetadataRequest(), MetadataResponse, timeout=0.05)
+        assert await pool.ask(at, MetadataRequest(), MetadataResponse, timeout=_PATIENCE)
+        assert pool.ready(at) not in {None, first}
+        assert not first.closed, "the answer may still come"
+        await pool.close()
+        assert first.closed
 
 
-def test_also_after_a_timeout_of_the_caller_it_gets_a_new_connection() -> None:
+async def test_also_after_a_timeout_of_the_caller_it_gets_a_new_connection() -> None:
     """Otherwise, a broker that has moved to another address would not be reached for minutes."""
-
-    async def body() -> None:
-        async with FakeCluster(1) as fake:
-            fake.add_topic("t")
-            async with AsyncClient(fake.bootstrap) as client:
-                place, pool = TopicPartition("t", 0), client._cluster.pool
-                await client.admin.list_offsets({place: -1})
-                at = Endpoint(1, "127.0.0.1", fake.brokers[1].port)
-                first = pool.ready(at)
-                assert first is not None
-                fake.script(ApiKey.LIST_OFFSETS, Fault.SILENCE)
-                with pytest.raises(RequestTimeoutError):
-                    await client.admin.list_offsets({place: -1}, timeout=0.1)
-                assert pool.ready(at) is not first
-
-    asyncio.run(body())
+    async with FakeCluster(1) as fake:
+        fake.add_topic("t")
+        async with AsyncClient(fake.bootstrap) as client:
+            place, pool = TopicPartition("t", 0), client._cluster.pool
+            await client.admin.list_offsets({place: -1})
+            at = Endpoint(1, "127.0.0.1", fake.brokers[1].port)
+            first = pool.ready(at)
+            assert first is not None
+            fake.script(ApiKey.LIST_OFFSETS, Fault.SILENCE)
+            with pytest.raises(RequestTimeoutError):
+                await client.admin.list_offsets({place: -1}, timeout=0.1)
+            assert pool.ready(at) is not first
 
 
-def test_what_goes_to_the_next_broker_does_not_arrive_at_the_last_one_later(
+async def test_what_goes_to_the_next_broker_does_not_arrive_at_the_last_one_later(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    async def body() -> None:
-        async with FakeCluster(2) as fake:
-            fake.script(ApiKey.OFFSET_COMMIT, Fault.SILENCE)
-            cluster = Cluster(
-                tuple(("127.0.0.1", broker.port) for broker in fake.brokers.values()),
-                network=RealNetwork(),
-                clock=RealClock(),
-                rng=random.Random(1),
-                options=ClientOptions(),
-            )
-            withdrawn: list[Connection] = []
-            monkeypatch.setattr(Connection, "withdraw", lambda it: withdrawn.append(it))  # noqa: PLW0108
-            await cluster.ask_any(
-                OffsetCommitRequest(), OffsetCommitResponse, timeout=_PATIENCE, attempt_timeout=0.2
-            )
-            assert withdrawn
-            await cluster.close()
-
-    asyncio.run(body())
+    async with FakeCluster(2) as fake:
+        fake.script(ApiKey.OFFSET_COMMIT, Fault.SILENCE)
+        cluster = Cluster(
+            tuple(("127.0.0.1", broker.port) for broker in fake.brokers.values()),
+            network=RealNetwork(),
+            clock=RealClock(),
+            rng=random.Random(1),
+            options=ClientOptions(),
+        )
+        withdrawn: list[Connection] = []
+        monkeypatch.setattr(Connection, "withdraw", lambda it: withdrawn.append(it))  # noqa: PLW0108
+        await cluster.ask_any(
+            OffsetCommitRequest(), OffsetCommitResponse, timeout=_PATIENCE, attempt_timeout=0.2
+        )
+        assert withdrawn
+        await cluster.close()
 
 
 @pytest.mark.parametrize("cancelled", [False, True])
-def test_an_abandoned_commit_does_not_arrive_after_the_next(cancelled: bool) -> None:
+async def test_an_abandoned_commit_does_not_arrive_after_the_next(cancelled: bool) -> None:
     """It would rewind the group's offsets."""
-
-    async def body() -> None:
-        async with FakeCluster(1) as fake:
-            at = Endpoint(1, "127.0.0.1", fake.brokers[1].port)
-            pool = ConnectionPool(RealNetwork(), RealClock(), random.Random(1), ClientOptions())
-            fake.script(ApiKey.OFFSET_COMMIT, Fault.SILENCE)
-            fake.script(ApiKey.METADATA, Fault.SILENCE)
-            first = await pool.get(at)
-            commit = pool.ask(at, OffsetCommitRequest(), OffsetCommitResponse, timeout=0.05)
-            with pytest.MonkeyPatch.context() as patch:
-                withdrawn: list[Connection] = []
-                withdraw = Connection.withdraw
-                patch.setattr(
-                    Connection, "withdraw", lambda self: (withdrawn.append(self), withdraw(self))
-                )
-                if cancelled:
-                    task = asyncio.create_task(commit)
-                    await asyncio.sleep(0)
-                    task.cancel()
-                    await asyncio.wait([task])
-                    assert pool.ready(at) is first, "where the next one comes after it"
-                    with pytest.raises(RequestTimeoutError):
-                        await pool.ask(at, MetadataRequest(), MetadataResponse, timeout=0.05)
-                else:
-                    with pytest.raises(RequestTimeoutError):
-                        await commit
-                assert pool.ready(at) is None
-                assert withdrawn == [first]
-                assert first.closed
-            await pool.close()
-
-    asyncio.run(body())
+    async with FakeCluster(1) as fake:
+        at = Endpoint(1, "127.0.0.1", fake.brokers[1].port)
+        pool = ConnectionPool(RealNetwork(), RealClock(), random.Random(1), ClientOptions())
+        fake.script(ApiKey.OFFSET_COMMIT, Fault.SILENCE)
+        fake.script(ApiKey.METADATA, Fault.SILENCE)
+        first = await pool.get(at)
+        commit = pool.ask(at, OffsetCommitRequest(), OffsetCommitResponse, timeout=0.05)
+        with pytest.MonkeyPatch.context() as patch:
+            withdrawn: list[Connection] = []
+            withdraw = Connection.withdraw
+            patch.setattr(
+                Connection, "withdraw", lambda self: (withdrawn.append(self), withdraw(self))
+            )
+            if cancelled:
+                task = asyncio.create_task(commit)
+                await asyncio.sleep(0)
+                task.cancel()
+                await asyncio.wait([task])
+                assert pool.ready(at) is first, "where the next one comes after it"
+                with pytest.raises(RequestTimeoutError):
+                    await pool.ask(at, MetadataRequest(), MetadataResponse, timeout=0.05)
+            else:
+                with pytest.raises(RequestTimeoutError):
+                    await commit
+            assert pool.ready(at) is None
+            assert withdrawn == [first]
+            assert first.closed
+        await pool.close()
 
 
-def test_abandoned_requests_are_not_resent_by_the_kernel() -> None:
+async def test_abandoned_requests_are_not_resent_by_the_kernel() -> None:
     """After a normal close, the kernel would deliver lost data minutes later."""
+    ended: asyncio.Future[Exception | None] = asyncio.get_running_loop().create_future()
 
-    async def body() -> None:
-        ended: asyncio.Future[Exception | None] = asyncio.get_running_loop().create_future()
+    class Peer(asyncio.Protocol):
+        def connection_lost(self, exc: Exception | None) -> None:
+            ended.set_result(exc)
 
-        class Peer(asyncio.Protocol):
-            def connection_lost(self, exc: Exception | None) -> None:
-                ended.set_result(exc)
-
-        listener = await RealNetwork().listen(Peer, "127.0.0.1", 0)
-        connection = await Connection.open(
-            RealNetwork(), RealClock(), *listener.address, negotiate=False
-        )
-        pending = connection.send(MetadataRequest())
-        connection.withdraw()
-        async with asyncio.timeout(_PATIENCE):
-            assert isinstance(await ended, ConnectionResetError)
-            with pytest.raises(ConnectionFailedError):
-                await pending
-        listener.close()
-
-    asyncio.run(body())
+    listener = await RealNetwork().listen(Peer, "127.0.0.1", 0)
+    connection = await Connection.open(
+        RealNetwork(), RealClock(), *listener.address, negotiate=False
+    )
+    pending = connection.send(MetadataRequest())
+    connection.withdraw()
+    async with asyncio.timeout(_PATIENCE):
+        assert isinstance(await ended, ConnectionResetError)
+        with pytest.raises(ConnectionFailedError):
+            await pending
+    listener.close()

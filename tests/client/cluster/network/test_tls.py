@@ -69,22 +69,21 @@ def test_records_are_produced_over_tls() -> None:
         (_cluster(), None, "only accepts TLS here; use tls=True, or --tls"),
     ],
 )
-def test_tls_errors_are_explained_at_once(cluster: FakeCluster, tls: Chosen, words: str) -> None:
+async def test_tls_errors_are_explained_at_once(
+    cluster: FakeCluster, tls: Chosen, words: str
+) -> None:
     with pytest.raises(pegel.EncryptionError, match=words) as refused:
-        asyncio.run(_send(cluster, tls))
+        await _send(cluster, tls)
     assert not refused.value.retriable
 
 
-def test_a_port_without_tls_is_named_as_the_likely_reason() -> None:
-    async def main() -> None:
-        async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap, tls=True) as c:
-            with pytest.raises(pegel.PegelError, match="leave out tls"):
-                await c.admin.list_topics(timeout=0.3)
-
-    asyncio.run(main())
+async def test_a_port_without_tls_is_named_as_the_likely_reason() -> None:
+    async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap, tls=True) as c:
+        with pytest.raises(pegel.PegelError, match="leave out tls"):
+            await c.admin.list_topics(timeout=0.3)
 
 
-def test_a_tls_alert_in_response_to_plaintext_means_tls() -> None:
+async def test_a_tls_alert_in_response_to_plaintext_means_tls() -> None:
     """Apache Kafka sends one."""
 
     class Alerting(asyncio.Protocol):
@@ -92,48 +91,39 @@ def test_a_tls_alert_in_response_to_plaintext_means_tls() -> None:
             assert isinstance(transport, asyncio.Transport)
             transport.write(b"\x15\x03\x03\x00\x02\x02\x50")
 
-    async def main() -> None:
-        listener = await RealNetwork().listen(Alerting, "127.0.0.1", 0)
-        async with pegel.AsyncClient(f"127.0.0.1:{listener.address[1]}") as client:
-            with pytest.raises(pegel.EncryptionError, match="use tls=True"):
-                await client.admin.list_topics()
-        listener.close()
-
-    asyncio.run(main())
+    listener = await RealNetwork().listen(Alerting, "127.0.0.1", 0)
+    async with pegel.AsyncClient(f"127.0.0.1:{listener.address[1]}") as client:
+        with pytest.raises(pegel.EncryptionError, match="use tls=True"):
+            await client.admin.list_topics()
+    listener.close()
 
 
 @pytest.mark.process
-def test_commands_take_tls_settings_from_options_and_the_environment() -> None:
-    async def main() -> None:
-        async with _cluster(clients=AUTHORITY) as cluster:
-            cluster.add_topic("orders")
-            who = ("--tls-ca", AUTHORITY, "--tls-certificate", ALICE)
-            code, out, _ = await command(cluster, "topics", "list", *who)
-            assert (code, "orders" in out) == (0, True)
-            code, _, err = await command(cluster, "topics", "list", "--tls")
-            assert (code, "not signed by a trusted CA" in err) == (1, True)
-            code, _, err = await command(cluster, "topics", "list", "--tls-certificate", AUTHORITY)
-            assert (code, "there is no private key" in err) == (2, True)
-
-    asyncio.run(main())
+async def test_commands_take_tls_settings_from_options_and_the_environment() -> None:
+    async with _cluster(clients=AUTHORITY) as cluster:
+        cluster.add_topic("orders")
+        who = ("--tls-ca", AUTHORITY, "--tls-certificate", ALICE)
+        code, out, _ = await command(cluster, "topics", "list", *who)
+        assert (code, "orders" in out) == (0, True)
+        code, _, err = await command(cluster, "topics", "list", "--tls")
+        assert (code, "not signed by a trusted CA" in err) == (1, True)
+        code, _, err = await command(cluster, "topics", "list", "--tls-certificate", AUTHORITY)
+        assert (code, "there is no private key" in err) == (2, True)
 
 
 @pytest.mark.process
-def test_certificates_are_described_whatever_their_issuer_and_expiry() -> None:
-    async def main() -> None:
-        async with _cluster(clients=AUTHORITY) as cluster:
-            who = ("--tls-ca", AUTHORITY, "--tls-certificate", ALICE)
-            code, out, _ = await command(cluster, "certificates", *who)
-            assert (code, "2120-01-01" in out, "localhost, 127.0.0.1" in out) == (0, True, True)
-        async with _cluster(EXPIRED) as cluster:
-            code, out, _ = await command(cluster, "certificates", "--tls", "--json")
-            (shown,) = json.loads(out)["certificates"]
-            assert (code, shown["subject"], shown["days_left"] < 0) == (1, "expired", True)
-        async with FakeCluster() as cluster:
-            code, out, _ = await command(cluster, "certificates")
-            assert (code, "closed the connection" in out) == (0, True)
-
-    asyncio.run(main())
+async def test_certificates_are_described_whatever_their_issuer_and_expiry() -> None:
+    async with _cluster(clients=AUTHORITY) as cluster:
+        who = ("--tls-ca", AUTHORITY, "--tls-certificate", ALICE)
+        code, out, _ = await command(cluster, "certificates", *who)
+        assert (code, "2120-01-01" in out, "localhost, 127.0.0.1" in out) == (0, True, True)
+    async with _cluster(EXPIRED) as cluster:
+        code, out, _ = await command(cluster, "certificates", "--tls", "--json")
+        (shown,) = json.loads(out)["certificates"]
+        assert (code, shown["subject"], shown["days_left"] < 0) == (1, "expired", True)
+    async with FakeCluster() as cluster:
+        code, out, _ = await command(cluster, "certificates")
+        assert (code, "closed the connection" in out) == (0, True)
 
 
 def test_unusable_files_are_reported_when_the_client_is_created(tmp_path: Path) -> None:
@@ -151,19 +141,16 @@ def test_unusable_files_are_reported_when_the_client_is_created(tmp_path: Path) 
     assert "PRIVATE" not in repr(pegel.Tls(certificate=Path(ALICE).read_text(), key_password="x"))
 
 
-def test_new_ca_certificates_apply_to_the_next_connection(tmp_path: Path) -> None:
+async def test_new_ca_certificates_apply_to_the_next_connection(tmp_path: Path) -> None:
     file = tmp_path / "ca.pem"
     shutil.copy(OTHER_AUTHORITY, file)
 
-    async def main() -> None:
-        async with _cluster() as cluster, pegel.AsyncClient(cluster.bootstrap, tls=str(file)) as c:
-            with pytest.raises(pegel.EncryptionError):
-                await c.admin.list_topics()
-            shutil.copy(AUTHORITY, file)
-            assert await c.admin.list_topics() == []
-            file.write_text("half a fi")
-            cluster.brokers[1].stop()
-            await cluster.brokers[1].start()
-            assert await c.admin.list_topics() == []
-
-    asyncio.run(main())
+    async with _cluster() as cluster, pegel.AsyncClient(cluster.bootstrap, tls=str(file)) as c:
+        with pytest.raises(pegel.EncryptionError):
+            await c.admin.list_topics()
+        shutil.copy(AUTHORITY, file)
+        assert await c.admin.list_topics() == []
+        file.write_text("half a fi")
+        cluster.brokers[1].stop()
+        await cluster.brokers[1].start()
+        assert await c.admin.list_topics() == []

@@ -18,7 +18,7 @@ TIMEOUT, PIECES = 0.2, 30
 
 
 @pytest.mark.parametrize("pieces_sent", [PIECES, PIECES // 2])
-def test_a_response_may_take_long_while_it_keeps_arriving(pieces_sent: int) -> None:
+async def test_a_response_may_take_long_while_it_keeps_arriving(pieces_sent: int) -> None:
     response = MetadataResponse(cluster_id="x" * 30_000)
     frame = b"".join(encode_response(response, 9, 1))
 
@@ -31,19 +31,14 @@ def test_a_response_may_take_long_while_it_keeps_arriving(pieces_sent: int) -> N
         await reader.read()
         writer.close()
 
-    async def main() -> None:
-        async with await asyncio.start_server(serve, "127.0.0.1", 0) as server:
-            address = server.sockets[0].getsockname()
-            connection = await Connection.open(
-                RealNetwork(), RealClock(), *address, negotiate=False
-            )
-            asking = connection.transfer(MetadataRequest(), version=9, timeout=TIMEOUT)
-            if pieces_sent == PIECES:
-                assert (await asking).cluster_id == response.cluster_id
-            else:
-                with pytest.raises(RequestTimeoutError):
-                    await asking
-            connection.close()
-            await asyncio.sleep(TIMEOUT / 5)
-
-    asyncio.run(main())
+    async with await asyncio.start_server(serve, "127.0.0.1", 0) as server:
+        address = server.sockets[0].getsockname()
+        connection = await Connection.open(RealNetwork(), RealClock(), *address, negotiate=False)
+        asking = connection.transfer(MetadataRequest(), version=9, timeout=TIMEOUT)
+        if pieces_sent == PIECES:
+            assert (await asking).cluster_id == response.cluster_id
+        else:
+            with pytest.raises(RequestTimeoutError):
+                await asking
+        connection.close()
+        await asyncio.sleep(TIMEOUT / 5)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-
 from dev.support.fake_broker import FakeBroker, FakeCluster
 from pegel import AsyncClient
 from pegel.protocol.api_keys import ApiKey
@@ -15,7 +13,7 @@ from pegel.testing.suite.contents import contents
 from pegel.testing.suite.leaders import leader_of
 
 
-def test_a_leader_that_was_replaced_and_does_not_know_it_is_not_believed() -> None:
+async def test_a_leader_that_was_replaced_and_does_not_know_it_is_not_believed() -> None:
     """It is cut off from the other brokers, and answers clients as it did before."""
 
     def as_before(broker: FakeBroker, message: Message, version: int) -> Message:
@@ -33,18 +31,15 @@ def test_a_leader_that_was_replaced_and_does_not_know_it_is_not_believed() -> No
                 read.error_code, read.records = 0, b""
         return answer
 
-    async def main() -> None:
-        async with FakeCluster(3) as cluster:
-            cluster.add_topic("orders")
-            async with AsyncClient(cluster.bootstrap) as reader:
-                assert await leader_of(reader, "orders", 0) == 1
-                cluster.move("orders", 0, 2)
-                async with AsyncClient(cluster.bootstrap) as writer:
-                    await writer.send("orders", b"1")
-                for api in (ApiKey.METADATA, ApiKey.LIST_OFFSETS, ApiKey.FETCH):
-                    cluster.script(api, *[as_before] * 1000)
-                ((_, records),) = (await contents(reader, ["orders"], "read_committed")).values()
-                assert [record.value for record in records] == [b"1"]
-                assert await leader_of(reader, "orders", 0) == 2
-
-    asyncio.run(main())
+    async with FakeCluster(3) as cluster:
+        cluster.add_topic("orders")
+        async with AsyncClient(cluster.bootstrap) as reader:
+            assert await leader_of(reader, "orders", 0) == 1
+            cluster.move("orders", 0, 2)
+            async with AsyncClient(cluster.bootstrap) as writer:
+                await writer.send("orders", b"1")
+            for api in (ApiKey.METADATA, ApiKey.LIST_OFFSETS, ApiKey.FETCH):
+                cluster.script(api, *[as_before] * 1000)
+            ((_, records),) = (await contents(reader, ["orders"], "read_committed")).values()
+            assert [record.value for record in records] == [b"1"]
+            assert await leader_of(reader, "orders", 0) == 2

@@ -48,14 +48,11 @@ def test_kafka_python(kafka: Kafka) -> None:
     consumer.close()
 
 
-def test_aiokafka(kafka: Kafka) -> None:
-    async def main() -> None:
-        async with AIOKafkaProducer(**kafka.aiokafka()) as producer:
-            await producer.send_and_wait("orders", b"10 euros")
-        async with AIOKafkaConsumer("orders", **kafka.aiokafka(group="billing")) as consumer:
-            assert (await consumer.getone()).value == b"10 euros"
-
-    asyncio.run(main())
+async def test_aiokafka(kafka: Kafka) -> None:
+    async with AIOKafkaProducer(**kafka.aiokafka()) as producer:
+        await producer.send_and_wait("orders", b"10 euros")
+    async with AIOKafkaConsumer("orders", **kafka.aiokafka(group="billing")) as consumer:
+        assert (await consumer.getone()).value == b"10 euros"
 
 
 @pytest.mark.long

@@ -28,7 +28,7 @@ from pegel_controller.node.node import ControllerNode
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.rpc.feature_messages import FeatureUpdate, UpdateFeaturesRequest
 from tests.controller.addons.locks.test_requests import FEATURES, PUT, offered
-from tests.controller.node.test_node import Cluster, run, until
+from tests.controller.node.test_node import Cluster, running_cluster, until
 
 # Written by the release 7e0b35a9: the feature, two sessions, three keys, the end of one session.
 ENTRIES = [
@@ -93,8 +93,8 @@ def without_add_on(cluster: Cluster, node_id: int, **more) -> ControllerNode:
     return node
 
 
-def test_a_controller_without_the_add_on_stops_at_its_first_record(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_a_controller_without_the_add_on_stops_at_its_first_record(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         active, _ = await offered(cluster)
         assert not (await active.requests.dispatch(PUT)).error
         put_at = active.image.index
@@ -108,11 +108,11 @@ def test_a_controller_without_the_add_on_stops_at_its_first_record(tmp_path: Pat
         assert not node.raft.running
         assert node.image.index < put_at
 
-    run(tmp_path, test)
 
-
-def test_a_controller_without_the_add_on_does_not_start_from_its_snapshot(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_a_controller_without_the_add_on_does_not_start_from_its_snapshot(
+    tmp_path: Path,
+) -> None:
+    async with running_cluster(tmp_path) as cluster:
         active, broker = await offered(cluster)
         assert not (await active.requests.dispatch(PUT)).error
         await broker.die()
@@ -121,11 +121,9 @@ def test_a_controller_without_the_add_on_does_not_start_from_its_snapshot(tmp_pa
         with pytest.raises(RaftError, match="snapshot needs the add-on for locks"):
             await without_add_on(cluster, active.node_id).start()
 
-    run(tmp_path, test)
 
-
-def test_an_active_controller_without_the_add_on_does_not_enable_it(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_an_active_controller_without_the_add_on_does_not_enable_it(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         first = await cluster.active()
         other = next(n for n in cluster.nodes if n != first.node_id)
         await cluster.kill(other)
@@ -142,5 +140,3 @@ def test_an_active_controller_without_the_add_on_does_not_enable_it(tmp_path: Pa
         enable = UpdateFeaturesRequest((FeatureUpdate(SHARED_STATE, 1, 1),))
         refusal = await node.requests.dispatch(enable)
         assert f"Controller {other} does not support this feature" in refusal.message
-
-    run(tmp_path, test)

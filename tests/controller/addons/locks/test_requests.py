@@ -34,7 +34,7 @@ from pegel_controller.node.node import ControllerNode
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.feature_messages import FeatureUpdate, UpdateFeaturesRequest
 from pegel_controller.rpc.hello import ROLE_CONTROLLER, HelloRequest
-from tests.controller.node.test_node import Cluster, FakeBroker, run, until
+from tests.controller.node.test_node import Cluster, FakeBroker, running_cluster, until
 
 KEY = queue_key(LOCKS, "a", 1)
 PUT = ChangeStateRequest((), (StateOperation(OperationKind.PUT, KEY, value=b"v"),), ())
@@ -49,8 +49,8 @@ async def offered(cluster: Cluster) -> tuple[ControllerNode, FakeBroker]:
     return node, broker
 
 
-def test_what_a_controller_supports_is_known_from_before_it_joined(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_what_a_controller_supports_is_known_from_before_it_joined(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         active = await cluster.active()
         follower = next(node for node in cluster.nodes.values() if node is not active)
         await until(lambda: bool(follower.image.cluster_id), "it belongs to the cluster")
@@ -61,11 +61,9 @@ def test_what_a_controller_supports_is_known_from_before_it_joined(tmp_path: Pat
         await until(lambda: 9 in known.controllers, "it has joined")
         assert known.controllers[9] == dict(FEATURES)
 
-    run(tmp_path, test)
 
-
-def test_a_change_is_made_once_whichever_controller_is_asked_again(tmp_path: Path) -> None:
-    async def test(cluster: Cluster) -> None:
+async def test_a_change_is_made_once_whichever_controller_is_asked_again(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
         old, _ = await offered(cluster)
         changes = PUT.under(b"put"), OpenStateSessionRequest(10_000).under(b"open")
         answers = [await old.requests.dispatch(change) for change in changes]
@@ -79,13 +77,10 @@ def test_a_change_is_made_once_whichever_controller_is_asked_again(tmp_path: Pat
         assert state_of(new.image).entries.get(KEY).version == 1
         assert len(state_of(new.image).sessions) == 1
 
-    run(tmp_path, test)
 
-
-def test_a_change_that_had_nothing_to_do_does_nothing_later_either(tmp_path: Path) -> None:
+async def test_a_change_that_had_nothing_to_do_does_nothing_later_either(tmp_path: Path) -> None:
     """Its client has heard that from another broker, and has made the next change since then."""
-
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         old, _ = await offered(cluster)
         delete = ChangeStateRequest((), (StateOperation(OperationKind.DELETE, KEY),), ())
         answer = await old.requests.dispatch(delete.under(b"delete"))
@@ -98,13 +93,11 @@ def test_a_change_that_had_nothing_to_do_does_nothing_later_either(tmp_path: Pat
         assert await new.requests.dispatch(delete.under(b"delete")) == answer
         assert state_of(new.image).entries.get(KEY).create_revision == put.revision
 
-    run(tmp_path, test)
 
-
-def test_a_refused_change_is_made_later_only_if_the_client_was_told_to_wait(
+async def test_a_refused_change_is_made_later_only_if_the_client_was_told_to_wait(
     tmp_path: Path,
 ) -> None:
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         node, _ = await offered(cluster)
         state, limits = node.controller.extension, node.controller.extension.limits
         for more, expected, again in (
@@ -117,36 +110,33 @@ def test_a_refused_change_is_made_later_only_if_the_client_was_told_to_wait(
                 answer = await node.requests.dispatch(PUT.under(expected.name.encode()))
                 assert answer.error == error
 
-    run(tmp_path, test)
 
-
-def test_everywhere_waits_for_each_broker_that_could_accept_an_older_token() -> None:
-    async def test(cluster: Cluster) -> None:
-        node, broker = await offered(cluster)
-        demanded = ConfigRecord(RESOURCE_TOPIC, "t", "fencing.lock", "a")
-        await node._leadership.respond(
-            ControllerResult(node.controller.note(demanded).records, ConfirmStateResponse())
-        )
-        broker.tasks[0].cancel()  # it no longer follows the metadata, but sends heartbeats
-        await asyncio.gather(broker.tasks[0], return_exceptions=True)
-        assert not (await node.requests.dispatch(PUT)).error
-        confirmed = await node.requests.dispatch(ConfirmStateRequest(("a",)))
-        assert confirmed.error == ErrorCode.REQUEST_TIMED_OUT
-        other = await node.requests.dispatch(ConfirmStateRequest(("b",)))
-        assert (other.error, other.index) == (0, node.image.index)
-        await broker.die()
-        await until(lambda: node.image.brokers[7].fenced, "the broker is fenced")
-        confirmed = await node.requests.dispatch(ConfirmStateRequest(("a",)))
-        assert (confirmed.error, confirmed.index) == (0, node.image.index)
-
+async def test_everywhere_waits_for_each_broker_that_could_accept_an_older_token() -> None:
     with TemporaryDirectory() as path, patch.object(state_requests, "EVERYWHERE_TIMEOUT", 0.05):
-        run(Path(path), test)
+        async with running_cluster(Path(path)) as cluster:
+            node, broker = await offered(cluster)
+            demanded = ConfigRecord(RESOURCE_TOPIC, "t", "fencing.lock", "a")
+            await node._leadership.respond(
+                ControllerResult(node.controller.note(demanded).records, ConfirmStateResponse())
+            )
+            broker.tasks[0].cancel()  # it no longer follows the metadata, but sends heartbeats
+            await asyncio.gather(broker.tasks[0], return_exceptions=True)
+            assert not (await node.requests.dispatch(PUT)).error
+            confirmed = await node.requests.dispatch(ConfirmStateRequest(("a",)))
+            assert confirmed.error == ErrorCode.REQUEST_TIMED_OUT
+            other = await node.requests.dispatch(ConfirmStateRequest(("b",)))
+            assert (other.error, other.index) == (0, node.image.index)
+            await broker.die()
+            await until(lambda: node.image.brokers[7].fenced, "the broker is fenced")
+            confirmed = await node.requests.dispatch(ConfirmStateRequest(("a",)))
+            assert (confirmed.error, confirmed.index) == (0, node.image.index)
 
 
-def test_everywhere_does_not_rely_on_a_fence_that_may_never_be_committed(tmp_path: Path) -> None:
+async def test_everywhere_does_not_rely_on_a_fence_that_may_never_be_committed(
+    tmp_path: Path,
+) -> None:
     """The next active controller would not know of it, and renew the lease of a hung broker."""
-
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         node, broker = await offered(cluster)
         await node._leadership.record(ConfigRecord(RESOURCE_TOPIC, "t", "fencing.lock", "a"))
         for task in broker.tasks:
@@ -165,13 +155,11 @@ def test_everywhere_does_not_rely_on_a_fence_that_may_never_be_committed(tmp_pat
         confirming.cancel()
         await cluster.kill(node.node_id)
 
-    run(tmp_path, test)
 
-
-def test_brokers_have_their_time_after_a_standstill_whichever_sessions_of_programs_end(
+async def test_brokers_have_their_time_after_a_standstill_whichever_sessions_of_programs_end(
     tmp_path: Path,
 ) -> None:
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         node, _ = await offered(cluster)
         opened = await node.requests.dispatch(OpenStateSessionRequest(1_000))
         now = node.world.clock.monotonic()
@@ -185,13 +173,11 @@ def test_brokers_have_their_time_after_a_standstill_whichever_sessions_of_progra
         node._leadership.on_timer()
         assert state_of(node.controller.proposed.image).sessions.get(opened.session_id) is None
 
-    run(tmp_path, test)
 
-
-def test_an_older_release_finds_no_record_that_it_does_not_know_after_the_way_back(
+async def test_an_older_release_finds_no_record_that_it_does_not_know_after_the_way_back(
     tmp_path: Path,
 ) -> None:
-    async def test(cluster: Cluster) -> None:
+    async with running_cluster(tmp_path) as cluster:
         node, broker = await offered(cluster)
         assert not (await node.requests.dispatch(PUT)).error
         assert _finds_state(node)
@@ -203,8 +189,6 @@ def test_an_older_release_finds_no_record_that_it_does_not_know_after_the_way_ba
             await until(lambda each=each: not _finds_state(each), "a snapshot replaced the log")
         fetched = await node.requests.dispatch(m.MetadataFetchRequest(8, 0))
         assert fetched.snapshot is not None
-
-    run(tmp_path, test)
 
 
 def _finds_state(node: ControllerNode) -> bool:

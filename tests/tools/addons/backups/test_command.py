@@ -11,15 +11,14 @@ from pathlib import Path
 import pytest
 
 import pegel
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel_tools.copying.pace import Pace
 
 
 @pytest.mark.process
-def test_the_commands(tmp_path: Path) -> None:
+async def test_the_commands(tmp_path: Path) -> None:
     place = tmp_path / "backup"
-
-    async def main(node: NodeUnderTest) -> None:
+    async with running_node() as node:
         assert node.node.addresses.client is not None
         bootstrap = "{}:{}".format(*node.node.addresses.client)
 
@@ -85,8 +84,6 @@ def test_the_commands(tmp_path: Path) -> None:
             (place / "data" / "000000001.batches").write_bytes(b"")
             code, out = await backup("verify")
             assert (code, "1 problem" in out) == (1, True), out
-
-    run(main)
 
 
 def test_the_rate_limit_applies_on_average() -> None:

@@ -63,36 +63,30 @@ async def offset_of_billing(client: pegel.AsyncClient) -> int:
     return committed.offset
 
 
-def test_topics_get_the_settings_that_were_in_effect(place: Path) -> None:
-    async def main() -> None:
-        async with new_cluster(log_retention_ms=1000, log_cleanup_policy="compact") as client:
-            await client.create_topic("customers", config={"cleanup.policy": "delete"})
-            await client.create_topic("orders", partitions=1)  # as a client's first request does
-            await restored(client, place)
-            for topic, policy in ("customers", "compact"), ("orders", "delete"):
-                assert await setting(client, topic, "cleanup.policy") == policy
-                assert await setting(client, topic, "retention.ms") == "-1"
-            assert (await records_of(client))["orders-1"][:2] == [0, 3]
-
-    asyncio.run(main())
+async def test_topics_get_the_settings_that_were_in_effect(place: Path) -> None:
+    async with new_cluster(log_retention_ms=1000, log_cleanup_policy="compact") as client:
+        await client.create_topic("customers", config={"cleanup.policy": "delete"})
+        await client.create_topic("orders", partitions=1)  # as a client's first request does
+        await restored(client, place)
+        for topic, policy in ("customers", "compact"), ("orders", "delete"):
+            assert await setting(client, topic, "cleanup.policy") == policy
+            assert await setting(client, topic, "retention.ms") == "-1"
+        assert (await records_of(client))["orders-1"][:2] == [0, 3]
 
 
-def test_the_plan_pins_only_what_differs_and_warns_of_retention(place: Path) -> None:
-    async def main() -> None:
-        store = DirectoryStore(str(place))
-        async with new_cluster() as client:
-            plan = (await check(client, store, timeout=TIMEOUT, only=["orders"])).plan
-            assert (plan.topics[0].settings, plan.notes) == ({"retention.ms": "-1"}, ())
-            unset = {"retention.ms": None}
-            plan = (await check(client, store, timeout=TIMEOUT, settings=unset)).plan
-            (note,) = plan.notes
-            assert note.startswith("orders: retention will soon delete")
-            assert await client.admin.list_topics() == []
-
-    asyncio.run(main())
+async def test_the_plan_pins_only_what_differs_and_warns_of_retention(place: Path) -> None:
+    store = DirectoryStore(str(place))
+    async with new_cluster() as client:
+        plan = (await check(client, store, timeout=TIMEOUT, only=["orders"])).plan
+        assert (plan.topics[0].settings, plan.notes) == ({"retention.ms": "-1"}, ())
+        unset = {"retention.ms": None}
+        plan = (await check(client, store, timeout=TIMEOUT, settings=unset)).plan
+        (note,) = plan.notes
+        assert note.startswith("orders: retention will soon delete")
+        assert await client.admin.list_topics() == []
 
 
-def test_a_backup_in_format_1_is_restored(place: Path, tmp_path: Path) -> None:
+async def test_a_backup_in_format_1_is_restored(place: Path, tmp_path: Path) -> None:
     for path in (path for path in place.glob("*/*")):
         data = path.read_bytes()
         if path.suffix == ".json":
@@ -104,17 +98,14 @@ def test_a_backup_in_format_1_is_restored(place: Path, tmp_path: Path) -> None:
         (tmp_path / path.parent.name).mkdir(exist_ok=True)
         (tmp_path / path.relative_to(place)).write_bytes(data)
 
-    async def main() -> None:
-        async with new_cluster() as client:
-            await client.create_topic("orders", config={"retention.ms": -1})
-            checked = await check(client, DirectoryStore(str(tmp_path)), timeout=TIMEOUT)
-            assert "does not know the old brokers' defaults" in checked.plan.notes[0]
-            await carry_out(client, checked, timeout=TIMEOUT)
-            assert await setting(client, "customers", "cleanup.policy") == "compact"
-            assert await setting(client, "orders", "retention.ms") == "-1"
-            assert (await records_of(client))["orders-1"][:2] == [0, 3]
-
-    asyncio.run(main())
+    async with new_cluster() as client:
+        await client.create_topic("orders", config={"retention.ms": -1})
+        checked = await check(client, DirectoryStore(str(tmp_path)), timeout=TIMEOUT)
+        assert "does not know the old brokers' defaults" in checked.plan.notes[0]
+        await carry_out(client, checked, timeout=TIMEOUT)
+        assert await setting(client, "customers", "cleanup.policy") == "compact"
+        assert await setting(client, "orders", "retention.ms") == "-1"
+        assert (await records_of(client))["orders-1"][:2] == [0, 3]
 
 
 async def write_to_orders(client: pegel.AsyncClient) -> None:
@@ -132,155 +123,127 @@ async def write_to_orders(client: pegel.AsyncClient) -> None:
         (lambda c: asyncio.sleep(0), {"rename": {"orders": "no spaces"}}, "no spaces"),
     ],
 )
-def test_a_refusal_changes_nothing(
+async def test_a_refusal_changes_nothing(
     place: Path, mistake: Step, options: dict[str, Any], reason: str
 ) -> None:
-    async def main() -> None:
-        async with new_cluster() as client:
-            await mistake(client)
-            before = await records_of(client)
-            with pytest.raises(RestoreRefusedError, match=reason):
-                await restored(client, place, **options)
-            assert await records_of(client) == before
-            assert await client.admin.list_groups() == []
-
-    asyncio.run(main())
+    async with new_cluster() as client:
+        await mistake(client)
+        before = await records_of(client)
+        with pytest.raises(RestoreRefusedError, match=reason):
+            await restored(client, place, **options)
+        assert await records_of(client) == before
+        assert await client.admin.list_groups() == []
 
 
-def test_a_running_group_blocks_a_restore_but_not_a_copy(place: Path) -> None:
-    async def main() -> None:
-        async with new_cluster() as client:
-            await client.create_topic("other")
-            await client.send("other", b"x")
-            async with client.consumer("other", group="billing", offset_reset="earliest") as member:
-                await member.next_batch(timeout=TIMEOUT)
-                with pytest.raises(RestoreRefusedError, match="'billing' has 1 member"):
-                    await restored(client, place, only=["orders"])
-                done = await restored(client, place, only=["orders"], rename={"orders": "copy"})
-            assert done.groups == 0
-            found = await records_of(client)
-            assert list(found) == ["copy-0", "copy-1", "other-0"]
-            assert [record.value for record in found["copy-1"][2:]] == [b"1", b"3", b"5"]
-
-    asyncio.run(main())
+async def test_a_running_group_blocks_a_restore_but_not_a_copy(place: Path) -> None:
+    async with new_cluster() as client:
+        await client.create_topic("other")
+        await client.send("other", b"x")
+        async with client.consumer("other", group="billing", offset_reset="earliest") as member:
+            await member.next_batch(timeout=TIMEOUT)
+            with pytest.raises(RestoreRefusedError, match="'billing' has 1 member"):
+                await restored(client, place, only=["orders"])
+            done = await restored(client, place, only=["orders"], rename={"orders": "copy"})
+        assert done.groups == 0
+        found = await records_of(client)
+        assert list(found) == ["copy-0", "copy-1", "other-0"]
+        assert [record.value for record in found["copy-1"][2:]] == [b"1", b"3", b"5"]
 
 
-def test_an_unfinished_topic_takes_no_records_and_no_backup(
+async def test_an_unfinished_topic_takes_no_records_and_no_backup(
     place: Path, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.setattr("pegel_tools.addons.backups.appending._PORTION_BYTES", 1)
-
-    async def main() -> None:
-        async with new_cluster() as client:
-            await restored(client, place)
-            before = await records_of(client)
-            await back_up(client, tmp_path)
-            await client.delete_topic("orders")
-            for share in 0.1, 0.99:  # the second has written every record, but no offset
-                with pytest.raises(KeyError):
-                    await restored(client, tmp_path, only=["orders"], on_progress=stop_at(share))
-                with pytest.raises(pegel.BrokerError, match="restore-in-progress"):
-                    await client.send("orders", b"too early")
-                with pytest.raises(BackupError, match="'orders' is being restored"):
-                    await back_up(client, tmp_path)
-            last = await check(
-                client, DirectoryStore(str(tmp_path)), timeout=TIMEOUT, only=["orders"]
-            )
-            assert last.plan.topics[0].settings == {"retention.ms": "-1"}  # no trace of the fence
-            await restored(client, tmp_path, only=["orders"])
-            assert await records_of(client) == before
-            assert await offset_of_billing(client) == 1
-            assert (await client.send("orders", b"now", partition=0)).offset == 3
-
-    asyncio.run(main())
+    async with new_cluster() as client:
+        await restored(client, place)
+        before = await records_of(client)
+        await back_up(client, tmp_path)
+        await client.delete_topic("orders")
+        for share in 0.1, 0.99:  # the second has written every record, but no offset
+            with pytest.raises(KeyError):
+                await restored(client, tmp_path, only=["orders"], on_progress=stop_at(share))
+            with pytest.raises(pegel.BrokerError, match="restore-in-progress"):
+                await client.send("orders", b"too early")
+            with pytest.raises(BackupError, match="'orders' is being restored"):
+                await back_up(client, tmp_path)
+        last = await check(client, DirectoryStore(str(tmp_path)), timeout=TIMEOUT, only=["orders"])
+        assert last.plan.topics[0].settings == {"retention.ms": "-1"}  # no trace of the fence
+        await restored(client, tmp_path, only=["orders"])
+        assert await records_of(client) == before
+        assert await offset_of_billing(client) == 1
+        assert (await client.send("orders", b"now", partition=0)).offset == 3
 
 
-def test_a_record_written_after_the_check_is_not_taken_for_a_restored_one(place: Path) -> None:
-    async def main() -> None:
-        async with new_cluster() as client:
-            await client.create_topic("customers")
-            checked = await check(client, DirectoryStore(str(place)), timeout=TIMEOUT)
-            await client.send("customers", b"new", key=b"bob")
-            with pytest.raises(BackupError, match="another program has written to customers-0"):
-                await carry_out(client, checked, timeout=TIMEOUT)
+async def test_a_record_written_after_the_check_is_not_taken_for_a_restored_one(
+    place: Path,
+) -> None:
+    async with new_cluster() as client:
+        await client.create_topic("customers")
+        checked = await check(client, DirectoryStore(str(place)), timeout=TIMEOUT)
+        await client.send("customers", b"new", key=b"bob")
+        with pytest.raises(BackupError, match="another program has written to customers-0"):
+            await carry_out(client, checked, timeout=TIMEOUT)
 
-    asyncio.run(main())
 
-
-def test_a_second_restore_takes_nothing_back(place: Path) -> None:
-    async def main() -> None:
-        async with new_cluster() as client:
-            await restored(client, place, settings={"segment.ms": "5000"})
-            await client.admin.alter_group_offsets("billing", {("orders", 0): 3})
-            done = await restored(client, place)
-            assert (done.groups, done.bytes_written) == (0, 0)
-            assert await offset_of_billing(client) == 3
-            assert await setting(client, "orders", "segment.ms") == "5000"
-
-    asyncio.run(main())
+async def test_a_second_restore_takes_nothing_back(place: Path) -> None:
+    async with new_cluster() as client:
+        await restored(client, place, settings={"segment.ms": "5000"})
+        await client.admin.alter_group_offsets("billing", {("orders", 0): 3})
+        done = await restored(client, place)
+        assert (done.groups, done.bytes_written) == (0, 0)
+        assert await offset_of_billing(client) == 3
+        assert await setting(client, "orders", "segment.ms") == "5000"
 
 
 @pytest.mark.parametrize("new_start", [1, 3])
-def test_records_that_were_deleted_do_not_count_as_restored(place: Path, new_start: int) -> None:
+async def test_records_that_were_deleted_do_not_count_as_restored(
+    place: Path, new_start: int
+) -> None:
     """The log still ends where the backup does, as after a mistake with its retention."""
-
-    async def main() -> None:
-        async with new_cluster() as client:
-            await restored(client, place)
-            await client.admin.delete_records({("orders", 0): new_start})
-            with pytest.raises(RestoreRefusedError, match="'orders' no longer has the oldest"):
-                await restored(client, place, only=["orders"])
-            # With these settings, they would be gone again at once.
-            expiring = {"retention.ms": "86400000"}
-            store = DirectoryStore(str(place))
-            plan = (await check(client, store, timeout=TIMEOUT, settings=expiring)).plan
-            assert any(note.startswith("orders: retention has deleted") for note in plan.notes)
-
-    asyncio.run(main())
+    async with new_cluster() as client:
+        await restored(client, place)
+        await client.admin.delete_records({("orders", 0): new_start})
+        with pytest.raises(RestoreRefusedError, match="'orders' no longer has the oldest"):
+            await restored(client, place, only=["orders"])
+        # With these settings, they would be gone again at once.
+        expiring = {"retention.ms": "86400000"}
+        store = DirectoryStore(str(place))
+        plan = (await check(client, store, timeout=TIMEOUT, settings=expiring)).plan
+        assert any(note.startswith("orders: retention has deleted") for note in plan.notes)
 
 
-def test_a_backup_of_the_emptied_cluster_is_not_restored_by_default(tmp_path: Path) -> None:
-    async def main() -> None:
-        async with new_cluster() as client:
-            await write_to_orders(client)
-            good = (await back_up(client, tmp_path)).moment
-            await client.delete_topic("orders")
-            await back_up(client, tmp_path)
-            for only in [], ["orders"]:
-                with pytest.raises(BackupError, match="--until"):
-                    await restored(client, tmp_path, only=only)
-            assert (await restored(client, tmp_path, until_ms=good.taken_ms)).topics == 1
-
-    asyncio.run(main())
+async def test_a_backup_of_the_emptied_cluster_is_not_restored_by_default(tmp_path: Path) -> None:
+    async with new_cluster() as client:
+        await write_to_orders(client)
+        good = (await back_up(client, tmp_path)).moment
+        await client.delete_topic("orders")
+        await back_up(client, tmp_path)
+        for only in [], ["orders"]:
+            with pytest.raises(BackupError, match="--until"):
+                await restored(client, tmp_path, only=only)
+        assert (await restored(client, tmp_path, until_ms=good.taken_ms)).topics == 1
 
 
-def test_numbers_of_pruned_files_are_not_used_again(tmp_path: Path) -> None:
+async def test_numbers_of_pruned_files_are_not_used_again(tmp_path: Path) -> None:
     """An interrupted backup finds its files by their numbers, which are above the last moment's."""
-
-    async def main() -> None:
-        async with new_cluster() as client:
-            await write_to_orders(client)
-            await back_up(client, tmp_path)
-            await client.delete_topic("orders")
-            await back_up(client, tmp_path)
-            prune(DirectoryStore(str(tmp_path)), 2**60, execute=True)
-            await write_to_orders(client)
-            assert (await back_up(client, tmp_path)).moment.last_file == 2
-
-    asyncio.run(main())
+    async with new_cluster() as client:
+        await write_to_orders(client)
+        await back_up(client, tmp_path)
+        await client.delete_topic("orders")
+        await back_up(client, tmp_path)
+        prune(DirectoryStore(str(tmp_path)), 2**60, execute=True)
+        await write_to_orders(client)
+        assert (await back_up(client, tmp_path)).moment.last_file == 2
 
 
-def test_the_cluster_knows_the_time_of_its_last_backup(tmp_path: Path) -> None:
-    async def main() -> None:
-        async with new_cluster() as client:
-            await write_to_orders(client)
-            for _ in range(2):
-                moment = (await back_up(client, tmp_path / "all")).moment
-            await back_up(client, tmp_path / "access", with_topics=False)
-            assert await client.state[LAST_BACKUP] == b"%d" % moment.began_ms
-            assert moment.shared_state == ()
-        async with new_cluster() as client:
-            await restored(client, tmp_path / "all")
-            assert await client.state[LAST_BACKUP] == b"%d" % moment.began_ms
-
-    asyncio.run(main())
+async def test_the_cluster_knows_the_time_of_its_last_backup(tmp_path: Path) -> None:
+    async with new_cluster() as client:
+        await write_to_orders(client)
+        for _ in range(2):
+            moment = (await back_up(client, tmp_path / "all")).moment
+        await back_up(client, tmp_path / "access", with_topics=False)
+        assert await client.state[LAST_BACKUP] == b"%d" % moment.began_ms
+        assert moment.shared_state == ()
+    async with new_cluster() as client:
+        await restored(client, tmp_path / "all")
+        assert await client.state[LAST_BACKUP] == b"%d" % moment.began_ms

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from pathlib import Path
 from typing import Any
 
@@ -40,66 +39,58 @@ async def everything(client: pegel.AsyncClient) -> dict[str, bytes]:
     return {entry.key: bytes(entry.value) for entry in response.results[0].entries}
 
 
-def test_a_cluster_that_has_just_started_gets_all_values(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def main() -> None:
-        async with new_cluster() as client:
-            cluster, refusals = client._cluster, [ErrorCode.UNSUPPORTED_VERSION]
-            ask_any = cluster.ask_any
+async def test_a_cluster_that_has_just_started_gets_all_values(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    async with new_cluster() as client:
+        cluster, refusals = client._cluster, [ErrorCode.UNSUPPORTED_VERSION]
+        ask_any = cluster.ask_any
 
-            async def not_offered_yet(*asked: Any, **more: Any) -> Any:
-                if refusals:
-                    return t.StateTransactionResponse(error_code=refusals.pop())
-                return await ask_any(*asked, **more)
+        async def not_offered_yet(*asked: Any, **more: Any) -> Any:
+            if refusals:
+                return t.StateTransactionResponse(error_code=refusals.pop())
+            return await ask_any(*asked, **more)
 
-            monkeypatch.setattr(cluster, "ask_any", not_offered_yet)
-            assert await restore_values(client, [ValueBackup("a", "MQ==")], TIMEOUT) == 0
-            assert await everything(client) == {"a": b"1"}
-
-    asyncio.run(main())
+        monkeypatch.setattr(cluster, "ask_any", not_offered_yet)
+        assert await restore_values(client, [ValueBackup("a", "MQ==")], TIMEOUT) == 0
+        assert await everything(client) == {"a": b"1"}
 
 
-def test_values_are_restored_and_locks_are_not(tmp_path: Path) -> None:
+async def test_values_are_restored_and_locks_are_not(tmp_path: Path) -> None:
     values = {f"config/{number:03}": b"%d" % number for number in range(250)} | {"empty": b""}
-
-    async def main() -> None:
-        async with new_cluster() as client:
-            await client.create_topic("reports", partitions=1, config={"fencing.lock": "nightly"})
-            opening = s.StateSessionRequest(kind=SessionRequestKind.OPEN, ttl_ms=600_000, name="x")
-            opened = await client._cluster.ask_any(opening, s.StateSessionResponse)
-            await put(client, {"locks/nightly/1": b"host-1"}, opened.session_id)
-            await put(client, values)
-            await back_up(client, tmp_path)
-        async with new_cluster() as client:
-            store = DirectoryStore(str(tmp_path))
-            done = await restore(client, store, timeout=TIMEOUT)
-            assert done.values_left_out == 0
-            found = await everything(client)
-            del found[LAST_BACKUP]
-            assert found == values
-
-    asyncio.run(main())
+    async with new_cluster() as client:
+        await client.create_topic("reports", partitions=1, config={"fencing.lock": "nightly"})
+        opening = s.StateSessionRequest(kind=SessionRequestKind.OPEN, ttl_ms=600_000, name="x")
+        opened = await client._cluster.ask_any(opening, s.StateSessionResponse)
+        await put(client, {"locks/nightly/1": b"host-1"}, opened.session_id)
+        await put(client, values)
+        await back_up(client, tmp_path)
+    async with new_cluster() as client:
+        store = DirectoryStore(str(tmp_path))
+        done = await restore(client, store, timeout=TIMEOUT)
+        assert done.values_left_out == 0
+        found = await everything(client)
+        del found[LAST_BACKUP]
+        assert found == values
 
 
-def test_a_transaction_is_in_a_backup_as_a_whole(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_transaction_is_in_a_backup_as_a_whole(monkeypatch: pytest.MonkeyPatch) -> None:
     """Values are read in portions, and may change between two of them."""
     values = {f"{number:03}": b"old" for number in range(250)}
 
-    async def main() -> None:
-        async with new_cluster() as client:
-            await put(client, values)
-            read = backup._ask
+    async with new_cluster() as client:
+        await put(client, values)
+        read = backup._ask
 
-            async def change_after_it(*asked: Any) -> t.StateTransactionResponse | None:
-                response = await read(*asked)
-                monkeypatch.setattr(backup, "_ask", read)
-                await client.state.transaction(
-                    put={"000": b"new", "249": b"new"}, delete=["001", "248"]
-                )
-                return response
+        async def change_after_it(*asked: Any) -> t.StateTransactionResponse | None:
+            response = await read(*asked)
+            monkeypatch.setattr(backup, "_ask", read)
+            await client.state.transaction(
+                put={"000": b"new", "249": b"new"}, delete=["001", "248"]
+            )
+            return response
 
-            monkeypatch.setattr(backup, "_ask", change_after_it)
-            found = {one.key: one.value for one in await values_of(client, TIMEOUT)}
-            assert found.keys() == values.keys() - {"001", "248"}
-            assert found["000"] == found["249"] != found["002"]
-
-    asyncio.run(main())
+        monkeypatch.setattr(backup, "_ask", change_after_it)
+        found = {one.key: one.value for one in await values_of(client, TIMEOUT)}
+        assert found.keys() == values.keys() - {"001", "248"}
+        assert found["000"] == found["249"] != found["002"]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 import urllib.request
 from collections.abc import Callable, Iterator
@@ -108,79 +107,68 @@ def test_a_missing_bucket_is_named_in_the_words_of_the_store(endpoint: str) -> N
         open_store("s3://none/at-all", environment=environment)
 
 
-def test_a_whole_backup(open_it: Open) -> None:
-    async def main() -> None:
-        store = open_it(create=True)
-        async with new_cluster() as client:
-            await client.create_topic("orders", partitions=2)
-            for _ in range(3):
-                await client.send_many("orders", [b"x" * 100] * 50)
-                await create(client, store, timeout=60)
-            before = await records_of(client)
-        assert verify(store).problems == []
-        async with new_cluster() as client:
+async def test_a_whole_backup(open_it: Open) -> None:
+    store = open_it(create=True)
+    async with new_cluster() as client:
+        await client.create_topic("orders", partitions=2)
+        for _ in range(3):
+            await client.send_many("orders", [b"x" * 100] * 50)
+            await create(client, store, timeout=60)
+        before = await records_of(client)
+    assert verify(store).problems == []
+    async with new_cluster() as client:
+        await restore(client, store, timeout=60)
+        assert await records_of(client) == before
+    newest = max(moment for moment in store.names("moments"))
+    removed, _ = prune(store, 2**60, execute=True)
+    assert removed == 2
+    assert store.names("moments") == [newest]
+    assert verify(store).problems == []  # the last snapshot needs all the data
+    store.remove("data/000000002.json")
+    assert [file.number for file in data_files(store)] == [1, 3]
+    assert "a data file was lost" in verify(store).problems[0]
+    store.close()
+
+
+async def test_a_backup_may_end_while_another_one_is_verified(tmp_path: Path) -> None:
+    store = open_store(str(tmp_path), create=True)
+    async with new_cluster() as client:
+        await client.create_topic("orders")
+        await client.send("orders", b"1")
+        await create(client, store, timeout=60)
+        await client.send("orders", b"2")
+        await create(client, store, timeout=60)
+    newest = store.names("moments")[-1], "data/000000002.json", "data/000000002.batches"
+    later = {name: store.read(name) for name in newest}
+    for name in newest:
+        store.remove(name)
+
+    class Growing(DirectoryStore):
+        def read(self, name: str, start: int = 0, size: int | None = None) -> bytes:
+            while later:
+                path, content = later.popitem()
+                store.create(path, [content])
+            return super().read(name, start, size)
+
+    assert verify(Growing(str(tmp_path))).problems == []
+    assert len(store.names("moments")) == 2
+    store.close()
+
+
+async def test_corrupt_records_are_detected_and_never_restored(tmp_path: Path) -> None:
+    store = open_store(str(tmp_path), create=True)
+    async with new_cluster() as client:
+        await client.create_topic("orders")
+        await client.send("orders", b"x" * 100)
+        await create(client, store, timeout=60)
+    path = tmp_path / "data" / "000000001.batches"
+    path.write_bytes(path.read_bytes().replace(b"xxx", b"xyx", 1))
+    assert verify(store).problems == ["data/000000001.batches is damaged: its checksum is wrong"]
+    async with new_cluster() as client:
+        with pytest.raises(BackupError, match="damaged"):
             await restore(client, store, timeout=60)
-            assert await records_of(client) == before
-        newest = max(moment for moment in store.names("moments"))
-        removed, _ = prune(store, 2**60, execute=True)
-        assert removed == 2
-        assert store.names("moments") == [newest]
-        assert verify(store).problems == []  # the last snapshot needs all the data
-        store.remove("data/000000002.json")
-        assert [file.number for file in data_files(store)] == [1, 3]
-        assert "a data file was lost" in verify(store).problems[0]
-        store.close()
-
-    asyncio.run(main())
-
-
-def test_a_backup_may_end_while_another_one_is_verified(tmp_path: Path) -> None:
-    async def main() -> None:
-        store = open_store(str(tmp_path), create=True)
-        async with new_cluster() as client:
-            await client.create_topic("orders")
-            await client.send("orders", b"1")
-            await create(client, store, timeout=60)
-            await client.send("orders", b"2")
-            await create(client, store, timeout=60)
-        newest = store.names("moments")[-1], "data/000000002.json", "data/000000002.batches"
-        later = {name: store.read(name) for name in newest}
-        for name in newest:
-            store.remove(name)
-
-        class Growing(DirectoryStore):
-            def read(self, name: str, start: int = 0, size: int | None = None) -> bytes:
-                while later:
-                    path, content = later.popitem()
-                    store.create(path, [content])
-                return super().read(name, start, size)
-
-        assert verify(Growing(str(tmp_path))).problems == []
-        assert len(store.names("moments")) == 2
-        store.close()
-
-    asyncio.run(main())
-
-
-def test_corrupt_records_are_detected_and_never_restored(tmp_path: Path) -> None:
-    async def main() -> None:
-        store = open_store(str(tmp_path), create=True)
-        async with new_cluster() as client:
-            await client.create_topic("orders")
-            await client.send("orders", b"x" * 100)
-            await create(client, store, timeout=60)
-        path = tmp_path / "data" / "000000001.batches"
-        path.write_bytes(path.read_bytes().replace(b"xxx", b"xyx", 1))
-        assert verify(store).problems == [
-            "data/000000001.batches is damaged: its checksum is wrong"
-        ]
-        async with new_cluster() as client:
-            with pytest.raises(BackupError, match="damaged"):
-                await restore(client, store, timeout=60)
-            assert await client.admin.list_topics() == []
-        store.close()
-
-    asyncio.run(main())
+        assert await client.admin.list_topics() == []
+    store.close()
 
 
 def test_one_backup_at_a_time(tmp_path: Path) -> None:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-
 import lz4.frame
 import pytest
 
@@ -51,18 +49,15 @@ async def _write_and_back_up(codec, place):
 
 @pytest.mark.parametrize("codec", [Codec.NONE, Codec.GZIP])
 @pytest.mark.parametrize("same_offsets", [True, False])
-def test_a_restore_leaves_it_out_and_says_so(codec, same_offsets, tmp_path, monkeypatch):
+async def test_a_restore_leaves_it_out_and_says_so(codec, same_offsets, tmp_path, monkeypatch):
     async def keep_offsets(*_):
         return same_offsets
 
-    async def main():
-        await _write_and_back_up(codec, tmp_path)
-        monkeypatch.setattr(restoring, "keep_offsets", keep_offsets)
-        async with new_cluster() as client:
-            done = await restoring.restore(client, DirectoryStore(str(tmp_path)), timeout=TIMEOUT)
-            assert done.unreadable == {"t-0": [(1, 3)]}
-            _, _, *records = (await records_of(client))["t-0"]
-            assert [record.value for record in records] == [b"before", bytes(100_000), b"after"]
-            assert [r.offset for r in records] == ([0, 4, 5] if same_offsets else [0, 1, 2])
-
-    asyncio.run(main())
+    await _write_and_back_up(codec, tmp_path)
+    monkeypatch.setattr(restoring, "keep_offsets", keep_offsets)
+    async with new_cluster() as client:
+        done = await restoring.restore(client, DirectoryStore(str(tmp_path)), timeout=TIMEOUT)
+        assert done.unreadable == {"t-0": [(1, 3)]}
+        _, _, *records = (await records_of(client))["t-0"]
+        assert [record.value for record in records] == [b"before", bytes(100_000), b"after"]
+        assert [r.offset for r in records] == ([0, 4, 5] if same_offsets else [0, 1, 2])

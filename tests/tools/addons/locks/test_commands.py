@@ -89,21 +89,16 @@ def test_values(cluster: LocalCluster) -> None:
     assert "belongs to a lock" in run(cluster, "state", "delete", "locks/x/1")[2]
 
 
-def test_a_watch_shows_changes(cluster: LocalCluster) -> None:
-    async def main() -> None:
-        async with pegel.AsyncClient(cluster.bootstrap) as client:
-            await client.state.put("w/1", b"a")
-            entry = await client.state.get("w/1")
-            assert entry is not None
-            first = str(entry.revision)
-            watching = await harness.start(
-                cluster, "state", "watch", "w/", "--from-revision", first
-            )
-            assert watching.stdout is not None
-            assert await watching.stdout.readline() == f"{first}  w/1 = a\n".encode()
-            await client.state.delete("w/1")
-            assert (await watching.stdout.readline()).endswith(b"w/1 deleted\n")
-            watching.kill()
-            await watching.wait()
-
-    asyncio.run(main())
+async def test_a_watch_shows_changes(cluster: LocalCluster) -> None:
+    async with pegel.AsyncClient(cluster.bootstrap) as client:
+        await client.state.put("w/1", b"a")
+        entry = await client.state.get("w/1")
+        assert entry is not None
+        first = str(entry.revision)
+        watching = await harness.start(cluster, "state", "watch", "w/", "--from-revision", first)
+        assert watching.stdout is not None
+        assert await watching.stdout.readline() == f"{first}  w/1 = a\n".encode()
+        await client.state.delete("w/1")
+        assert (await watching.stdout.readline()).endswith(b"w/1 deleted\n")
+        watching.kill()
+        await watching.wait()

@@ -79,7 +79,7 @@ def test_others_wait_only_as_long_as_they_are_told(cluster: LocalCluster) -> Non
         assert quiet == (0, "", "")
 
 
-def test_an_error_ends_the_command_before_the_lock_is_released() -> None:
+async def test_an_error_ends_the_command_before_the_lock_is_released() -> None:
     class Lock:
         token = 5
 
@@ -96,34 +96,28 @@ def test_an_error_ends_the_command_before_the_lock_is_released() -> None:
         def time_left(self) -> float:
             raise BrokenPipeError
 
-    async def main() -> None:
-        locked = LockedCommand(["sh", "-c", "trap '' TERM; sleep 5"])
-        with pytest.raises(BrokenPipeError):
-            await locked.run(Lock())  # type: ignore[arg-type]
-        assert locked._process is not None
-        assert locked._process.wait() < 0
-
-    asyncio.run(main())
+    locked = LockedCommand(["sh", "-c", "trap '' TERM; sleep 5"])
+    with pytest.raises(BrokenPipeError):
+        await locked.run(Lock())  # type: ignore[arg-type]
+    assert locked._process is not None
+    assert locked._process.wait() < 0
 
 
-def test_signals_reach_the_command_and_the_lock_is_free_when_it_has_ended(
+async def test_signals_reach_the_command_and_the_lock_is_free_when_it_has_ended(
     cluster: LocalCluster,
 ) -> None:
-    async def main() -> None:
-        script = "trap 'echo bye; exit 3' TERM; echo up; while :; do sleep 0.01; done"
-        running = await harness.start(cluster, "locks", "run", "b", "--", "sh", "-c", script)
-        waiting = await harness.start(cluster, "locks", "run", "b", "--", "echo", "next")
-        assert running.stdout is not None
-        assert await running.stdout.readline() == b"up\n"
-        running.terminate()
-        assert (await running.communicate())[0] == b"bye\n"
-        assert running.returncode == 3
-        assert (await waiting.communicate())[0] == b"next\n"
-
-    asyncio.run(main())
+    script = "trap 'echo bye; exit 3' TERM; echo up; while :; do sleep 0.01; done"
+    running = await harness.start(cluster, "locks", "run", "b", "--", "sh", "-c", script)
+    waiting = await harness.start(cluster, "locks", "run", "b", "--", "echo", "next")
+    assert running.stdout is not None
+    assert await running.stdout.readline() == b"up\n"
+    running.terminate()
+    assert (await running.communicate())[0] == b"bye\n"
+    assert running.returncode == 3
+    assert (await waiting.communicate())[0] == b"next\n"
 
 
-def test_no_command_goes_on_without_its_lock(cluster: LocalCluster, tmp_path: Path) -> None:
+async def test_no_command_goes_on_without_its_lock(cluster: LocalCluster, tmp_path: Path) -> None:
     """Its owner's session is ended, and then the process that has the lock is killed."""
     alive = tmp_path / "pid"
     script = f"trap '' TERM; sleep 600 & echo $! > {alive}; echo up; while :; do wait; done"
@@ -135,46 +129,38 @@ def test_no_command_goes_on_without_its_lock(cluster: LocalCluster, tmp_path: Pa
             return True
         return stat.rpartition(")")[2].split()[0] == "Z"
 
-    async def main() -> None:
-        for how in ("session", "kill"):
-            running = await harness.start(cluster, "locks", "run", "c", "--", "sh", "-c", script)
-            assert running.stdout is not None
-            assert await running.stdout.readline() == b"up\n"
-            if how == "kill":
-                running.kill()
-            else:
-                _, out, _ = await harness.pegel(cluster, "locks", "list", "c")
-                session = out.split()[-1]
-                await harness.pegel(cluster, "locks", "end", session, "--execute")
-                _, error = await running.communicate()
-                assert running.returncode == 1
-                assert b"the lock 'c' is lost" in error
-            await running.wait()
-            await asyncio.to_thread(until, is_dead, "all processes of the command are dead")
-
-    asyncio.run(main())
+    for how in ("session", "kill"):
+        running = await harness.start(cluster, "locks", "run", "c", "--", "sh", "-c", script)
+        assert running.stdout is not None
+        assert await running.stdout.readline() == b"up\n"
+        if how == "kill":
+            running.kill()
+        else:
+            _, out, _ = await harness.pegel(cluster, "locks", "list", "c")
+            session = out.split()[-1]
+            await harness.pegel(cluster, "locks", "end", session, "--execute")
+            _, error = await running.communicate()
+            assert running.returncode == 1
+            assert b"the lock 'c' is lost" in error
+        await running.wait()
+        await asyncio.to_thread(until, is_dead, "all processes of the command are dead")
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM], ids=["killed", "ended"])
-def test_no_step_escapes_in_a_group_or_session_of_its_own(
+async def test_no_step_escapes_in_a_group_or_session_of_its_own(
     cluster: LocalCluster, number: signal.Signals
 ) -> None:
     step = "sh -c 'echo up; exec sleep 600'"
     script = f"timeout 600 {step} & (setsid {step} &); env -i setsid {step} & wait"
 
-    async def main() -> None:
-        running = await harness.start(
-            cluster, "locks", "run", number.name, "--", "sh", "-c", script
-        )
-        assert running.stdout is not None
-        assert [await running.stdout.readline() for _ in range(3)] == [b"up\n"] * 3
-        running.send_signal(number)
-        async with asyncio.timeout(120):
-            assert await running.stdout.read() == b""  # each of them had it open
-        await running.wait()
-
-    asyncio.run(main())
+    running = await harness.start(cluster, "locks", "run", number.name, "--", "sh", "-c", script)
+    assert running.stdout is not None
+    assert [await running.stdout.readline() for _ in range(3)] == [b"up\n"] * 3
+    running.send_signal(number)
+    async with asyncio.timeout(120):
+        assert await running.stdout.read() == b""  # each of them had it open
+    await running.wait()
 
 
 def test_jobs_that_a_finished_command_leaves_go_on_and_are_named(cluster: LocalCluster) -> None:
@@ -231,20 +217,17 @@ def test_a_command_may_clean_up_before_others_can_have_the_lock(
     assert capfd.readouterr().out == "clean\n"
 
 
-def test_nohup_applies_to_the_command() -> None:
-    async def main() -> None:
-        LockedCommand(["true"])
-        assert signal.getsignal(signal.SIGHUP) is signal.SIG_IGN
-
+async def test_nohup_applies_to_the_command() -> None:
     before = signal.signal(signal.SIGHUP, signal.SIG_IGN)
     try:
-        asyncio.run(main())
+        LockedCommand(["true"])
+        assert signal.getsignal(signal.SIGHUP) is signal.SIG_IGN
     finally:
         signal.signal(signal.SIGHUP, before)
 
 
 @pytest.mark.parametrize("is_lost", [False, True])
-def test_after_ctrl_z_the_command_goes_on_if_it_still_has_the_lock(
+async def test_after_ctrl_z_the_command_goes_on_if_it_still_has_the_lock(
     monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str], is_lost: bool
 ) -> None:
     sent: list[int] = []
@@ -254,27 +237,24 @@ def test_after_ctrl_z_the_command_goes_on_if_it_still_has_the_lock(
         sent.append(number)
         killpg(group, number)
 
-    async def main() -> None:
-        lock = Lock(capfd, 0.0)
+    lock = Lock(capfd, 0.0)
 
-        def stand_still(number: int) -> None:
-            assert (number, sent) == (signal.SIGTSTP, [signal.SIGSTOP])
-            if is_lost:
-                lock.lose()
-
-        monkeypatch.setattr(os, "killpg", send)
-        monkeypatch.setattr(signal, "raise_signal", stand_still)
-        running = asyncio.create_task(LockedCommand(["sleep", "600"]).run(lock))  # type: ignore[arg-type]
-        await asyncio.sleep(0)  # it begins
-        os.kill(os.getpid(), signal.SIGTSTP)
-        while not sent:
-            await asyncio.sleep(0)
-        if not is_lost:
-            assert sent == [signal.SIGSTOP, signal.SIGCONT]
+    def stand_still(number: int) -> None:
+        assert (number, sent) == (signal.SIGTSTP, [signal.SIGSTOP])
+        if is_lost:
             lock.lose()
-        with pytest.raises(pegel.LockLostError):
-            await running
 
-    asyncio.run(main())
+    monkeypatch.setattr(os, "killpg", send)
+    monkeypatch.setattr(signal, "raise_signal", stand_still)
+    running = asyncio.create_task(LockedCommand(["sleep", "600"]).run(lock))  # type: ignore[arg-type]
+    await asyncio.sleep(0)  # it begins
+    os.kill(os.getpid(), signal.SIGTSTP)
+    while not sent:
+        await asyncio.sleep(0)
+    if not is_lost:
+        assert sent == [signal.SIGSTOP, signal.SIGCONT]
+        lock.lose()
+    with pytest.raises(pegel.LockLostError):
+        await running
     assert sent[-2:] == [signal.SIGTERM, signal.SIGKILL]
     assert len(sent) == 3 + (not is_lost)

@@ -56,9 +56,9 @@ class _Kafka:
         return SimpleNamespace(leader_id=self._leader)
 
 
-def test_what_it_tells_is_shown_from_the_first_look_on() -> None:
+async def test_what_it_tells_is_shown_from_the_first_look_on() -> None:
     look = ClusterPoller(cast(AsyncClient, _Kafka(2)))
-    asyncio.run(look.at_cluster())
+    await look.at_cluster()
     assert look.view.controller == 2  # 3 is whom the brokers named
     led, lost = look.view.topics["t"].values()
     assert (led.log_start, led.high_watermark, led.ends, led.size_bytes) == (5, 9, (9, 9), 100)
@@ -72,8 +72,8 @@ def test_the_controller_is_whom_brokers_name_only_where_that_is_right() -> None:
         assert look.view.controller == shown
 
 
-def test_a_broker_that_leads_nothing_may_be_as_far_away_as_the_others() -> None:
+async def test_a_broker_that_leads_nothing_may_be_as_far_away_as_the_others() -> None:
     """Otherwise its disk would count as slow, as only that is asked."""
     look = ClusterPoller(cast(AsyncClient, _Kafka(2)))
-    asyncio.run(look.at_cluster())
+    await look.at_cluster()
     assert look.took(3) == look.took(1) > 0

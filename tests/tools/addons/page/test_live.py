@@ -57,53 +57,46 @@ class _Browser:
                 pass
 
 
-def test_who_comes_before_there_is_a_broker_is_told_and_sees_it_later() -> None:
-    async def main() -> None:
-        cluster = _Cluster()
-        cluster.may_close.set()
-        found: list[_Cluster] = []
+async def test_who_comes_before_there_is_a_broker_is_told_and_sees_it_later() -> None:
+    cluster = _Cluster()
+    cluster.may_close.set()
+    found: list[_Cluster] = []
 
-        def open_client() -> AsyncClient:
-            if not found:
-                raise PegelError("none yet")
-            return cast(AsyncClient, found[0])
+    def open_client() -> AsyncClient:
+        if not found:
+            raise PegelError("none yet")
+        return cast(AsyncClient, found[0])
 
-        live, browser = Live(open_client, RealClock()), _Browser()
-        viewer = live.stream()
-        assert viewer is not None
-        viewer.on_reader(browser)
-        await browser.hear(b"none yet")
-        found.append(cluster)
-        await browser.hear(b'"view"')
-        await live.close()
-
-    asyncio.run(main())
+    live, browser = Live(open_client, RealClock()), _Browser()
+    viewer = live.stream()
+    assert viewer is not None
+    viewer.on_reader(browser)
+    await browser.hear(b"none yet")
+    found.append(cluster)
+    await browser.hear(b'"view"')
+    await live.close()
 
 
-def test_who_loads_the_page_again_sees_it_live() -> None:
+async def test_who_loads_the_page_again_sees_it_live() -> None:
     """The one who left was the last, and his clients are still being closed."""
-
-    async def main() -> None:
-        cluster = _Cluster()
-        live = Live(lambda: cast(AsyncClient, cluster), RealClock())
-        before, after = _Browser(), _Browser()
-        first, second = live.stream(), live.stream()
-        assert first is not None
-        assert second is not None
-        first.on_reader(before)
-        await before.hear(b'"view"')
-        first.on_gone()
-        await cluster.closing.wait()
-        second.on_reader(after)
-        cluster.may_close.set()
-        await after.hear(b'"now"')
-        assert live.is_looking
-        await live.close()
-
-    asyncio.run(main())
+    cluster = _Cluster()
+    live = Live(lambda: cast(AsyncClient, cluster), RealClock())
+    before, after = _Browser(), _Browser()
+    first, second = live.stream(), live.stream()
+    assert first is not None
+    assert second is not None
+    first.on_reader(before)
+    await before.hear(b'"view"')
+    first.on_gone()
+    await cluster.closing.wait()
+    second.on_reader(after)
+    cluster.may_close.set()
+    await after.hear(b'"now"')
+    assert live.is_looking
+    await live.close()
 
 
-def test_who_looks_on_hears_when_no_controller_leads() -> None:
+async def test_who_looks_on_hears_when_no_controller_leads() -> None:
     """The broker that is left goes on telling leaders and replicas in sync as they were."""
 
     class Left(_Cluster):
@@ -112,14 +105,11 @@ def test_who_looks_on_hears_when_no_controller_leads() -> None:
 
         describe_quorum = events
 
-    async def main() -> None:
-        cluster = Left()
-        cluster.may_close.set()
-        live, browser = Live(lambda: cast(AsyncClient, cluster), RealClock()), _Browser()
-        viewer = live.stream()
-        assert viewer is not None
-        viewer.on_reader(browser)
-        await browser.hear(b'"undecided":"no controller leads, so a broker that fails is not')
-        await live.close()
-
-    asyncio.run(main())
+    cluster = Left()
+    cluster.may_close.set()
+    live, browser = Live(lambda: cast(AsyncClient, cluster), RealClock()), _Browser()
+    viewer = live.stream()
+    assert viewer is not None
+    viewer.on_reader(browser)
+    await browser.hear(b'"undecided":"no controller leads, so a broker that fails is not')
+    await live.close()

@@ -19,14 +19,11 @@ class _Writing:
         await asyncio.Event().wait()
 
 
-def test_a_record_that_nobody_takes_does_not_hold_up_the_end_of_a_node() -> None:
-    async def main() -> None:
-        desk = SharedClient(lambda: cast(AsyncClient, _Writing()))
-        asked = SiteRequest("POST", HttpRequest("/", (), ""), {}, b"")
-        async with desk.client(asked, Access.CHANGE):
-            pass
-        async with asyncio.timeout(120):
-            await desk.close()
-        assert not desk.is_open
-
-    asyncio.run(main())
+async def test_a_record_that_nobody_takes_does_not_hold_up_the_end_of_a_node() -> None:
+    desk = SharedClient(lambda: cast(AsyncClient, _Writing()))
+    asked = SiteRequest("POST", HttpRequest("/", (), ""), {}, b"")
+    async with desk.client(asked, Access.CHANGE):
+        pass
+    async with asyncio.timeout(120):
+        await desk.close()
+    assert not desk.is_open

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from random import Random
 from types import SimpleNamespace
 
@@ -52,25 +53,23 @@ class System(SimpleNamespace):
         return DeadLetterTopic(self.client, LETTERS, TIMEOUT)
 
 
-def run(body: Callable[[System], Awaitable[None]]) -> None:
-    async def main() -> None:
-        async with running_node(
-            share_coordinator_state_topic_num_partitions=1, offsets_topic_num_partitions=1
-        ) as node:
-            assert node.node.addresses.client is not None
-            bootstrap = "{}:{}".format(*node.node.addresses.client)
-            async with pegel.AsyncClient(bootstrap) as client:
-                await client.create_topic("jobs", partitions=1)
-                allowed = {"errors.deadletterqueue.group.enable": "true"}
-                await client.create_topic(LETTERS, partitions=1, config=allowed)
-                await body(System(bootstrap=bootstrap, client=client))
-
-    asyncio.run(main())
+@asynccontextmanager
+async def running_system() -> AsyncIterator[System]:
+    async with running_node(
+        share_coordinator_state_topic_num_partitions=1, offsets_topic_num_partitions=1
+    ) as node:
+        assert node.node.addresses.client is not None
+        bootstrap = "{}:{}".format(*node.node.addresses.client)
+        async with pegel.AsyncClient(bootstrap) as client:
+            await client.create_topic("jobs", partitions=1)
+            allowed = {"errors.deadletterqueue.group.enable": "true"}
+            await client.create_topic(LETTERS, partitions=1, config=allowed)
+            yield System(bootstrap=bootstrap, client=client)
 
 
 @pytest.mark.process
-def test_a_job_with_letters_of_its_worker_and_of_a_broker_is_sent_back_once() -> None:
-    async def body(system: System) -> None:
+async def test_a_job_with_letters_of_its_worker_and_of_a_broker_is_sent_back_once() -> None:
+    async with running_system() as system:
         client = system.client
         settings = {"share.auto.offset.reset": "earliest", names.TOPIC_SETTING: LETTERS}
         await client.admin.alter_config("group", "workers", settings)
@@ -108,12 +107,10 @@ def test_a_job_with_letters_of_its_worker_and_of_a_broker_is_sent_back_once() ->
             (False, True),
         ]
 
-    run(body)
-
 
 @pytest.mark.process
-def test_jobs_that_cannot_be_sent_are_named_and_keep_waiting() -> None:
-    async def body(system: System) -> None:
+async def test_jobs_that_cannot_be_sent_are_named_and_keep_waiting() -> None:
+    async with running_system() as system:
         client = system.client
         await client.send_many("jobs", [b"deleted", b"copied", b"old", b"x" * 2_000, b"there"])
         await client.admin.delete_records({TopicPartition("jobs", 0): 3})
@@ -147,11 +144,9 @@ def test_jobs_that_cannot_be_sent_are_named_and_keep_waiting() -> None:
         assert [name for name, _ in again[0].headers] == ["own", "pegel.dead-letter"]
         assert (await system.run("--job", "17"))[0] == 2
 
-    run(body)
-
 
 @pytest.mark.parametrize("every", [1, 3, 5])
-def test_each_job_is_sent_once_however_often_that_is_interrupted(
+async def test_each_job_is_sent_once_however_often_that_is_interrupted(
     every: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Jobs arrive, and the program ends before it can store that."""
@@ -166,7 +161,7 @@ def test_each_job_is_sent_once_however_often_that_is_interrupted(
             raise PegelError("killed")
         return delivery
 
-    async def body(system: System) -> None:
+    async with running_system() as system:
         await system.client.send_many("jobs", values)
         for offset in [*range(10), 0, 9]:
             await system.letter(offset)
@@ -177,22 +172,18 @@ def test_each_job_is_sent_once_however_often_that_is_interrupted(
         assert (await system.topic().send_back()).failed == []
         assert [record.value for record in await system.records("jobs")] == 2 * values
 
-    run(body)
 
-
-def test_two_programs_at_once_send_each_job_once() -> None:
-    async def body(system: System) -> None:
+async def test_two_programs_at_once_send_each_job_once() -> None:
+    async with running_system() as system:
         await system.client.send_many("jobs", [b"a", b"b"])
         for offset in range(2):
             await system.letter(offset)
         results = await asyncio.gather(*(system.topic().send_back() for _ in range(2)))
         assert sorted(result.sent for result in results) == [0, 2]
 
-    run(body)
 
-
-def test_a_new_topic_of_the_same_name_has_its_own_progress() -> None:
-    async def body(system: System) -> None:
+async def test_a_new_topic_of_the_same_name_has_its_own_progress() -> None:
+    async with running_system() as system:
         await system.letter(0, b"a")
         other = Progress("another id", waiting_before({TopicPartition(LETTERS, 0): 5}, []))
         await system.client.state.put(f"dead-letters/{LETTERS}", other.encode())
@@ -200,8 +191,6 @@ def test_a_new_topic_of_the_same_name_has_its_own_progress() -> None:
         await system.client.state.put(f"dead-letters/{LETTERS}", b"[]")
         with pytest.raises(PegelError, match="does not say which letters were sent back"):
             await system.topic().send_back()
-
-    run(body)
 
 
 @pytest.mark.parametrize("seed", range(5))
@@ -225,8 +214,8 @@ def test_any_headers_are_a_letter_or_not(seed: int) -> None:
         assert letter is None or 0 <= letter.origin.offset < 2**63
 
 
-def test_a_job_in_an_unreadable_batch_does_not_stop_the_others() -> None:
-    async def body(system: System) -> None:
+async def test_a_job_in_an_unreadable_batch_does_not_stop_the_others() -> None:
+    async with running_system() as system:
         await store_around_unreadable(system.client, "old")
         for offset in (0, 2, 4):
             await system.letter(offset, topic="old")
@@ -235,12 +224,10 @@ def test_a_job_in_an_unreadable_batch_does_not_stop_the_others() -> None:
         assert (result.sent, origin) == (2, Place("old", 0, 2))
         assert "offsets 1 to 3" in why
 
-    run(body)
-
 
 @pytest.mark.parametrize("writer", ["worker", "broker"])
-def test_a_job_keeps_its_id_however_often_it_is_sent_back(writer: str) -> None:
-    async def body(system: System) -> None:
+async def test_a_job_keeps_its_id_however_often_it_is_sent_back(writer: str) -> None:
+    async with running_system() as system:
         client, jobs = system.client, []
         await client.admin.alter_config("group", "g", {"share.auto.offset.reset": "earliest"})
         await client.send("jobs", b"job", headers=[("trace", b"1")])
@@ -254,5 +241,3 @@ def test_a_job_keeps_its_id_however_often_it_is_sent_back(writer: str) -> None:
             await system.topic().send_back()
         assert (len({job.origin for job in jobs}), len({job.id for job in jobs})) == (3, 1)
         assert [name for name, _ in jobs[-1].headers] == ["trace", "pegel.dead-letter"]
-
-    run(body)

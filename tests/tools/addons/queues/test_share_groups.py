@@ -12,22 +12,13 @@ import pegel
 from dev.support.node import running_node
 from pegel.admin.types import ConfigResourceType
 from tests.broker.handlers.test_share_offsets import beat, coordinator
-from tests.client.addons.queues.real_queue import with_real_queue
+from tests.client.addons.queues.real_queue import real_queue
 from tests.tools.cli.harness import pegel as command
 
 pytestmark = pytest.mark.process
 
 
-def test_a_share_group_is_treated_like_the_others() -> None:
-    async def main() -> None:
-        async with running_node() as node:
-            assert node.node.addresses.client is not None
-            host, port = node.node.addresses.client
-            system = SimpleNamespace(bootstrap=f"{host}:{port}")
-            options = pegel.ClientOptions(client_id="worker@host-3")
-            async with pegel.AsyncClient(system.bootstrap, options=options) as client:
-                await body(client, system)
-
+async def test_a_share_group_is_treated_like_the_others() -> None:
     async def body(client: pegel.AsyncClient, system: SimpleNamespace) -> None:
         await client.create_topic("jobs", partitions=1)
         beginning = {"share.auto.offset.reset": "earliest"}
@@ -63,52 +54,52 @@ def test_a_share_group_is_treated_like_the_others() -> None:
         code, _, err = await command(system, "explain", "--group", "workers")
         assert (code, "share.version is 0" in err) == (1, True)
 
-    asyncio.run(main())
+    async with running_node() as node:
+        assert node.node.addresses.client is not None
+        host, port = node.node.addresses.client
+        system = SimpleNamespace(bootstrap=f"{host}:{port}")
+        options = pegel.ClientOptions(client_id="worker@host-3")
+        async with pegel.AsyncClient(system.bootstrap, options=options) as client:
+            await body(client, system)
 
 
-def test_a_worker_that_was_killed_is_no_member_like_others() -> None:
-    async def main() -> None:
-        async with running_node() as node:
-            assert node.node.addresses.client is not None
-            system = SimpleNamespace(bootstrap="{}:{}".format(*node.node.addresses.client))
-            await node.create("jobs")
-            worker = await coordinator(node)
-            await beat(worker, 0, topics=["jobs"])
+async def test_a_worker_that_was_killed_is_no_member_like_others() -> None:
+    async with running_node() as node:
+        assert node.node.addresses.client is not None
+        system = SimpleNamespace(bootstrap="{}:{}".format(*node.node.addresses.client))
+        await node.create("jobs")
+        worker = await coordinator(node)
+        await beat(worker, 0, topics=["jobs"])
+        code, out, _ = await command(system, "explain", "--group", "workers")
+        assert (code, "othing holds the group up" in out) == (0, True)
+        worker.close()
+        while "othing holds the group up" in out:
             code, out, _ = await command(system, "explain", "--group", "workers")
-            assert (code, "othing holds the group up" in out) == (0, True)
-            worker.close()
-            while "othing holds the group up" in out:
-                code, out, _ = await command(system, "explain", "--group", "workers")
-            assert (code, "No worker is alive: worker raw at 127.0.0.1 was killed" in out) == (
-                0,
-                True,
-            )
-            code, _, err = await command(system, "explain", "--group", "none")
-            assert (code, "No member has ever joined it" in err) == (1, True)
-
-    asyncio.run(main())
+        assert (code, "No worker is alive: worker raw at 127.0.0.1 was killed" in out) == (
+            0,
+            True,
+        )
+        code, _, err = await command(system, "explain", "--group", "none")
+        assert (code, "No member has ever joined it" in err) == (1, True)
 
 
-def test_dead_letters_of_a_group_without_workers_keep_the_feature_level():
-    async def main():
-        async with running_node() as node:
-            system = SimpleNamespace(bootstrap="{}:{}".format(*node.node.addresses.client))
-            allowed = "errors.deadletterqueue.group.enable=true"
-            named = "errors.deadletterqueue.topic.name=dlq.jobs"
-            for arguments in (
-                ("topics", "create", "dlq.jobs", "--config", allowed),
-                ("groups", "configs", "workers", "--set", named),
-            ):
-                assert (await command(system, *arguments))[0] == 0
-            lower = ("cluster", "features", "downgrade", "share.version", "1")
-            code, _, err = await command(system, *lower)
-            assert (code, "dead letters for 1 group, 'workers'" in err) == (1, True)
-
-    asyncio.run(main())
+async def test_dead_letters_of_a_group_without_workers_keep_the_feature_level():
+    async with running_node() as node:
+        system = SimpleNamespace(bootstrap="{}:{}".format(*node.node.addresses.client))
+        allowed = "errors.deadletterqueue.group.enable=true"
+        named = "errors.deadletterqueue.topic.name=dlq.jobs"
+        for arguments in (
+            ("topics", "create", "dlq.jobs", "--config", allowed),
+            ("groups", "configs", "workers", "--set", named),
+        ):
+            assert (await command(system, *arguments))[0] == 0
+        lower = ("cluster", "features", "downgrade", "share.version", "1")
+        code, _, err = await command(system, *lower)
+        assert (code, "dead letters for 1 group, 'workers'" in err) == (1, True)
 
 
-def test_waiting_taken_and_failed_jobs_are_told_apart():
-    async def body(real):
+async def test_waiting_taken_and_failed_jobs_are_told_apart():
+    async with real_queue() as real:
         stop, is_busy = asyncio.Event(), asyncio.Event()
 
         async def handle(job):
@@ -135,23 +126,16 @@ def test_waiting_taken_and_failed_jobs_are_told_apart():
         assert "ago, in jobs-0@" in out
         assert "`pegel topics dead-letters failed`" in out
 
-    with_real_queue(body)
-
 
 @pytest.mark.parametrize(
     ("reset", "left"), [("earliest", 3), ("by_duration:PT1H", 3), ("latest", 0)]
 )
-def test_jobs_that_no_worker_has_asked_for_are_counted(reset, left):
-    async def main():
-        async with running_node() as node:
-            bootstrap = "{}:{}".format(*node.node.addresses.client)
-            async with pegel.AsyncClient(bootstrap) as client:
-                await client.create_topic("jobs", partitions=1)
-                await client.send_many("jobs", [b"job"] * 3)
-                await client.admin.alter_config(
-                    "group", "workers", {"share.auto.offset.reset": reset}
-                )
-                await beat(await coordinator(node), 0, topics=["jobs"])
-                assert [lag.records for lag in await client.admin.group_lag("workers")] == [left]
-
-    asyncio.run(main())
+async def test_jobs_that_no_worker_has_asked_for_are_counted(reset, left):
+    async with running_node() as node:
+        bootstrap = "{}:{}".format(*node.node.addresses.client)
+        async with pegel.AsyncClient(bootstrap) as client:
+            await client.create_topic("jobs", partitions=1)
+            await client.send_many("jobs", [b"job"] * 3)
+            await client.admin.alter_config("group", "workers", {"share.auto.offset.reset": reset})
+            await beat(await coordinator(node), 0, topics=["jobs"])
+            assert [lag.records for lag in await client.admin.group_lag("workers")] == [left]

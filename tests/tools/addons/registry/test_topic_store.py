@@ -110,131 +110,110 @@ STEPS = {
 
 
 @pytest.mark.parametrize("step", STEPS)
-def test_a_paused_copy_decides_again(step: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def main() -> None:
-        async with cluster() as copies:
-            paused, other = await copies.start(), await copies.start()
+async def test_a_paused_copy_decides_again(step: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    async with cluster() as copies:
+        paused, other = await copies.start(), await copies.start()
 
-            async def let_the_other_write(go_on: Callable[[], Awaitable[object]]) -> object:
-                assert await register(other, "s", "Other") == (1, 1)
-                return await go_on()
+        async def let_the_other_write(go_on: Callable[[], Awaitable[object]]) -> object:
+            assert await register(other, "s", "Other") == (1, 1)
+            return await go_on()
 
-            interrupt(monkeypatch, *STEPS[step], let_the_other_write)
-            assert await register(paused, "s", "Paused") == (2, 2)
-            for copy in paused, other, await copies.start():
-                assert await names(copy, "s") == [(1, "Other"), (2, "Paused")]
-
-    asyncio.run(main())
+        interrupt(monkeypatch, *STEPS[step], let_the_other_write)
+        assert await register(paused, "s", "Paused") == (2, 2)
+        for copy in paused, other, await copies.start():
+            assert await names(copy, "s") == [(1, "Other"), (2, "Paused")]
 
 
 @pytest.mark.parametrize("step", STEPS)
-def test_a_copy_that_never_goes_on_leaves_nothing(
+async def test_a_copy_that_never_goes_on_leaves_nothing(
     step: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def main() -> None:
-        async with cluster() as copies:
-            dead, other, has_died = await copies.start(), await copies.start(), asyncio.Event()
+    async with cluster() as copies:
+        dead, other, has_died = await copies.start(), await copies.start(), asyncio.Event()
 
-            async def die(_go_on: object) -> None:
-                has_died.set()
-                await asyncio.Event().wait()
+        async def die(_go_on: object) -> None:
+            has_died.set()
+            await asyncio.Event().wait()
 
-            interrupt(monkeypatch, *STEPS[step], die)
-            unanswered = asyncio.create_task(register(dead, "s", "Dead"))
-            await has_died.wait()
-            assert await register(other, "s", "Other") == (1, 1)
-            assert await names(await copies.start(), "s") == [(1, "Other")]
-            unanswered.cancel()
-            await asyncio.wait([unanswered])
-
-    asyncio.run(main())
+        interrupt(monkeypatch, *STEPS[step], die)
+        unanswered = asyncio.create_task(register(dead, "s", "Dead"))
+        await has_died.wait()
+        assert await register(other, "s", "Other") == (1, 1)
+        assert await names(await copies.start(), "s") == [(1, "Other")]
+        unanswered.cancel()
+        await asyncio.wait([unanswered])
 
 
 @pytest.mark.parametrize("is_committed", [True, False])
-def test_a_commit_without_a_response_takes_effect_once(
+async def test_a_commit_without_a_response_takes_effect_once(
     is_committed: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def main() -> None:
-        async with cluster() as copies:
-            copy = await copies.start()
-            await register(copy, "s", "First")
-            await register(copy, "s", "Second")
+    async with cluster() as copies:
+        copy = await copies.start()
+        await register(copy, "s", "First")
+        await register(copy, "s", "Second")
 
-            async def lose_the_response(commit: Callable[[], Awaitable[object]]) -> None:
-                if is_committed:
-                    await commit()
-                raise RequestTimeoutError("no response")
+        async def lose_the_response(commit: Callable[[], Awaitable[object]]) -> None:
+            if is_committed:
+                await commit()
+            raise RequestTimeoutError("no response")
 
-            interrupt(monkeypatch, "commit_transaction", 1, lose_the_response)
-            latest = await copy.change(
-                lambda state: decisions.delete_version(state, "s", -1, permanent=False)
-            )
-            assert (latest, await names(copy, "s")) == (2, [(1, "First")])
-
-    asyncio.run(main())
+        interrupt(monkeypatch, "commit_transaction", 1, lose_the_response)
+        latest = await copy.change(
+            lambda state: decisions.delete_version(state, "s", -1, permanent=False)
+        )
+        assert (latest, await names(copy, "s")) == (2, [(1, "First")])
 
 
-def test_concurrent_copies_agree() -> None:
-    async def main() -> None:
-        async with cluster() as copies:
-            three = [await copies.start() for _ in range(3)]
-            # Each schema goes to two copies at once.
-            results = await asyncio.gather(
-                *(register(three[n % 3], "s", f"R{n // 2}") for n in range(12))
-            )
-            assert results[::2] == results[1::2]
-            assert sorted(results[::2]) == [(n, n) for n in range(1, 7)]
-
-    asyncio.run(main())
+async def test_concurrent_copies_agree() -> None:
+    async with cluster() as copies:
+        three = [await copies.start() for _ in range(3)]
+        # Each schema goes to two copies at once.
+        results = await asyncio.gather(
+            *(register(three[n % 3], "s", f"R{n // 2}") for n in range(12))
+        )
+        assert results[::2] == results[1::2]
+        assert sorted(results[::2]) == [(n, n) for n in range(1, 7)]
 
 
-def test_a_copy_that_may_have_missed_tombstones_reads_everything_again() -> None:
-    async def main() -> None:
-        async with cluster() as copies:
-            copy = await copies.start()
-            await register(copy, "s", "First")
-            before = copy.state
-            assert await names(copy, "s") == [(1, "First")]
-            assert copy.state is before
-            copies.clock.ahead = 24 * 3600
-            assert await names(copy, "s") == [(1, "First")]
-            assert copy.state is not before
-
-    asyncio.run(main())
+async def test_a_copy_that_may_have_missed_tombstones_reads_everything_again() -> None:
+    async with cluster() as copies:
+        copy = await copies.start()
+        await register(copy, "s", "First")
+        before = copy.state
+        assert await names(copy, "s") == [(1, "First")]
+        assert copy.state is before
+        copies.clock.ahead = 24 * 3600
+        assert await names(copy, "s") == [(1, "First")]
+        assert copy.state is not before
 
 
-def test_without_its_cluster_a_copy_serves_what_it_knows_and_denies_nothing(
+async def test_without_its_cluster_a_copy_serves_what_it_knows_and_denies_nothing(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    async def main() -> None:
-        async with cluster() as copies:
-            copy = await copies.start()
-            await register(copy, "s", "First")
+    async with cluster() as copies:
+        copy = await copies.start()
+        await register(copy, "s", "First")
 
-            async def fail(_reader: TopicReader) -> None:
-                raise ConnectionFailedError("no broker")
+        async def fail(_reader: TopicReader) -> None:
+            raise ConnectionFailedError("no broker")
 
-            monkeypatch.setattr(TopicReader, "read_to_end", fail)
-            assert await names(copy, "s") == [(1, "First")]
-            with pytest.raises(RegistryError) as refused:
-                await copy.read(lambda state: state.version("s", 2))
-            assert refused.value.code == Code.STORE_FAILED
-            with pytest.raises(RegistryError, match="cannot reach its cluster to check"):
-                await copy.check(Proposal("unseen", Schema("AVRO", record("Second"))), None)
-
-    asyncio.run(main())
+        monkeypatch.setattr(TopicReader, "read_to_end", fail)
+        assert await names(copy, "s") == [(1, "First")]
+        with pytest.raises(RegistryError) as refused:
+            await copy.read(lambda state: state.version("s", 2))
+        assert refused.value.code == Code.STORE_FAILED
+        with pytest.raises(RegistryError, match="cannot reach its cluster to check"):
+            await copy.check(Proposal("unseen", Schema("AVRO", record("Second"))), None)
 
 
 @pytest.mark.parametrize(
     ("partitions", "policy", "reason"),
     [(2, "compact", "2 partitions"), (1, "compact,delete", "--topic.*cleanup.policy=compact`")],
 )
-def test_an_unsafe_topic_is_refused(partitions: int, policy: str, reason: str) -> None:
-    async def main() -> None:
-        async with cluster() as copies:
-            config = {"cleanup.policy": policy}
-            await copies.client.create_topic(TOPIC, partitions=partitions, config=config)
-            with pytest.raises(UnsafeTopicError, match=reason):
-                await copies.start()
-
-    asyncio.run(main())
+async def test_an_unsafe_topic_is_refused(partitions: int, policy: str, reason: str) -> None:
+    async with cluster() as copies:
+        config = {"cleanup.policy": policy}
+        await copies.client.create_topic(TOPIC, partitions=partitions, config=config)
+        with pytest.raises(UnsafeTopicError, match=reason):
+            await copies.start()

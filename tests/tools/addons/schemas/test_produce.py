@@ -21,7 +21,7 @@ from pegel_tools.addons.schemas.encoders import encoder
 from pegel_tools.addons.schemas.lines import EncodedLines
 from pegel_tools.addons.schemas.produce import produce
 from tests.client.addons.schemas.written import ADDRESS, ORDER, Headers, avro, protobuf
-from tests.tools.cli.harness import pegel, run
+from tests.tools.cli.harness import fake_cluster, pegel
 
 VALUE = {
     "id": 7,
@@ -51,7 +51,7 @@ async def _records(cluster: FakeCluster, topic: str, count: int) -> list[tuple[o
 
 
 @pytest.mark.process
-def test_a_copy_has_the_same_bytes_and_decoded_values_can_be_written_again(
+async def test_a_copy_has_the_same_bytes_and_decoded_values_can_be_written_again(
     registry: SchemaRegistry,
 ) -> None:
     headers: Headers = []
@@ -59,7 +59,7 @@ def test_a_copy_has_the_same_bytes_and_decoded_values_can_be_written_again(
     bare = avro(registry, ORDER, VALUE, ("shop.Address", ADDRESS), headers=headers)
     at = ("--schema-registry", registry.url)
 
-    async def body(cluster: FakeCluster) -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("orders")
         cluster.add_topic("copy")
         async with AsyncClient(cluster.bootstrap) as client:
@@ -78,8 +78,6 @@ def test_a_copy_has_the_same_bytes_and_decoded_values_can_be_written_again(
         assert await _records(cluster, "copy", 2) == [(None, prefixed, []), (None, bare, headers)]
         assert (await _records(cluster, "orders", 4))[2:] == [(None, prefixed, [])] * 2
 
-    run(body)
-
 
 def test_an_ignored_field_is_named_once() -> None:
     notes: list[str] = []
@@ -94,14 +92,14 @@ def test_an_ignored_field_is_named_once() -> None:
 
 
 @pytest.mark.process
-def test_schemas_from_files(registry: SchemaRegistry, tmp_path: Path) -> None:
+async def test_schemas_from_files(registry: SchemaRegistry, tmp_path: Path) -> None:
     """The lines before an invalid one are written."""
     (tmp_path / "key.json").write_text('{"type": "string"}', encoding="utf-8-sig")
     (tmp_path / "value.AVSC").write_text(json.dumps(ADDRESS), encoding="utf-16")
     schemas = [f"--key-schema={tmp_path}/key.json", f"--value-schema={tmp_path}/value.AVSC"]
     lines = 'al:{"city": "Köln"}\r\n\r\n42:{"city": ""}\r\nbo:{"city": 1}\r\n'.encode()
 
-    async def body(cluster: FakeCluster) -> None:
+    async with fake_cluster() as cluster:
         cluster.add_topic("t")
         arguments = ["produce", "t", "-k:", "--schema-registry", registry.url, *schemas]
         code, _, err = await pegel(cluster, *arguments, stdin=lines)
@@ -112,8 +110,6 @@ def test_schemas_from_files(registry: SchemaRegistry, tmp_path: Path) -> None:
             (ID + b'"al"', b"\0\0\0\0\2\x0aK\xc3\xb6ln", []),
             (ID + b'"42"', b"\0\0\0\0\2\0", []),
         ]
-
-    run(body)
 
 
 def test_protobuf(registry: SchemaRegistry) -> None:

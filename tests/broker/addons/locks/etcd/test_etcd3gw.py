@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 import pegel
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import running_node
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 
 etcd3gw = pytest.importorskip("etcd3gw")
@@ -20,18 +20,19 @@ ROOT = pegel.Scram512("root", "s")
 def play(scene: Callable[[Any], None], *rights: tuple[str, str], **settings: object) -> None:
     """``scene`` gets a client, on a thread of its own. ``rights``: of alice, on names or keys."""
 
-    async def main(node: NodeUnderTest) -> None:
-        assert node.node.addresses.http is not None
-        assert node.node.addresses.client is not None
-        if rights:
-            bootstrap = "{}:{}".format(*node.node.addresses.client)
-            async with pegel.AsyncClient(bootstrap, credentials=ROOT) as client:
-                for operation, name in rights:
-                    await client.admin.allow("alice", operation, transaction=name)
-        host, port = node.node.addresses.http
-        await asyncio.to_thread(scene, etcd3gw.client(host=host, port=port, timeout=60))
+    async def main() -> None:
+        async with running_node(pages=True, **settings) as node:
+            assert node.node.addresses.http is not None
+            assert node.node.addresses.client is not None
+            if rights:
+                bootstrap = "{}:{}".format(*node.node.addresses.client)
+                async with pegel.AsyncClient(bootstrap, credentials=ROOT) as client:
+                    for operation, name in rights:
+                        await client.admin.allow("alice", operation, transaction=name)
+            host, port = node.node.addresses.http
+            await asyncio.to_thread(scene, etcd3gw.client(host=host, port=port, timeout=60))
 
-    run(main, pages=True, **settings)
+    asyncio.run(main())
 
 
 def test_values() -> None:

@@ -5,12 +5,13 @@ from __future__ import annotations
 import asyncio
 import base64
 import json
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from typing import Any
 
 import pytest
 
-from dev.support.node import NodeUnderTest, run
+from dev.support.node import NodeUnderTest, running_node
 from pegel.metrics import http
 from pegel.protocol.messages.state_transaction import (
     StateOperation,
@@ -101,16 +102,15 @@ class Etcd:
             await asyncio.sleep(0)
 
 
-def play(scene: Callable[[Etcd], Awaitable[None]], **settings: object) -> None:
-    async def main(node: NodeUnderTest) -> None:
+@asynccontextmanager
+async def running_gateway(**settings: object) -> AsyncIterator[Etcd]:
+    async with running_node(pages=True, **settings) as node:
         async with asyncio.timeout(60):
-            await scene(Etcd(node))
-
-    run(main, pages=True, **settings)
+            yield Etcd(node)
 
 
-def test_a_lock_goes_to_whoever_waits_longest_and_is_still_there() -> None:
-    async def scene(etcd: Etcd) -> None:
+async def test_a_lock_goes_to_whoever_waits_longest_and_is_still_there() -> None:
+    async with running_gateway() as etcd:
         first, second, third = [await etcd.lease() for _ in range(3)]
         held = await etcd.ask("lock/lock", name=b64("a/b"), lease=first)
         again = await etcd.ask("lock/lock", name=b64("a/b"), lease=first)
@@ -127,10 +127,8 @@ def test_a_lock_goes_to_whoever_waits_longest_and_is_still_there() -> None:
         (entry,) = (await etcd.ask("kv/range", key=own))["kvs"]
         assert entry["lease"] == third
 
-    play(scene)
 
-
-def test_a_client_that_is_gone_before_it_has_joined_leaves_the_queue(
+async def test_a_client_that_is_gone_before_it_has_joined_leaves_the_queue(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     transact = Caller.transact
@@ -143,16 +141,14 @@ def test_a_client_that_is_gone_before_it_has_joined_leaves_the_queue(
 
     monkeypatch.setattr(Caller, "transact", without_response)
 
-    async def scene(etcd: Etcd) -> None:
+    async with running_gateway() as etcd:
         call = await etcd.begin("lock/lock", name=b64("a"), lease=await etcd.lease())
         await etcd.until_waiting("locks/", 1)
         call.hang_up()
         await etcd.until_waiting("locks/", 0)
 
-    play(scene)
 
-
-def test_who_waits_without_a_lease_stays_in_the_queue_while_controllers_do_not_answer(
+async def test_who_waits_without_a_lease_stays_in_the_queue_while_controllers_do_not_answer(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     session, refused = Caller.session, asyncio.Event()
@@ -166,18 +162,16 @@ def test_who_waits_without_a_lease_stays_in_the_queue_while_controllers_do_not_a
     monkeypatch.setattr(Caller, "session", without_renewals)
     monkeypatch.setattr(queue, "_WAIT_MS", 1)
 
-    async def scene(etcd: Etcd) -> None:
+    async with running_gateway() as etcd:
         held = await etcd.ask("lock/lock", name=b64("a"), lease=await etcd.lease())
         waiting = await etcd.begin("lock/lock", name=b64("a"))
         await refused.wait()
         await etcd.ask("lock/unlock", key=held["key"])
         assert [(await waiting.line())["key"]] == [b64(key) for key in await etcd.keys("locks/")]
 
-    play(scene)
 
-
-def test_a_lease_that_ends_while_its_owner_waits() -> None:
-    async def scene(etcd: Etcd) -> None:
+async def test_a_lease_that_ends_while_its_owner_waits() -> None:
+    async with running_gateway() as etcd:
         first, second = await etcd.lease(), await etcd.lease()
         await etcd.ask("lock/lock", name=b64("a"), lease=first)
         waiting = await etcd.begin("lock/lock", name=b64("a"), lease=second)
@@ -187,21 +181,17 @@ def test_a_lease_that_ends_while_its_owner_waits() -> None:
         assert (waiting.status, error["code"]) == (404, 5)
         assert error["message"] == "etcdserver: requested lease not found"
 
-    play(scene)
 
-
-def test_a_lock_without_a_lease_is_held_for_a_minute() -> None:
-    async def scene(etcd: Etcd) -> None:
+async def test_a_lock_without_a_lease_is_held_for_a_minute() -> None:
+    async with running_gateway() as etcd:
         held = await etcd.ask("lock/lock", name=b64("a"))
         (entry,) = (await etcd.ask("kv/range", key=held["key"]))["kvs"]
         found = await etcd.ask("lease/timetolive", ID=entry["lease"], keys=True)
         assert (found["grantedTTL"], found["keys"]) == ("60", [held["key"]])
 
-    play(scene)
 
-
-def test_elections() -> None:
-    async def scene(etcd: Etcd) -> None:
+async def test_elections() -> None:
+    async with running_gateway() as etcd:
         name = b64("scheduler")
         missing = await etcd.ask("election/leader", name=name)
         assert missing["message"] == "election: no leader"
@@ -223,11 +213,11 @@ def test_elections() -> None:
         late = await etcd.ask("election/proclaim", leader=leader, value=b64("late"))
         assert late["message"] == "election: not leader"
 
-    play(scene)
 
-
-def test_reads_of_a_revision_return_that_one_or_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def scene(etcd: Etcd) -> None:
+async def test_reads_of_a_revision_return_that_one_or_nothing(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    async with running_gateway() as etcd:
         put = {"key": b64("a"), "value": b64("1")}
         revision = (await etcd.ask("kv/put", **put))["header"]["revision"]
         found = await etcd.ask("kv/range", key=b64("a"), revision=revision)
@@ -243,10 +233,8 @@ def test_reads_of_a_revision_return_that_one_or_nothing(monkeypatch: pytest.Monk
         late = await etcd.ask("kv/range", key=b64("a"), revision=revision)
         assert "has been compacted" in late["message"]
 
-    play(scene)
 
-
-def test_a_stream_survives_silent_controllers_and_ends_with_other_errors(
+async def test_a_stream_survives_silent_controllers_and_ends_with_other_errors(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     transact = Caller.transact
@@ -259,7 +247,7 @@ def test_a_stream_survives_silent_controllers_and_ends_with_other_errors(
 
     monkeypatch.setattr(Caller, "transact", failing)
 
-    async def scene(etcd: Etcd) -> None:
+    async with running_gateway() as etcd:
         name = b64("scheduler")
         news = await etcd.begin("election/observe", name=name)
         await news.head()
@@ -276,11 +264,9 @@ def test_a_stream_survives_silent_controllers_and_ends_with_other_errors(
         await client.ask(change, 0, StateTransactionResponse)
         assert await news.line() is None
 
-    play(scene)
 
-
-def test_watches_start_anywhere_and_leave_out_what_is_not_wanted() -> None:
-    async def scene(etcd: Etcd) -> None:
+async def test_watches_start_anywhere_and_leave_out_what_is_not_wanted() -> None:
+    async with running_gateway() as etcd:
         first = (await etcd.ask("kv/put", key=b64("a"), value=b64("1")))["header"]["revision"]
         await etcd.ask("kv/put", key=b64("a"), value=b64("2"))
         await etcd.ask("kv/deleterange", key=b64("a"))
@@ -292,8 +278,6 @@ def test_watches_start_anywhere_and_leave_out_what_is_not_wanted() -> None:
         early = await etcd.begin("watch", create_request={"key": b64("a"), "start_revision": 1})
         assert (await early.line())["result"]["created"] is True
         assert (await early.line())["result"]["events"]
-
-    play(scene)
 
 
 @pytest.mark.parametrize(
@@ -316,19 +300,17 @@ def test_watches_start_anywhere_and_leave_out_what_is_not_wanted() -> None:
         ("lease/revoke", {"ID": 5}, 404, "requested lease not found"),
     ],
 )
-def test_refusals(path: str, body: dict[str, object], status: int, message: str) -> None:
-    async def scene(etcd: Etcd) -> None:
+async def test_refusals(path: str, body: dict[str, object], status: int, message: str) -> None:
+    async with running_gateway() as etcd:
         call = await etcd.begin(path, **body)
         error = await call.line()
         assert call.status == status, error
         assert message in error["message"]
         assert error["error"] == error["message"]
 
-    play(scene)
 
-
-def test_leases_with_unusual_ids_and_times_are_treated_as_in_etcd() -> None:
-    async def scene(etcd: Etcd) -> None:
+async def test_leases_with_unusual_ids_and_times_are_treated_as_in_etcd() -> None:
+    async with running_gateway() as etcd:
         await etcd.ask("lease/grant", ID=7, TTL=600)
         await etcd.ask("kv/put", key=b64("a"), lease=7)
         none = await etcd.ask("lease/timetolive", ID=0, keys=True)
@@ -337,11 +319,9 @@ def test_leases_with_unusual_ids_and_times_are_treated_as_in_etcd() -> None:
         assert (again["code"], again["error"]) == (9, "etcdserver: lease already exists")
         assert (await etcd.ask("lease/grant", TTL=0))["TTL"] == "1"
 
-    play(scene)
 
-
-def test_a_zero_in_quotes_means_the_same_as_no_field() -> None:
-    async def scene(etcd: Etcd) -> None:
+async def test_a_zero_in_quotes_means_the_same_as_no_field() -> None:
+    async with running_gateway() as etcd:
         found = await etcd.ask(
             "kv/txn",
             compare=[{"key": b64("a"), "target": "CREATE", "version": "0"}],
@@ -350,20 +330,16 @@ def test_a_zero_in_quotes_means_the_same_as_no_field() -> None:
         assert found["succeeded"]
         assert list(found["responses"][0]) == ["response_range"]
 
-    play(scene)
 
-
-def test_each_response_of_a_transaction_has_its_revision() -> None:
-    async def scene(etcd: Etcd) -> None:
+async def test_each_response_of_a_transaction_has_its_revision() -> None:
+    async with running_gateway() as etcd:
         found = await etcd.ask("kv/txn", success=[{"request_put": {"key": b64("a")}}])
         header = {"revision": found["header"]["revision"]}
         assert found["responses"] == [{"response_put": {"header": header}}]
 
-    play(scene)
 
-
-def test_the_requests_with_which_patroni_starts() -> None:
-    async def scene(etcd: Etcd) -> None:
+async def test_the_requests_with_which_patroni_starts() -> None:
+    async with running_gateway() as etcd:
         assert etcd.node.node.addresses.http is not None
         reader, writer = await asyncio.open_connection(*etcd.node.node.addresses.http)
         writer.write(b"GET /version HTTP/1.1\r\nhost: x\r\ncontent-length: 2\r\n\r\n{}")
@@ -372,20 +348,16 @@ def test_the_requests_with_which_patroni_starts() -> None:
         (member,) = (await etcd.ask("cluster/member/list"))["members"]
         assert member["clientURLs"] == ["http://x"]
 
-    play(scene)
 
-
-def test_web_sites_cannot_use_it() -> None:
-    async def scene(etcd: Etcd) -> None:
+async def test_web_sites_cannot_use_it() -> None:
+    async with running_gateway() as etcd:
         error = await etcd.ask("kv/put", "origin: http://x\r\n", key=b64("a"), value="")
         assert "not for pages in a browser" in error["message"]
 
-    play(scene)
-
 
 @pytest.mark.parametrize("settings", [{"page_access": "read"}, {"users": "alice:a"}])
-def test_strangers_may_do_no_more_than_on_the_page(settings: dict[str, str]) -> None:
-    async def scene(etcd: Etcd) -> None:
+async def test_strangers_may_do_no_more_than_on_the_page(settings: dict[str, str]) -> None:
+    async with running_gateway(**settings) as etcd:
         call = await etcd.begin("kv/put", key=b64("a"))
         error = await call.line()
         assert call.status == 403
@@ -393,14 +365,12 @@ def test_strangers_may_do_no_more_than_on_the_page(settings: dict[str, str]) -> 
         call = await etcd.begin("kv/range", key=b64("a"))
         assert await call.head() == (403 if "users" in settings else 200)
 
-    play(scene, **settings)
 
-
-def test_those_who_wait_are_not_in_the_way(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_those_who_wait_are_not_in_the_way(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(http, "MAX_CONNECTIONS", 3)
     monkeypatch.setattr(http, "MAX_API_REQUESTS", 8)
 
-    async def scene(etcd: Etcd) -> None:
+    async with running_gateway() as etcd:
         watches = [await etcd.begin("watch", create_request={"key": b64("a")}) for _ in range(8)]
         for call in watches:
             assert (await call.line())["result"]["created"]
@@ -413,16 +383,14 @@ def test_those_who_wait_are_not_in_the_way(monkeypatch: pytest.MonkeyPatch) -> N
             status = await call.head()
             call.hang_up()
 
-    play(scene)
 
-
-def test_many_may_connect_before_any_of_them_asks_but_few_send_long_requests(
+async def test_many_may_connect_before_any_of_them_asks_but_few_send_long_requests(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(http, "MAX_CONNECTIONS", 2)
     head = b"POST /v3/kv/range HTTP/1.1\r\nhost: localhost\r\ncontent-length: %d\r\n\r\n"
 
-    async def scene(etcd: Etcd) -> None:
+    async with running_gateway() as etcd:
         streams = [await asyncio.open_connection(*etcd._address) for _ in range(20)]
         body = json.dumps({"key": b64("a")}).encode()
         for _, writer in streams:
@@ -441,11 +409,9 @@ def test_many_may_connect_before_any_of_them_asks_but_few_send_long_requests(
         for call in calls:
             call.hang_up()
 
-    play(scene)
 
-
-def test_quotas_delay_responses() -> None:
-    async def main(node: NodeUnderTest) -> None:
+async def test_quotas_delay_responses() -> None:
+    async with running_node(pages=True) as node:
         await limit(node, "request_percentage", 1e-9, client_id="http")
         assert node.node.broker is not None
         counters = node.node.broker.quotas.counters["request_percentage"]
@@ -453,33 +419,26 @@ def test_quotas_delay_responses() -> None:
         await Etcd(node).ask("kv/put", key=b64("a"))
         assert counters.requests > 0
 
-    run(main, pages=True)
 
-
-def test_large_responses_are_the_same_and_give_others_a_turn() -> None:
+async def test_large_responses_are_the_same_and_give_others_a_turn() -> None:
     turns = 0
-
-    async def main() -> None:
-        nonlocal turns
-        entries = [{"key": f"k{n}", "value": None, "more": {"a": [n, "x"]}} for n in range(500)]
-        document = {"header": {}, "kvs": entries, "none": [], "more": True}
-        writing = asyncio.create_task(written({**document, "kvs": iter(entries)}))
-        while not writing.done():
-            turns += 1
-            await asyncio.sleep(0)
-        assert json.loads(await writing) == document
-
-    asyncio.run(main())
+    entries = [{"key": f"k{n}", "value": None, "more": {"a": [n, "x"]}} for n in range(500)]
+    document = {"header": {}, "kvs": entries, "none": [], "more": True}
+    writing = asyncio.create_task(written({**document, "kvs": iter(entries)}))
+    while not writing.done():
+        turns += 1
+        await asyncio.sleep(0)
+    assert json.loads(await writing) == document
     assert turns > 10
 
 
-def test_a_response_that_is_too_large_is_not_worth_a_retry(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def scene(etcd: Etcd) -> None:
+async def test_a_response_that_is_too_large_is_not_worth_a_retry(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("pegel_broker.addons.locks.etcd.kv.RESPONSE_MAX", 100)
+    async with running_gateway() as etcd:
         await etcd.ask("kv/put", key=b64("a"), value=b64("x" * 100))
         call = await etcd.begin("kv/range", key=b64("a"))
         assert await call.head() == 400
         assert "set limit or keys_only" in (await call.line())["message"]
         call.hang_up()
-
-    monkeypatch.setattr("pegel_broker.addons.locks.etcd.kv.RESPONSE_MAX", 100)
-    play(scene)
