@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any
 from uuid import UUID
 
+from dev.support.waiting import until
 from pegel.runtime import World
 from pegel_broker.membership.broker_lifecycle import BrokerSession
 from pegel_broker.membership.session_hooks import BrokerStatus, SessionListener
@@ -140,13 +141,8 @@ class Session:
         self.wanted.append(wanted)
         return self.ends
 
-    async def until(self, condition: Callable[[], bool]) -> None:
-        async with asyncio.timeout(120):
-            while not condition():
-                await asyncio.sleep(0.001)
-
     async def beats(self, count: int) -> None:
-        await self.until(lambda: len(self.controller.named("heartbeat")) >= count)
+        await until(lambda: len(self.controller.named("heartbeat")) >= count)
 
 
 @asynccontextmanager

@@ -8,10 +8,11 @@ import socket
 import struct
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 import pegel
+from dev.support.waiting import wait_until
 from pegel.errors import PegelError
 from pegel.producer.batch import Delivery
 from pegel.protocol.codec import decode_response, encode_request
@@ -34,15 +35,6 @@ WAIT = 180.0
 PATIENT = {"broker.session.timeout.ms": "30000", "replica.lag.time.max.ms": "30000"}
 
 
-def until(
-    condition: Callable[[], bool], what: str, within: float = WAIT, pause: float = 0.005
-) -> None:
-    deadline = time.monotonic() + within
-    while not condition():
-        assert time.monotonic() < deadline, f"never: {what}"
-        time.sleep(pause)
-
-
 def view(cluster: LocalCluster, node_id: int) -> dict[str, Any]:
     """The node's view of its own state, once it responds."""
     found: list[dict[str, Any]] = []
@@ -52,7 +44,7 @@ def view(cluster: LocalCluster, node_id: int) -> dict[str, Any]:
             found.append(cluster.view(node_id))
         return bool(found)
 
-    until(responds, f"node {node_id} shows its state")
+    wait_until(responds, f"node {node_id} shows its state")
     return found[0]
 
 
@@ -71,7 +63,7 @@ def until_in_sync(cluster: LocalCluster, topic: str, replicas: int = 3) -> None:
             return len(in_sync(cluster, topic)) == replicas
         return False
 
-    until(settled, f"{topic} with {replicas} in sync")
+    wait_until(settled, f"{topic} with {replicas} in sync")
 
 
 def create(
@@ -130,7 +122,7 @@ class Writer:
             sent = list(self.history.sent.values())[first : first + count]
             return len(sent) == count and all(one.acknowledged for one in sent)
 
-        until(written, f"{count} more writes acknowledged")
+        wait_until(written, f"{count} more writes acknowledged")
 
     async def _run(self) -> None:
         running: set[asyncio.Task[None]] = set()

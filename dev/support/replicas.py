@@ -15,6 +15,7 @@ from uuid import UUID
 
 from dev.support.disk_queue import LoopDiskQueues
 from dev.support.memory_disk import MemoryDisk
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import read_header
 from pegel.protocol.record_batch.decode import decode_batch
@@ -47,7 +48,6 @@ from pegel_controller.rpc import messages as m
 TOPIC = "orders"
 TOPIC_ID = UUID("00112233-4455-6677-8899-aabbccddeeff")
 WALL_MS = 1_700_000_000_000
-WAIT_LIMIT = 20.0
 
 
 class LoopClock:
@@ -70,14 +70,6 @@ def batch(*values: bytes, producer: tuple[int, int, int] = (-1, -1, -1)) -> memo
         base_sequence=producer[2],
     )
     return memoryview(encoded)
-
-
-async def until(condition: Callable[[], bool], what: str = "") -> None:
-    """Run the event loop until ``condition`` holds; only failing tests reach the limit."""
-    async with asyncio.timeout(WAIT_LIMIT):
-        while not condition():
-            await asyncio.sleep(0.001)
-    assert condition(), what
 
 
 async def turns(count: int = 50) -> None:

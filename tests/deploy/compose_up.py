@@ -11,7 +11,7 @@ from typing import Any
 
 import pegel
 from dev.support.certificates import ALICE, AUTHORITY
-from dev.support.processes import until
+from dev.support.waiting import wait_until
 from tests.deploy.compose_file import Service, services
 from tests.deploy.containers import Containers
 from tests.deploy.podman import Podman
@@ -47,7 +47,7 @@ def up(
                 running.append(containers.start(node, ["/etc/kafka/docker/run"], logs[node.name]))
             for node, process in zip(nodes, running, strict=True):
                 log = logs[node.name]
-                until(
+                wait_until(
                     lambda log=log, process=process: (
                         STARTED in log.read_text() or process.poll() is not None
                     ),
@@ -55,7 +55,9 @@ def up(
                 )
                 assert process.poll() is None, log.read_text()  # a port is in use, for example
                 if node.check:
-                    until(lambda node=node: run(node, node.check) == 0, f"{node.name} is healthy")
+                    wait_until(
+                        lambda node=node: run(node, node.check) == 0, f"{node.name} is healthy"
+                    )
                 found[node.name] = "healthy" if node.check else "started"
             for one in every:
                 if one.is_kafka and one.command:

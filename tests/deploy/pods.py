@@ -13,14 +13,13 @@ import shutil
 import ssl
 import subprocess
 import sys
-import time
 import urllib.request
-from collections.abc import Callable
 from pathlib import Path
 
 import yaml
 
 import pegel
+from dev.support.waiting import wait_until
 from pegel_bench.chaos.lan import Lan
 
 NODES, ADDED = (1, 2, 3), 4
@@ -136,19 +135,11 @@ class Pods:
             return False
 
 
-def until(is_true: Callable[[], bool], what: str) -> None:
-    end = time.monotonic() + PATIENCE
-    while not is_true():
-        if time.monotonic() > end:
-            raise TimeoutError(what)
-        time.sleep(0.1)
-
-
 def rolling_restart(pods: Pods) -> dict[str, object]:
     nodes = {node: pods.start(node) for node in NODES}
     try:
         for node in NODES:
-            until(lambda node=node: pods.is_ready(node), f"pod {node} is ready")
+            wait_until(lambda node=node: pods.is_ready(node), f"pod {node} is ready", pause=0.1)
         own = pods.environment(1)
         password = Path(own["PEGEL_PASSWORD_FILE"]).read_text().strip()
         exits, in_sync, sent = [], [], 0
@@ -167,12 +158,18 @@ def rolling_restart(pods: Pods) -> dict[str, object]:
                 client.send("orders", b"%d" % sent)
                 sent += 1
                 nodes[node] = pods.replace(node)
-                until(lambda node=node: pods.is_ready(node), f"pod {node} is ready again")
+                wait_until(
+                    lambda node=node: pods.is_ready(node), f"pod {node} is ready again", pause=0.1
+                )
                 topic = client.admin.describe_topic("orders")
                 in_sync.append(min(len(one.isr) for one in topic.partitions))
             nodes[ADDED] = pods.start(ADDED)
-            until(lambda: pods.is_ready(ADDED), "the added pod is ready")
-            until(lambda: len(client.admin.describe_cluster().brokers) > len(NODES), "it is known")
+            wait_until(lambda: pods.is_ready(ADDED), "the added pod is ready", pause=0.1)
+            wait_until(
+                lambda: len(client.admin.describe_cluster().brokers) > len(NODES),
+                "it is known",
+                pause=0.1,
+            )
             brokers = sorted(one.node_id for one in client.admin.describe_cluster().brokers)
             voters = sorted(one.node_id for one in client.admin.describe_quorum().voters)
             with client.consumer("orders", offset_reset="earliest") as consumer:

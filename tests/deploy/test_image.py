@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import pegel
-from dev.support.processes import until
+from dev.support.waiting import wait_until
 from tests.deploy.compose_file import FOLDER, services
 from tests.deploy.compose_up import GOOD, STARTED, up
 from tests.deploy.podman import IMAGE, Podman, podman
@@ -50,7 +50,7 @@ def test_testcontainers_start_the_image(tmp_path: Path, monkeypatch: pytest.Monk
     monkeypatch.setenv("TESTCONTAINERS_CONNECTION_MODE", "docker_host")
     with subprocess.Popen(["podman", "system", "service", "--time", "0", socket]) as service:
         try:
-            until((tmp_path / "podman.sock").exists, "podman listens")
+            wait_until((tmp_path / "podman.sock").exists, "podman listens")
             found = subprocess.run(
                 [sys.executable, "-c", TESTCONTAINERS], capture_output=True, text=True, check=False
             )
@@ -90,7 +90,7 @@ def test_records_outlive_the_container() -> None:
             IMAGE,
         )
         try:
-            until(lambda: STARTED in podman("logs", name), "the node starts")
+            wait_until(lambda: STARTED in podman("logs", name), "the node starts")
             assert "Uid:\t1000\t" in podman("exec", name, "cat", "/proc/1/status")
             with pegel.Client("localhost:9092") as client:
                 if round_ == 0:

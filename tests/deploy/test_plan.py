@@ -20,7 +20,7 @@ from click.testing import CliRunner
 from cryptography import x509
 
 import pegel
-from dev.support.processes import until
+from dev.support.waiting import wait_until
 from pegel.runtime.certificates import certificates_in
 from pegel.runtime.version import current_version
 from pegel_broker.config import properties_file
@@ -285,7 +285,9 @@ def test_the_replicas_of_a_partition_are_on_different_hosts(tmp_path: Path) -> N
         user = pegel.Scram512("admin", (output / "admin.password").read_text().strip())
         authority = str(output / "authority.pem")
         with pegel.Client(f"{hosts[0]}:9192", credentials=user, tls=authority) as client:
-            until(lambda: len(client.admin.describe_cluster().brokers) == 6, "all are registered")
+            wait_until(
+                lambda: len(client.admin.describe_cluster().brokers) == 6, "all are registered"
+            )
             client.create_topic("orders", partitions=12)
             host_of = {b.node_id: b.host for b in client.admin.describe_cluster().brokers}
             partitions = client.admin.describe_topic("orders").partitions
@@ -336,7 +338,7 @@ def test_three_hosts_start_from_their_files_and_restart(tmp_path: Path) -> None:
             assert _scrape(output, hosts[0], "") == 401
             assert _scrape(output, hosts[0], token) == 403
             client.admin.allow("prometheus", "describe", cluster=True)
-            until(lambda: _scrape(output, hosts[0], token) == 200, "it has the right")
+            wait_until(lambda: _scrape(output, hosts[0], token) == 200, "it has the right")
     finally:
         for node in nodes.values():
             node.kill()

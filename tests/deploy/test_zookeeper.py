@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from dev.support.processes import until
+from dev.support.waiting import wait_until
 from pegel_bench import kafka
 from pegel_bench.chaos.lan import Lan, why_not
 from pegel_deploy.image.zookeeper import accepts_connections
@@ -82,7 +82,7 @@ def _up_with_zookeeper(jars: str, root: Path) -> dict[str, str]:
     server = ["org.apache.zookeeper.server.ZooKeeperServerMain", "2181", f"{root}-zookeeper"]
     with subprocess.Popen([*java, *server], stdout=sys.stderr) as zookeeper:
         try:
-            until(lambda: accepts_connections(("127.0.0.1", 2181)), "ZooKeeper listens")
+            wait_until(lambda: accepts_connections(("127.0.0.1", 2181)), "ZooKeeper listens")
             return up(root.parent / "compose.yml", root)
         finally:
             zookeeper.kill()

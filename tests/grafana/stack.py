@@ -11,10 +11,9 @@ import math
 import re
 import signal
 import subprocess
-import time
 import urllib.parse
 import urllib.request
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from types import TracebackType
 from typing import Any
@@ -22,6 +21,7 @@ from typing import Any
 import pytest
 
 from dev.support.node import free_port
+from dev.support.waiting import wait_until
 from pegel_deploy.monitor import programs
 from tests.grafana.tools import ROOT, tool
 
@@ -104,7 +104,7 @@ class Stack:
             # A stopped target must be noticed at once, not after five minutes.
             "--query.lookback-delta=5s",
         )
-        self.until(lambda: self._ready(self._port), "Prometheus is ready")
+        wait_until(lambda: self._ready(self._port), "Prometheus is ready", pause=0.1)
         return self
 
     def __exit__(
@@ -160,7 +160,7 @@ class Stack:
             f"--storage.path={self._directory / 'alerts'}",
             "--cluster.listen-address=",
         )
-        self.until(lambda: self._ready(self._alert_port), "Alertmanager is ready")
+        wait_until(lambda: self._ready(self._alert_port), "Alertmanager is ready", pause=0.1)
 
     @staticmethod
     def _ready(port: int) -> bool:
@@ -204,12 +204,3 @@ class Stack:
     def up(self) -> int:
         """The targets that can be scraped."""
         return sum(result["value"][1] == "1" for result in self.query("up"))
-
-    @staticmethod
-    def until(condition: Callable[[], bool], what: str, seconds: float = 180.0) -> None:
-        """Waits for a condition. Raises TimeoutError."""
-        deadline = time.monotonic() + seconds
-        while not condition():
-            if time.monotonic() > deadline:
-                raise TimeoutError(f"not within {seconds:g} s: {what}")
-            time.sleep(0.1)

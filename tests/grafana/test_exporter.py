@@ -22,10 +22,10 @@ from prometheus_client.parser import text_string_to_metric_families as read_text
 import pegel
 from dev.support.node import free_port
 from dev.support.processes import PATIENT, WAIT
+from dev.support.waiting import wait_until
 from grafana.document import COMPARED, Compared
 from pegel.testing import LocalCluster
 from pegel.types import TopicPartition
-from tests.grafana.stack import Stack
 from tests.grafana.tools import tool
 
 pytestmark = pytest.mark.process
@@ -80,7 +80,7 @@ def serving(*command: str, port: int) -> Iterator[str]:
     process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     url = f"http://127.0.0.1:{port}/metrics"
     try:
-        Stack.until(lambda: bool(_read(url)), f"{command[0]} serves")
+        wait_until(lambda: bool(_read(url)), f"{command[0]} serves", pause=0.1)
         yield url
     finally:
         process.send_signal(signal.SIGTERM)
@@ -110,7 +110,7 @@ def _read_with(url: str, *wanted: str) -> Series:
         found = _read(url)
         return wanted in found
 
-    Stack.until(is_there, f"{url} has {wanted}")
+    wait_until(is_there, f"{url} has {wanted}", pause=0.1)
     return found
 
 
@@ -189,7 +189,7 @@ def test_brokers_report_the_same_lag(cluster: LocalCluster, began: float) -> Non
         return (found.get(billing), found.get(audit)) == (500, 0) and age in found
 
     age = ("pegel_group_lag_seconds", "group=billing", "topic=orders")
-    Stack.until(is_known, "the coordinator of each has looked")
+    wait_until(is_known, "the coordinator of each has looked", pause=0.1)
     assert 0 < found[age] < time.time() - began
     assert found["pegel_group_lag_seconds", "group=audit", "topic=orders"] == 0
 

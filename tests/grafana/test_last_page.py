@@ -12,7 +12,8 @@ import urllib.request
 import pytest
 
 import pegel
-from dev.support.processes import WAIT, until
+from dev.support.processes import WAIT
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
 pytestmark = pytest.mark.process
@@ -72,7 +73,7 @@ def test_the_last_scrape_of_a_node_shows_that_its_disk_has_failed() -> None:
         last = _page(cluster, "/metrics")[1]
         assert f'{OFFLINE}{cluster.nodes[1].data_dir}/{which}"}} 1.0' in last
         assert "pegel_controller_active" not in last
-        until(lambda: not cluster.is_running(1), "its end")
+        wait_until(lambda: not cluster.is_running(1), "its end")
 
 
 @pytest.mark.parametrize("scraped", [False, True])
@@ -87,4 +88,4 @@ def test_a_node_waits_for_a_last_scrape_only_if_it_was_scraped_and_not_when_stop
         if scraped:
             assert _page(cluster, "/healthz")[0] == 503
             cluster._signal(1, signal.SIGTERM)
-        until(lambda: not cluster.is_running(1), "its end")
+        wait_until(lambda: not cluster.is_running(1), "its end")

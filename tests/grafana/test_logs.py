@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 import pegel
-from dev.support.processes import PATIENT, WAIT, until
+from dev.support.processes import PATIENT, WAIT
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
 pytestmark = pytest.mark.process
@@ -36,14 +37,16 @@ def test_a_killed_leader_can_be_followed_across_nodes() -> None:
         asyncio.run(create(cluster.bootstrap))
         old = cluster.leader_of("orders", 0, timeout=WAIT)
         cluster.kill(old)
-        until(lambda: cluster.leader_of("orders", 0, timeout=WAIT) != old, "another leader")
+        wait_until(lambda: cluster.leader_of("orders", 0, timeout=WAIT) != old, "another leader")
         new = cluster.leader_of("orders", 0, timeout=WAIT)
 
         def told(event: str) -> list[dict[str, Any]]:
             return [e for e in _events(cluster, "orders-0") if e["event"] == event]
 
         # The controller may write its line after the new leader has begun.
-        until(lambda: new in [e["leader"] for e in told("elected")], "a line about its election")
+        wait_until(
+            lambda: new in [e["leader"] for e in told("elected")], "a line about its election"
+        )
         elected, leads = told("elected"), told("leads")
         assert elected[-1]["leader"] == new
         assert elected[-1]["reason"] == "killed"

@@ -21,9 +21,10 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
+from dev.support.waiting import wait_until
 from pegel_broker.local_cluster.layout import PASSWORD_FILE, Layout, NodeLayout
 from pegel_deploy.monitor import command, configuration, programs
-from tests.grafana.stack import ALERTMANAGER_FILE, RULES, Stack
+from tests.grafana.stack import ALERTMANAGER_FILE, RULES
 from tests.grafana.theatre import MARKS
 from tests.grafana.tools import ROOT, tool
 
@@ -207,9 +208,10 @@ class TestRuns:
                     found[job] = found.get(job, 0) + (target["health"] == "up")
                 return found
 
-            Stack.until(
+            wait_until(
                 lambda: up().items() >= {("pegel", 3), ("pegel-exporter", 1)},
                 "all targets are up",
+                pause=0.1,
             )
             assert up().keys() == {"pegel", "pegel-exporter", "pegel-bench"}
             self._rules_are_ours(prometheus)
@@ -233,14 +235,14 @@ class TestRuns:
             groups = read(f"{prometheus}api/v1/rules")["data"]["groups"]
             return {rule["health"] for group in groups for rule in group["rules"]} == {"ok"}
 
-        Stack.until(healthy, "every rule was evaluated")
+        wait_until(healthy, "every rule was evaluated", pause=0.1)
 
     def _alertmanager_is_known(self, prometheus: str, address: str) -> None:
         def known() -> list[str]:
             found = read(f"{prometheus}api/v1/alertmanagers")["data"]["activeAlertmanagers"]
             return [one["url"] for one in found]
 
-        Stack.until(lambda: known() == [f"{address}api/v2/alerts"], "Prometheus knows it")
+        wait_until(lambda: known() == [f"{address}api/v2/alerts"], "Prometheus knows it", pause=0.1)
         told = yaml.safe_load(read(f"{address}api/v2/status")["config"]["original"])
         ours = yaml.safe_load(ALERTMANAGER_FILE.read_text())
         assert told["route"]["receiver"] == ours["route"]["receiver"]
@@ -266,7 +268,7 @@ class TestRuns:
             stdout=subprocess.PIPE,
         ) as process:
             me = psutil.Process(process.pid)
-            Stack.until(lambda: bool(me.children()), "the cluster is being started")
+            wait_until(lambda: bool(me.children()), "the cluster is being started", pause=0.1)
             started = me.children(recursive=True)
             process.send_signal(signal.SIGINT)
             assert process.stdout is not None

@@ -18,7 +18,8 @@ from prometheus_client.parser import text_string_to_metric_families as read_text
 
 import pegel
 import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
-from dev.support.processes import PATIENT, WAIT, until
+from dev.support.processes import PATIENT, WAIT
+from dev.support.waiting import wait_until
 from grafana.document import document, fixed, growing
 from pegel.metrics.http import MAX_API_REQUESTS, MAX_CONNECTIONS
 from pegel.testing import LocalCluster
@@ -127,7 +128,7 @@ def test_the_values_match_what_was_done(cluster: LocalCluster) -> None:
     assert values(cluster, "pegel_replication_sent_bytes_total")[""] == 2 * received
     ends = values(cluster, "pegel_partition_log_end_offset")
     assert sum(ends.values()) == 3 * RECORDS
-    until(lambda: values(cluster, "pegel_controller_active")[""] == 1, "one active controller")
+    wait_until(lambda: values(cluster, "pegel_controller_active")[""] == 1, "one active controller")
     assert values(cluster, "pegel_leader_partitions")[""] == 3
     assert values(cluster, "pegel_requests_total")["Produce"] >= 1
     phases = values(cluster, "pegel_request_phase_seconds_total")

@@ -13,6 +13,7 @@ import pytest
 import yaml
 
 from dev.support.node import free_port
+from dev.support.waiting import wait_until
 from grafana.boards import BOARDS
 from grafana.panels import Panel
 from pegel.testing import LocalCluster
@@ -95,7 +96,7 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
                     "pegel-bench": [f"127.0.0.1:{bench_port}"],
                 }
                 with Stack(directory, targets, speed=20) as started:
-                    started.until(lambda: started.up() == 6, "all targets are scraped")
+                    wait_until(lambda: started.up() == 6, "all targets are scraped", pause=0.1)
                     load.run(12.0)
                     yield started
         finally:

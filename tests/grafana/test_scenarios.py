@@ -16,10 +16,10 @@ from pathlib import Path
 import pytest
 
 import pegel
+from dev.support.waiting import wait_until
 from pegel.admin.types import ConfigResourceType
 from pegel_broker.log.checkpoint_files import HIGH_WATERMARK_FILE, decode_offsets
 from tests.grafana.load import TOPIC
-from tests.grafana.stack import Stack
 from tests.grafana.theatre import HOST, IMBALANCE, MARKS, Scene, scene, small_disk
 
 pytestmark = MARKS
@@ -42,10 +42,11 @@ def test_a_broker_is_killed(stage: Scene) -> None:
     stage.cluster.kill(victim)
     stage.raises("PegelBrokerDown", "PegelUnderReplicated", "PegelFencedBrokers", may=IMBALANCE)
     # Alertmanager receives it, and shows the cause but not its consequences.
-    Stack.until(lambda: "PegelBrokerDown" in stage.stack.received(), "Alertmanager knows")
-    Stack.until(
+    wait_until(lambda: "PegelBrokerDown" in stage.stack.received(), "Alertmanager knows", pause=0.1)
+    wait_until(
         lambda: not {"PegelUnderReplicated", "PegelFencedBrokers"} & set(stage.stack.received()),
         "what follows is inhibited",
+        pause=0.1,
     )
     assert "runbook" in stage.stack.received()["PegelBrokerDown"]["annotations"]
     stage.cluster.restart(victim)
@@ -82,10 +83,14 @@ def test_a_follower_is_throttled(stage: Scene) -> None:
     try:
         # In-sync replicas are not throttled, and a limit allows one response: the follower has to
         # be out of the ISR, and far behind.
-        Stack.until(lambda: "PegelUnderReplicated" in stage.stack.firing(), "it is out of the ISR")
+        wait_until(
+            lambda: "PegelUnderReplicated" in stage.stack.firing(),
+            "it is out of the ISR",
+            pause=0.1,
+        )
         stage.ask(write_much)
         stage.cluster.resume(victim)
-        Stack.until(lambda: stage.stack.up() == 3, "it is scraped again")
+        wait_until(lambda: stage.stack.up() == 3, "it is scraped again", pause=0.1)
         _held_back(stage)
     finally:
         stage.ask(release)
@@ -97,9 +102,10 @@ def _held_back(stage: Scene) -> None:
         "PegelUnderReplicated",
         may=IMBALANCE | {"PegelBrokerDown", "PegelFencedBrokers"},
     )
-    Stack.until(
+    wait_until(
         lambda: stage.stack.firing() - HOST - IMBALANCE == {"PegelUnderReplicated"},
         "only the held back follower is left",
+        pause=0.1,
     )
     time.sleep(5)
     assert "PegelUnderReplicated" in stage.stack.firing()
@@ -124,8 +130,11 @@ def test_an_event_loop_is_blocked(stage: Scene) -> None:
             stage.cluster.resume(victim)
             time.sleep(0.15)
     assert not stage.stack.firing() - HOST - {"PegelRequestErrors"}
-    Stack.until(
-        lambda: "PegelEventLoopSaturated" not in stage.stack.firing(), "the loop is free", 120
+    wait_until(
+        lambda: "PegelEventLoopSaturated" not in stage.stack.firing(),
+        "the loop is free",
+        120,
+        pause=0.1,
     )
     stage.clears()
 
@@ -159,8 +168,10 @@ def test_an_unclean_election(stage: Scene) -> None:
     stage.ask(write)  # acknowledged only by the leader
     checkpoint = cluster.nodes[leader].data_dir / "log" / HIGH_WATERMARK_FILE
     # It will tell the leader, when that returns, that these were committed.
-    Stack.until(
-        lambda: decode_offsets(checkpoint.read_bytes()).get(("fragile", 0)) == 100, "a checkpoint"
+    wait_until(
+        lambda: decode_offsets(checkpoint.read_bytes()).get(("fragile", 0)) == 100,
+        "a checkpoint",
+        pause=0.1,
     )
     cluster.kill(leader)
     cluster.restart(follower)
@@ -182,11 +193,13 @@ def test_an_unclean_election(stage: Scene) -> None:
     )
     stage.ask(let_anybody_lead)
     stage.ask(write)
-    Stack.until(lambda: "PegelUncleanElection" in stage.stack.firing(), "it is noticed")
+    wait_until(lambda: "PegelUncleanElection" in stage.stack.firing(), "it is noticed", pause=0.1)
     assert "PegelHighWatermarkWentBack" not in stage.stack.firing()
     cluster.restart(leader)
-    Stack.until(
-        lambda: "PegelHighWatermarkWentBack" in stage.stack.firing(), "what it cut is noticed"
+    wait_until(
+        lambda: "PegelHighWatermarkWentBack" in stage.stack.firing(),
+        "what it cut is noticed",
+        pause=0.1,
     )
     stage.ask(lambda client: let_anybody_lead(client, None))
     stage.clears()

@@ -18,6 +18,7 @@ from pathlib import Path
 import pytest
 
 import pegel
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from tests.grafana.load import Load
 from tests.grafana.stack import Stack
@@ -65,8 +66,8 @@ class Scene:
             return set(names) <= firing
 
         try:
-            Stack.until(there, f"{sorted(names)} fire", seconds)
-        except TimeoutError as error:
+            wait_until(there, f"{sorted(names)} fire", seconds, pause=0.1)
+        except AssertionError as error:
             error.add_note(f"what fired: {sorted(self.seen)}")
             raise
         time.sleep(5)  # what others would fire
@@ -89,8 +90,10 @@ class Scene:
         """Waits until no alert fires or is pending: otherwise a problem that is being repaired
         would affect the next scenario."""
         try:
-            Stack.until(lambda: not self.stack.active() - HOST, "all alerts are clear", seconds)
-        except TimeoutError as error:
+            wait_until(
+                lambda: not self.stack.active() - HOST, "all alerts are clear", seconds, pause=0.1
+            )
+        except AssertionError as error:
             error.add_note(f"what fires: {sorted(self.stack.firing())}")
             error.add_note(f"what would: {sorted(self.stack.active())}")
             raise
@@ -134,7 +137,7 @@ def watched(
     """A Prometheus for all nodes, with one label ``cluster``."""
     targets = {"pegel": [node.http for one in clusters for node in one.nodes.values()]}
     with Stack(directory, targets, speed=speed, alertmanager=alertmanager) as stack:
-        stack.until(lambda: stack.up() == len(targets["pegel"]), "all nodes are scraped")
+        wait_until(lambda: stack.up() == len(targets["pegel"]), "all nodes are scraped", pause=0.1)
         yield stack
 
 

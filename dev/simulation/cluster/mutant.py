@@ -4,17 +4,17 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator
-from contextlib import ExitStack
 
 import pytest
 
 from dev.simulation.cluster.safeguards import SAFEGUARDS, without
+from dev.support import waiting
 
 VARIABLE = "PEGEL_WITHOUT"
 
 
 @pytest.fixture(scope="session", autouse=True)
 def taken_away() -> Iterator[None]:
-    with ExitStack() as stack:
-        stack.enter_context(without(SAFEGUARDS[os.environ[VARIABLE]]))
+    with without(SAFEGUARDS[os.environ[VARIABLE]]), pytest.MonkeyPatch.context() as patch:
+        patch.setattr(waiting, "LIMIT", 20.0)  # some tests wait for what now never happens
         yield

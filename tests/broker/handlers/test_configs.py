@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
-
 import pytest
 
 from dev.support.node import RawClient, produce, records, running_node
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import alter_configs as full
 from pegel.protocol.messages import incremental_alter_configs as incremental
@@ -71,10 +70,11 @@ async def _alter(
     return [(r.error_code, r.error_message) for r in response.responses]
 
 
-async def _until(client: RawClient, topic: str, key: str, value: str) -> None:
-    async with asyncio.timeout(120):
-        while (await _one(client, TOPIC, topic, key)).value != value:
-            await asyncio.sleep(0.001)
+async def _until_value(client: RawClient, topic: str, key: str, value: str) -> None:
+    async def has_value() -> bool:
+        return (await _one(client, TOPIC, topic, key)).value == value
+
+    await until(has_value, f"{key}={value}")
 
 
 @pytest.mark.parametrize("version", range(1, 5))
@@ -139,7 +139,7 @@ async def test_a_cluster_wide_default_applies_to_topics() -> None:
         assert await _alter(client, (BROKER, "", [("message.max.bytes", SET, "5000")])) == [
             (0, None)
         ]
-        await _until(client, "t", "max.message.bytes", "5000")
+        await _until_value(client, "t", "max.message.bytes", "5000")
         entry = await _one(client, TOPIC, "t", "max.message.bytes")
         assert entry.config_source == DEFAULT_BROKER_CONFIG
         assert _sources(entry) == [
@@ -170,7 +170,7 @@ async def test_incremental_operations() -> None:
             assert await _alter(client, (TOPIC, "t", [("cleanup.policy", operation, value)])) == [
                 (0, None)
             ]
-            await _until(client, "t", "cleanup.policy", expected)
+            await _until_value(client, "t", "cleanup.policy", expected)
         entry = await _one(client, TOPIC, "t", "cleanup.policy")
         assert entry.config_source == DEFAULT_CONFIG
 
@@ -199,7 +199,7 @@ async def test_an_invalid_resource_does_not_affect_the_others() -> None:
             ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
             ErrorCode.INVALID_REQUEST,
         ]
-        await _until(client, "b", "retention.ms", "1234")
+        await _until_value(client, "b", "retention.ms", "1234")
 
 
 async def test_kafkas_broker_settings_without_a_meaning_here_are_accepted() -> None:
@@ -245,5 +245,5 @@ async def test_alter_configs_replaces_all_settings(version: int) -> None:
         )
         response = await client.ask(request, version, full.AlterConfigsResponse)
         assert response.responses[0].error_code == 0
-        await _until(client, "t", "retention.ms", "6")
+        await _until_value(client, "t", "retention.ms", "6")
         assert (await _one(client, TOPIC, "t", "segment.bytes")).config_source == DEFAULT_CONFIG

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
 from random import Random
 
 import pytest
 
 from dev.support.node import NodeUnderTest, produce, running_node
+from dev.support.waiting import until
 from pegel.protocol import dead_letters as names
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import delete_records as dr
@@ -45,11 +45,6 @@ def _retries_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(archiver, "RETRY_MAX", 0.001)
 
 
-async def until(condition: Callable[[], object]) -> None:
-    while not condition():
-        await asyncio.sleep(0)
-
-
 def shares(node: NodeUnderTest) -> ShareGroups:
     assert node.node.broker is not None
     return node.node.broker.service(Queues).groups
@@ -65,7 +60,7 @@ async def configure(node: NodeUnderTest, kind: int, name: str, settings: dict[st
     request = c.IncrementalAlterConfigsRequest(resources=[resource])
     client = await node.connect()
     (result,) = (await client.ask(request, 1, c.IncrementalAlterConfigsResponse)).responses
-    await until(lambda: result.error_code or broker.image.configs is not before)
+    await until(lambda: result.error_code or broker.image.configs is not before, pause=0)
     return result.error_message or ""
 
 
@@ -89,7 +84,7 @@ async def create_letters(node: NodeUnderTest, **config: object) -> None:
 
 async def letters(node: NodeUnderTest) -> list[Record]:
     """All of them, once no job waits for one."""
-    await until(lambda: not shares(node).archiving())
+    await until(lambda: not shares(node).archiving(), pause=0)
     assert node.node.logs is not None
     log = node.node.logs.get(LETTERS, 0)
     assert log is not None
@@ -106,7 +101,9 @@ def told(letter: Record) -> tuple[int, int, str]:
 
 
 async def problem(node: NodeUnderTest, words: str) -> None:
-    await until(lambda: any(words in each.archiver.problem for each in shares(node).leaders()))
+    await until(
+        lambda: any(words in each.archiver.problem for each in shares(node).leaders()), pause=0
+    )
 
 
 async def test_jobs_that_are_rejected_or_fail_too_often_get_a_letter() -> None:
@@ -125,7 +122,7 @@ async def test_jobs_that_are_rejected_or_fail_too_often_get_a_letter() -> None:
         assert await worker.take((0, 0, ACCEPT), (1, 1, REJECT), (2, 3, RELEASE)) == [(2, 2, 2)]
         assert await worker.take((2, 2, RELEASE)) == [(3, 3, 2)]
         worker.client.close()
-        await until(lambda: not shares(node).leaders())
+        await until(lambda: not shares(node).leaders(), pause=0)
         found = await letters(node)
         assert [(letter.key, letter.value, *told(letter)) for letter in found] == [
             (b"key", b"rejected", 1, 1, names.REJECTED),
@@ -211,12 +208,12 @@ async def test_no_letter_is_written_before_the_persister_knows_of_it() -> None:
         await jobs(node, b"a")
         await worker.take()
         (leader,) = shares(node).leaders()
-        await until(lambda: leader._writing is None)
+        await until(lambda: leader._writing is None, pause=0)
         stored: asyncio.Future[ErrorCode] = asyncio.get_running_loop().create_future()
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(Persister, "write", lambda *_: stored)
             saying = asyncio.create_task(worker.say(0, 0, REJECT))
-            await until(shares(node).archiving)
+            await until(shares(node).archiving, pause=0)
             await jobs(node, b"as long as a letter takes")
             stored.set_result(ErrorCode.FENCED_LEADER_EPOCH)
             assert await saying == ErrorCode.NOT_LEADER_OR_FOLLOWER
@@ -248,7 +245,7 @@ async def test_jobs_stop_waiting_if_the_group_wants_no_more_letters() -> None:
         await worker.say(0, 0, REJECT)
         await problem(node, "does not begin with 'dlq.'")
         await configure(node, RESOURCE_GROUP, "workers", {names.TOPIC_SETTING: ""})
-        await until(lambda: not shares(node).archiving())
+        await until(lambda: not shares(node).archiving(), pause=0)
         assert shares(node).counters.dead_letters == 0
 
 

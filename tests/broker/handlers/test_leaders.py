@@ -10,7 +10,8 @@ from uuid import UUID
 import pytest
 
 from dev.support.node import RawClient, fetch_request, produce_request, records
-from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns, until
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchResponse
 from pegel.protocol.messages.produce import ProduceResponse

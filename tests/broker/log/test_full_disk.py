@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import errno
-from collections.abc import Callable
 
 import pytest
 
@@ -19,6 +18,7 @@ from dev.support.logs import (
     read_all,
     settle,
 )
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime.disk import SyncError
@@ -32,12 +32,6 @@ from pegel_broker.log.segments.segment import CLEANED_SUFFIX
 
 ROOMS = [0, 1, 30, 80, 250, 1000, 3000]
 OFFSETS = "__consumer_offsets"
-
-
-async def until(condition: Callable[[], bool]) -> None:
-    async with asyncio.timeout(120):
-        while not condition():
-            await asyncio.sleep(0.001)
 
 
 async def fill(harness: Harness, log: PartitionLog, room: int) -> None:

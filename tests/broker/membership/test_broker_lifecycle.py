@@ -8,6 +8,7 @@ from uuid import UUID
 import pytest
 
 from dev.support.broker_session import ME, TOPIC_ID, Session, running_session
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.membership import broker_lifecycle
 from pegel_broker.membership.broker_lifecycle import DISK_STALL_MAX
@@ -43,7 +44,7 @@ async def test_a_lease_starts_when_the_heartbeat_is_sent() -> None:
         s.controller.heartbeats = [m.HeartbeatResponse(fenced=False, lease_ms=1_200)]
         s.session.start()
         await s.beats(1)
-        await s.until(lambda: bool(s.leases))
+        await until(lambda: bool(s.leases))
         sent_at = 100.25  # after the registration, which took as long
         assert s.leases[0] == sent_at + 1.2
 
@@ -56,7 +57,7 @@ async def test_a_fenced_broker_sends_heartbeats_quickly_and_has_no_lease() -> No
             m.HeartbeatResponse(fenced=False, lease_ms=1_000),
         ]
         s.session.start()
-        await s.until(s.session.unfenced.is_set)  # though the interval is an hour
+        await until(s.session.unfenced.is_set)  # though the interval is an hour
         assert len(s.controller.named("heartbeat")) == 3
         assert len(s.leases) == 1
         assert s.lost == 2
@@ -67,11 +68,11 @@ async def test_fencing_and_unfencing_are_noticed_at_once() -> None:
         good = m.HeartbeatResponse(fenced=False, lease_ms=1_000)
         s.controller.heartbeats = [good, m.HeartbeatResponse(fenced=True), good]
         s.session.start()
-        await s.until(s.session.unfenced.is_set)
+        await until(s.session.unfenced.is_set)
         assert s.lost == 0
         s.session.wake()
         await s.beats(3)
-        await s.until(lambda: len(s.leases) == 2)
+        await until(lambda: len(s.leases) == 2)
         assert s.lost == 1
         assert s.session.unfenced.is_set()
 
@@ -88,10 +89,8 @@ async def test_a_lost_registration_is_renewed() -> None:
                 s.session.start()
                 before += 1
             s.session.wake()
-            await s.until(
-                lambda want=before + 1: len(s.controller.named("register_broker")) == want
-            )
-            await s.until(s.session.unfenced.is_set)
+            await until(lambda want=before + 1: len(s.controller.named("register_broker")) == want)
+            await until(s.session.unfenced.is_set)
             assert s.session.broker_epoch == s.controller.epoch
         assert s.lost >= 2
         assert not any(lease > s.clock.now + 1 for lease in s.leases)
@@ -104,7 +103,7 @@ async def test_a_broker_leaves_a_controller_that_hangs() -> None:
             m.HeartbeatResponse(fenced=False),
         ]
         s.session.start()
-        await s.until(s.session.unfenced.is_set)
+        await until(s.session.unfenced.is_set)
         assert s.controller.drops == 1
         assert s.leases == []
 
@@ -115,7 +114,7 @@ async def test_a_broker_waits_longer_after_each_heartbeat_without_a_response() -
         lost = ControllerUnavailableError("no answer")
         s.controller.heartbeats = [*[lost] * 5, m.HeartbeatResponse(), lost, m.HeartbeatResponse()]
         s.session.start()
-        await s.until(lambda: len(s.controller.timeouts) >= 8)
+        await until(lambda: len(s.controller.timeouts) >= 8)
         assert s.controller.timeouts[:8] == [0.6, 1.2, 2.4, 4.8, 4.8, 4.8, 0.6, 1.2]
 
 
@@ -123,7 +122,7 @@ async def test_a_broker_waits_longer_for_a_controller_that_is_slow() -> None:
     async with running_session() as s:
         s.controller.takes = 0.5
         s.session.start()
-        await s.until(lambda: len(s.controller.timeouts) >= 3)
+        await until(lambda: len(s.controller.timeouts) >= 3)
         assert s.controller.timeouts[:3] == [0.6, 1.0, 1.0]
 
 
@@ -138,10 +137,10 @@ async def test_a_broker_learns_of_the_silence_while_a_heartbeat_waits(
         answer = s.controller.answer_to_heartbeats = asyncio.Event()
         silences = s.silences
         s.session.start()
-        await s.until(lambda: len(silences) >= 3)
+        await until(lambda: len(silences) >= 3)
         assert set(silences) == {1}
         answer.set()
-        await s.until(s.session.unfenced.is_set)
+        await until(s.session.unfenced.is_set)
         known = len(silences)
         await asyncio.sleep(0.05)
         assert len(silences) == known
@@ -152,7 +151,7 @@ async def test_a_broker_hands_over_leadership_before_it_stops() -> None:
         good = m.HeartbeatResponse(fenced=False, lease_ms=1_000)
         s.controller.heartbeats = [good]
         s.session.start()
-        await s.until(s.session.unfenced.is_set)
+        await until(s.session.unfenced.is_set)
         s.controller.heartbeats = [good, good, m.HeartbeatResponse(should_shut_down=True)]
         assert await s.session.shut_down(20)
         assert s.controller.named("heartbeat")[-1].wants_shutdown
@@ -172,10 +171,10 @@ async def test_a_handover_is_repeated_until_it_is_confirmed() -> None:
         ]
         s.resigned = (partition,)
         s.session.start()
-        await s.until(lambda: len(s.controller.named("resign")) == 1)
+        await until(lambda: len(s.controller.named("resign")) == 1)
         assert s.asked[0] == (partition,)
         s.session.wake()
-        await s.until(lambda: len(s.controller.named("resign")) == 2)
+        await until(lambda: len(s.controller.named("resign")) == 2)
         assert all(
             (x.broker_epoch, x.partitions) == (11, (partition,))
             for x in s.controller.named("resign")
@@ -207,7 +206,7 @@ async def test_log_end_offsets_are_requested_again_while_logs_still_change() -> 
         await s.beats(3)
         assert s.controller.named("report_log_ends") == []
         s.ends = (LogEnd(TOPIC_ID, 0, 7, 2, 41),)
-        await s.until(lambda: len(s.controller.named("report_log_ends")) > 0)
+        await until(lambda: len(s.controller.named("report_log_ends")) > 0)
 
 
 async def test_log_end_offsets_are_sent_again_after_a_lost_report() -> None:
@@ -218,7 +217,7 @@ async def test_log_end_offsets_are_sent_again_after_a_lost_report() -> None:
         s.ends = (LogEnd(TOPIC_ID, 0, 7, 2, 41),)
         s.controller.lost = [ControllerUnavailableError("cut off")]
         s.session.start()
-        await s.until(lambda: len(s.controller.named("report_log_ends")) == 2)
+        await until(lambda: len(s.controller.named("report_log_ends")) == 2)
         assert len(s.controller.named("register_broker")) == 1
 
 
@@ -229,13 +228,13 @@ async def test_existing_metadata_is_applied_at_once_and_then_change_by_change() 
         await s.controller.metadata.put(
             m.MetadataFetchResponse(entries=(_entry(1, _registered()),), commit_index=2)
         )
-        await s.until(lambda: len(s.controller.named("metadata_fetch")) == 2)
+        await until(lambda: len(s.controller.named("metadata_fetch")) == 2)
         assert s.changes == []
         assert s.session.image.index == 0
         await s.controller.metadata.put(
             m.MetadataFetchResponse(entries=(_entry(2, topic),), commit_index=2)
         )
-        await s.until(lambda: len(s.changes) == 1)
+        await until(lambda: len(s.changes) == 1)
         assert s.session.image.index == 2
         assert list(s.changes[0].topics_changed) == [TOPIC_ID]
         again = _entry(2, topic)
@@ -244,7 +243,7 @@ async def test_existing_metadata_is_applied_at_once_and_then_change_by_change() 
                 entries=(again, _entry(3, r.TopicRemovedRecord(TOPIC_ID))), commit_index=3
             )
         )
-        await s.until(lambda: len(s.changes) == 2)
+        await until(lambda: len(s.changes) == 2)
         assert list(s.changes[1].topics_deleted) == [TOPIC_ID]
         assert [x.from_index for x in s.controller.named("metadata_fetch")] == [0, 1, 2, 3]
 
@@ -256,13 +255,13 @@ async def test_roles_of_an_earlier_incarnation_are_ignored() -> None:
         await s.controller.metadata.put(
             m.MetadataFetchResponse(entries=(_entry(1, earlier),), commit_index=1)
         )
-        await s.until(lambda: len(s.controller.named("metadata_fetch")) == 2)
+        await until(lambda: len(s.controller.named("metadata_fetch")) == 2)
         assert s.changes == []
         assert s.session.image.index == 0, "applied is what the broker has taken"
         await s.controller.metadata.put(
             m.MetadataFetchResponse(entries=(_entry(2, _registered()),), commit_index=2)
         )
-        await s.until(lambda: len(s.changes) == 1)
+        await until(lambda: len(s.changes) == 1)
         assert s.changes[0].brokers_changed[1].new is not None
 
 
@@ -272,7 +271,7 @@ async def test_each_heartbeat_reports_the_applied_metadata_offset() -> None:
         await s.controller.metadata.put(
             m.MetadataFetchResponse(entries=(_entry(4, _registered()),), commit_index=4)
         )
-        await s.until(
+        await until(
             lambda: (
                 s.controller.named("heartbeat")[-1:] != []
                 and (s.controller.named("heartbeat")[-1].applied_index == 4)
@@ -327,14 +326,14 @@ class HungDisk(Session):
 
     async def asks(self, times: int) -> None:
         before = len(self.lost_when_asked)
-        await self.until(lambda: len(self.lost_when_asked) >= before + times)
+        await until(lambda: len(self.lost_when_asked) >= before + times)
 
 
 async def test_a_broker_rejects_writes_before_it_asks_to_be_fenced() -> None:
     """As for SIGTERM and for a handover: the controller elects other leaders at once."""
     s = HungDisk(interval=0.001)
     s.session.start()
-    await s.until(lambda: bool(s.leases) and not s.session.fenced)
+    await until(lambda: bool(s.leases) and not s.session.fenced)
     s.stalled = DISK_STALL_MAX
     await s.asks(3)
     assert s.lost_when_asked[0] == 1, "it holds its lease while another is elected"
@@ -349,7 +348,7 @@ async def test_a_broker_asks_to_be_fenced_until_it_gets_a_response() -> None:
     works again."""
     s = HungDisk(interval=0.001)
     s.session.start()
-    await s.until(lambda: bool(s.leases) and not s.session.fenced)
+    await until(lambda: bool(s.leases) and not s.session.fenced)
     s.controller.heartbeats = [ControllerUnavailableError("no answer")]
     s.stalled = DISK_STALL_MAX
     await s.asks(1)
@@ -362,7 +361,7 @@ async def test_a_broker_asks_to_be_fenced_until_it_gets_a_response() -> None:
         m.HeartbeatResponse(fenced=True),
         m.HeartbeatResponse(fenced=False, lease_ms=1_200),
     ]
-    await s.until(lambda: len(s.leases) > leases)
+    await until(lambda: len(s.leases) > leases)
     assert not s.controller.named("heartbeat")[-1].wants_fence
     await s.session.close()
 
@@ -404,10 +403,10 @@ async def test_an_image_already_computed_in_this_process_is_reused() -> None:
         unread = m.MetadataEntry(7, 1, b"nobody decodes this")
         s.controller.metadata.put_nowait(m.MetadataFetchResponse(entries=(unread,), commit_index=7))
         s.session.start()
-        await s.until(lambda: s.session.image is image)
+        await until(lambda: s.session.image is image)
         later = _entry(8, r.ClusterIdRecord("c"))
         s.controller.metadata.put_nowait(m.MetadataFetchResponse(entries=(later,), commit_index=8))
-        await s.until(lambda: s.session.image.cluster_id == "c")
+        await until(lambda: s.session.image.cluster_id == "c")
         assert s.session.image.brokers is image.brokers
 
 
@@ -417,5 +416,5 @@ async def test_only_the_entries_that_its_controller_lacks_are_decoded() -> None:
         entries = m.MetadataEntry(7, 1, b"nobody decodes this"), _entry(8, r.ClusterIdRecord("c"))
         s.controller.metadata.put_nowait(m.MetadataFetchResponse(entries=entries, commit_index=8))
         s.session.start()
-        await s.until(lambda: s.session.image.cluster_id == "c")
+        await until(lambda: s.session.image.cluster_id == "c")
         assert s.session.image.brokers is image.brokers

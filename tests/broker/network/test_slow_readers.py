@@ -22,6 +22,7 @@ from dev.support.node import (
     size_of,
     unhurried_node,
 )
+from dev.support.waiting import until
 from pegel.protocol.codec import encode_request
 from pegel.protocol.messages.fetch import FetchRequest, FetchResponse
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
@@ -81,18 +82,12 @@ async def _slow_client(node: NodeUnderTest) -> RawClient:
     return client
 
 
-async def _until(condition: Callable[[], bool]) -> None:
-    async with asyncio.timeout(180):
-        while not condition():
-            await asyncio.sleep(0.001)
-
-
 async def _begin(node: NodeUnderTest, client: RawClient, request: FetchRequest = ALL) -> None:
     """Waits until the response to ``request`` has started, and is stuck."""
     assert node.node.replicas is not None
     before = node.node.replicas.sending.bytes
     await client.send(request, 12)
-    await _until(lambda: node.node.replicas.sending.bytes > before)  # type: ignore[union-attr]
+    await until(lambda: node.node.replicas.sending.bytes > before)  # type: ignore[union-attr]
 
 
 async def _rest(client: RawClient) -> bytes:
@@ -103,7 +98,7 @@ async def _rest(client: RawClient) -> bytes:
 async def _assert_nothing_is_held(node: NodeUnderTest) -> None:
     assert node.node.replicas is not None
     memory, files = node.node.replicas.sending, _log(node).checkpoints.directory
-    await _until(lambda: memory.bytes == 0 and not files._sending and not files._to_close)
+    await until(lambda: memory.bytes == 0 and not files._sending and not files._to_close)
 
 
 @pytest.mark.parametrize("run_loop", [asyncio.run, uvloop.run])
@@ -214,9 +209,9 @@ async def test_a_segment_deleted_while_it_is_sent_arrives_complete() -> None:
         await _begin(node, client)
         first = log.segments[0]
         log.roll(0)
-        await _until(lambda: not log._writer.saver.unwritten)
+        await until(lambda: not log._writer.saver.unwritten)
         log.delete_records_before(BATCHES)
-        await _until(lambda: first.path() not in node.disk.files)
+        await until(lambda: first.path() not in node.disk.files)
         assert await _rest(client) == expected
         await _assert_nothing_is_held(node)
 
@@ -303,7 +298,7 @@ async def test_a_response_is_complete_when_the_kernel_has_its_last_byte() -> Non
         assert stats.count == finished
         assert listener.counters.sent_bytes - sent < len(expected) // 2
         await _rest(client)
-        await _until(lambda: stats.count == finished + 1)
+        await until(lambda: stats.count == finished + 1)
         size = len(b"".join(encode_request(ALL, 12, 1, "raw")))
         assert 0 < listener.counters.sent_bytes - sent - len(expected) < 200 + size
 

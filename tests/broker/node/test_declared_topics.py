@@ -25,7 +25,7 @@ def _cluster(topics: str, nodes: int = 3) -> Iterator[Cluster]:
     cluster.close()
 
 
-def _until(cluster: Cluster, condition: Callable[[], object]) -> None:
+def _simulate_until(cluster: Cluster, condition: Callable[[], object]) -> None:
     end = cluster.now + 30
     while not condition():
         assert cluster.now < end
@@ -36,7 +36,7 @@ def _ready(cluster: Cluster, node_id: int) -> Node:
     """The node, as soon as it is ready."""
     machine = cluster.nodes[node_id]
     machine.start_if_wanted()
-    _until(cluster, lambda: machine.node and machine.node.ready.is_set())
+    _simulate_until(cluster, lambda: machine.node and machine.node.ready.is_set())
     assert machine.node is not None
     return machine.node
 
@@ -85,7 +85,7 @@ def test_a_node_is_ready_without_the_brokers_that_wait_for_it(last_declares: boo
         assert _shapes(node) == {"narrow": (1, 1)}
         joined = _ready(cluster, 2)
         if not last_declares:
-            _until(cluster, lambda: "wide" in _shapes(joined))
+            _simulate_until(cluster, lambda: "wide" in _shapes(joined))
         assert _shapes(joined) == {"wide": (2, 2), "narrow": (1, 1)}
 
 
@@ -109,6 +109,6 @@ def test_a_topic_that_the_controller_refuses_stops_the_start(
     with _cluster("a.b", nodes=1) as cluster:
         _ready(cluster, 1)
         _restart(cluster, "a_b")
-        _until(cluster, lambda: cluster.nodes[1].node)
-        _until(cluster, lambda: cluster.nodes[1].node is None)
+        _simulate_until(cluster, lambda: cluster.nodes[1].node)
+        _simulate_until(cluster, lambda: cluster.nodes[1].node is None)
     assert "cannot create topic a_b: Topic 'a_b' collides with existing topic: a.b" in caplog.text

@@ -7,7 +7,8 @@ from uuid import UUID
 
 import pytest
 
-from dev.support.replicas import turns, until
+from dev.support.replicas import turns
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.node import offline_replicas
 from pegel_broker.node.offline_replicas import OfflineReport

@@ -8,7 +8,8 @@ from dataclasses import replace
 
 import pytest
 
-from dev.support.replicas import TOPIC_ID, Replicas, turns, until
+from dev.support.replicas import TOPIC_ID, Replicas, turns
+from dev.support.waiting import until
 from pegel_broker.replication.partition import alter_partition
 from pegel_broker.replication.partition.alter_partition import AlterPartitionManager
 from pegel_broker.replication.partition.pending_replicas import FEW

@@ -7,7 +7,8 @@ from uuid import UUID
 
 import pytest
 
-from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, batch, until
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, batch
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.metadata import apply_metadata
 from pegel_broker.replication.partition.partition import Leader

@@ -7,7 +7,8 @@ from dataclasses import replace
 
 import pytest
 
-from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns, until
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.results import DeleteRecordsResult
 from pegel_controller.metadata import records as r

@@ -10,7 +10,8 @@ from dataclasses import replace
 
 import pytest
 
-from dev.support.replicas import Replicas, turns, until
+from dev.support.replicas import Replicas, turns
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_controller.metadata import records as r

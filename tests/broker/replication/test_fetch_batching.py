@@ -8,7 +8,8 @@ from dataclasses import replace
 
 import pytest
 
-from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns, until
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.follower import fetcher as fetcher_module
 from pegel_broker.replication.leader import consumer_fetch as fetching_module

@@ -8,7 +8,8 @@ from dataclasses import replace
 
 import pytest
 
-from dev.support.replicas import Replicas, until
+from dev.support.replicas import Replicas
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import read_header
 from pegel.protocol.record_batch.decode import decode_batch

@@ -8,7 +8,8 @@ from unittest.mock import patch
 import pytest
 
 from dev.support.former_peers import FORMER, former
-from dev.support.replicas import TOPIC, Replicas, turns, until
+from dev.support.replicas import TOPIC, Replicas, turns
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.follower import fetcher
 from pegel_broker.replication.leader.fetch_session import SessionError

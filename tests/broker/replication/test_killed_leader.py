@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import pytest
 
-from dev.support.replicas import TOPIC, Replicas, until
+from dev.support.replicas import TOPIC, Replicas
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.log.checkpoint_files import HIGH_WATERMARK_FILE, decode_offsets
 from pegel_broker.log.directory import checkpointing

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from uuid import UUID
 
-from dev.support.replicas import TOPIC_ID, Replicas, until
+from dev.support.replicas import TOPIC_ID, Replicas
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.rpc.recovery_messages import LogEnd
 

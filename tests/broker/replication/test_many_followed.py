@@ -7,7 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from dev.support.replicas import TOPIC_ID, Replicas, turns, until
+from dev.support.replicas import TOPIC_ID, Replicas, turns
+from dev.support.waiting import until
 from pegel_broker.replication.follower import fetcher, fetcher_session
 from pegel_broker.replication.leader import follower_fetch
 from pegel_broker.replication.leader.reading import FollowerReader

@@ -9,7 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dev.support.broker_session import HandClock
-from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns, until
+from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
+from dev.support.waiting import until
 from pegel_broker.replication.follower import fetcher
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.throttle import (

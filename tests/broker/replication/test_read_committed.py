@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 
 from dev.support.logs import admit
-from dev.support.replicas import TOPIC, WALL_MS, Replicas, until
+from dev.support.replicas import TOPIC, WALL_MS, Replicas
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.record_batch.control import EndMarker

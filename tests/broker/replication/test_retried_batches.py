@@ -6,7 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from dev.support.replicas import Replicas, batch, until
+from dev.support.replicas import Replicas, batch
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import MAX_SEQUENCE, read_header
 from pegel_broker.replication.leader import retried_batches

@@ -6,7 +6,8 @@ from uuid import UUID
 
 import pytest
 
-from dev.support.replicas import TOPIC, TOPIC_ID, Member, Replicas, until
+from dev.support.replicas import TOPIC, TOPIC_ID, Member, Replicas
+from dev.support.waiting import until
 from pegel_controller.metadata import MetadataDelta, MetadataImage, image
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.snapshot import decode_snapshot, encode_snapshot

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from dev.support.replicas import TOPIC, Replicas, until
+from dev.support.replicas import TOPIC, Replicas
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import read_header
 

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.waiting import until
 from pegel.metrics import http
 from pegel.metrics.authenticator import (
     MAX_REMEMBERED,
@@ -24,7 +25,7 @@ from pegel.metrics.users_file import REFRESH_INTERVAL, ListedUsers
 from pegel.runtime.disk import ThreadDiskQueue
 from pegel.runtime.network import RealNetwork
 from pegel.security.password_hashing import HashingLimiter
-from tests.client.metrics.test_http import Served, until
+from tests.client.metrics.test_http import Served
 
 
 def basic(user: str, password: str) -> bytes:

@@ -13,6 +13,7 @@ from typing import Any, cast
 
 import pytest
 
+from dev.support.waiting import until
 from pegel.metrics import http
 from pegel.metrics.http import MAX_CONNECTIONS, HttpRequest, HttpServer, Page, Route, text_page
 from pegel.runtime.disk import ThreadDiskQueue
@@ -54,11 +55,6 @@ async def serving(
         yield Served(server, port)
     finally:
         await server.close()
-
-
-async def until(condition: Callable[[], bool]) -> None:
-    while not condition():
-        await asyncio.sleep(0.002)
 
 
 async def test_pages_and_errors() -> None:

@@ -7,7 +7,6 @@ with its protocol. Without it, one broker of Apache Kafka is started.
 from __future__ import annotations
 
 import os
-import time
 import uuid
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -16,19 +15,12 @@ from typing import Any
 import pytest
 
 from dev.compatibility.releases import BOOTSTRAP_VARIABLE, RELEASES, Served, running
-from dev.support.processes import PATIENT, WAIT
+from dev.support.processes import PATIENT
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from tests.client.suite.flavours import FLAVOURS, connect
 
 SYSTEMS = ["pegel", pytest.param("kafka", marks=pytest.mark.java)]
-
-
-def until(condition: Callable[[], object]) -> None:
-    """Brokers of Apache Kafka learn of a change one after another, after the response."""
-    deadline = time.monotonic() + WAIT
-    while not condition():
-        assert time.monotonic() < deadline, "it did not come about"
-        time.sleep(0.02)
 
 
 @dataclass(frozen=True)
@@ -84,7 +76,8 @@ def new_topic(client: Any, system: System) -> Callable[..., str]:
             replication=system.replication,
             config={key.replace("_", "."): value for key, value in config.items()},
         )
-        until(lambda: name in [t.name for t in client.admin.list_topics()])
+        # Brokers of Apache Kafka learn of a change one after another, after the response.
+        wait_until(lambda: name in [t.name for t in client.admin.list_topics()], pause=0.02)
         return name
 
     return make

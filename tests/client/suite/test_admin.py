@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from dev.support.waiting import wait_until
 from pegel import (
     BrokerError,
     OffsetOutOfRangeError,
@@ -16,7 +17,7 @@ from pegel import (
     TopicPartition,
 )
 from pegel.admin.types import ConfigResourceType, ConfigSource
-from tests.client.suite.conftest import System, until
+from tests.client.suite.conftest import System
 
 pytestmark = pytest.mark.process
 New = Callable[..., str]
@@ -39,10 +40,10 @@ def test_a_topic_from_creation_to_deletion(client: Any, system: System) -> None:
     )
     assert [(p.start_offset, p.end_offset) for p in found.partitions] == [(0, 0)] * 2
     admin.grow_topic(name, 3)
-    until(lambda: len(admin.describe_topic(name).partitions) == 3)
+    wait_until(lambda: len(admin.describe_topic(name).partitions) == 3, pause=0.02)
     assert name in [t.name for t in admin.list_topics()]
     client.delete_topic(name)
-    until(lambda: name not in [t.name for t in admin.list_topics()])
+    wait_until(lambda: name not in [t.name for t in admin.list_topics()], pause=0.02)
 
     def is_gone() -> bool:  # one broker of Apache Kafka may know it longer than another
         try:
@@ -51,7 +52,7 @@ def test_a_topic_from_creation_to_deletion(client: Any, system: System) -> None:
             return True
         return False
 
-    until(is_gone)
+    wait_until(is_gone, pause=0.02)
     with pytest.raises(BrokerError):
         client.create_topic("not/legal", partitions=1, replication=1)
 
@@ -84,9 +85,9 @@ def test_configs_are_changed(client: Any, new_topic: New) -> None:
     default = retention()
     assert default[1] is not ConfigSource.TOPIC
     admin.alter_config(kind, topic, {"retention.ms": 7_200_000})
-    until(lambda: retention() == ("7200000", ConfigSource.TOPIC))
+    wait_until(lambda: retention() == ("7200000", ConfigSource.TOPIC), pause=0.02)
     admin.alter_config(kind, topic, {"retention.ms": None})
-    until(lambda: retention() == default)
+    wait_until(lambda: retention() == default, pause=0.02)
     with pytest.raises(BrokerError):
         admin.alter_config(kind, topic, {"no.such.key": 1})
 
@@ -143,4 +144,4 @@ def test_replicas_are_reassigned(client: Any, new_topic: New, system: System) ->
         (partition,) = client.admin.describe_topic(p0.topic).partitions
         return list(partition.replicas)
 
-    until(lambda: not client.admin.list_reassignments() and replicas() == wanted)
+    wait_until(lambda: not client.admin.list_reassignments() and replicas() == wanted, pause=0.02)

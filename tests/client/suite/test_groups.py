@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from dev.support.processes import WAIT
+from dev.support.waiting import wait_until
 from pegel import (
     CommitFailedError,
     CommittedOffset,
@@ -19,7 +20,7 @@ from pegel import (
     TopicPartition,
     UnsupportedVersionError,
 )
-from tests.client.suite.conftest import System, until
+from tests.client.suite.conftest import System
 from tests.client.suite.flavours import connect
 
 pytestmark = pytest.mark.process
@@ -83,14 +84,14 @@ def test_members_join_and_leave_and_every_record_is_read_once(
 
     send(400)
     one = Reader(system, flavour, topic, group=group, assignors=[assignor])
-    until(lambda: len(one.values) == 400)
+    wait_until(lambda: len(one.values) == 400, pause=0.02)
     two = Reader(system, flavour, topic, group=group, assignors=[assignor])
-    until(lambda: len(one.assigned) == len(two.assigned) == 2)
+    wait_until(lambda: len(one.assigned) == len(two.assigned) == 2, pause=0.02)
     send(400)
-    until(lambda: len(one.values) + len(two.values) == 800)
+    wait_until(lambda: len(one.values) + len(two.values) == 800, pause=0.02)
     one.stop()
     send(400)
-    until(lambda: len(one.values) + len(two.values) == 1200)
+    wait_until(lambda: len(one.values) + len(two.values) == 1200, pause=0.02)
     two.stop()
     assert sorted(one.values + two.values) == sorted(sent)
     assert two.values
@@ -125,16 +126,16 @@ def test_members_change_their_protocol_one_by_one_and_back(
     everybody = list(members)
     kinds = []
     for protocol in ("consumer", "consumer", "classic", "classic"):
-        until(lambda: [len(member.assigned) for member in members] == [2, 2])
+        wait_until(lambda: [len(member.assigned) for member in members] == [2, 2], pause=0.02)
         send()
-        until(lambda: sum(len(member.values) for member in everybody) == sent)
+        wait_until(lambda: sum(len(member.values) for member in everybody) == sent, pause=0.02)
         members.pop(0).stop()
         send()
         members.append(join(protocol))
         everybody.append(members[-1])
-        until(lambda: [len(member.assigned) for member in members] == [2, 2])
+        wait_until(lambda: [len(member.assigned) for member in members] == [2, 2], pause=0.02)
         kinds.append(client.admin.describe_group(group).type)
-    until(lambda: sum(len(member.values) for member in everybody) == sent)
+    wait_until(lambda: sum(len(member.values) for member in everybody) == sent, pause=0.02)
     for member in members:
         member.stop()
     assert kinds == ["consumer", "consumer", "consumer", "classic"]
@@ -192,7 +193,7 @@ def test_a_member_that_exceeds_the_poll_interval_loses_its_partitions(
         topic, group=group, commit="manual", max_poll_interval=0.5, on_lost=lost.extend, **QUICK
     ) as consumer:
         assert next(consumer).value == b"a"
-        until(lambda: not client.admin.describe_group(group).members)
+        wait_until(lambda: not client.admin.describe_group(group).members, pause=0.02)
         with pytest.raises(CommitFailedError, match="read again"):
             consumer.commit()
         is_committed = False
@@ -218,7 +219,7 @@ def test_a_static_member_keeps_its_partitions(
         with connect(flavour, system.bootstrap) as other, other.consumer(topic, **options) as new:
             assert len(new.wait_for_assignment(WAIT)) == 2
             with pytest.raises(GroupError, match="took the place"):
-                until(lambda: old.next_batch(timeout=0.2) is not None)
+                wait_until(lambda: old.next_batch(timeout=0.2) is not None, pause=0.02)
 
 
 def test_groups_are_listed_and_described(client: Any, new_topic: New, group: str) -> None:

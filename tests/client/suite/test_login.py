@@ -16,9 +16,10 @@ import pytest
 import pegel
 from dev.compatibility.releases import LOGIN_VARIABLE
 from dev.support.processes import PATIENT, WAIT
+from dev.support.waiting import wait_until
 from pegel.security.credentials import Credentials
 from pegel.testing import LocalCluster
-from tests.client.suite.conftest import SYSTEMS, until
+from tests.client.suite.conftest import SYSTEMS
 from tests.client.suite.flavours import FLAVOURS, OPTIONS, connect
 
 pytestmark = pytest.mark.process
@@ -67,22 +68,22 @@ def test_a_user_is_created_logs_in_and_is_deleted(
     with connect(flavour, guarded.bootstrap, guarded.admin) as admin:
         admin.create_topic(topic, partitions=1, replication=1)
         admin.admin.set_user(user, "first password")
-        until(lambda: known(4096))
+        wait_until(lambda: known(4096), pause=0.02)
         right = kind(user, "first password")
-        until(lambda: _lets_in(guarded.bootstrap, right))
+        wait_until(lambda: _lets_in(guarded.bootstrap, right), pause=0.02)
         with connect(flavour, guarded.bootstrap, right, options) as client:
             client.send(topic, b"hello")
             with client.consumer(topic, offset_reset="earliest") as consumer:
                 batch = consumer.next_batch(timeout=WAIT)
                 assert [bytes(value) for value in batch.values] == [b"hello"]
         admin.admin.set_user(user, "second password", iterations=8192)
-        until(lambda: known(8192) and not _lets_in(guarded.bootstrap, right))
+        wait_until(lambda: known(8192) and not _lets_in(guarded.bootstrap, right), pause=0.02)
         _refused(flavour, guarded.bootstrap, right)
         with connect(flavour, guarded.bootstrap, kind(user, "second password")) as client:
             client.admin.describe_cluster()
         admin.admin.delete_user(user)
         right = kind(user, "second password")
-        until(lambda: known() and not _lets_in(guarded.bootstrap, right))
+        wait_until(lambda: known() and not _lets_in(guarded.bootstrap, right), pause=0.02)
         _refused(flavour, guarded.bootstrap, right)
         with pytest.raises(pegel.BrokerError) as raised:
             admin.admin.delete_user(user)

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from dev.support.processes import WAIT
+from dev.support.waiting import wait_until
 from pegel import (
     BrokerError,
     ErrorCode,
@@ -16,7 +17,6 @@ from pegel import (
     TopicPartition,
     TransactionError,
 )
-from tests.client.suite.conftest import until
 
 pytestmark = pytest.mark.process
 New = Callable[..., str]
@@ -130,7 +130,7 @@ def test_a_transaction_can_contain_only_offsets(client: Any, new_topic: New, gro
         with producer.transaction(consumer):
             pass
         # Brokers before Apache Kafka 2.5 do not wait for a commit that is under way.
-        until(lambda: [o.offset for o in consumer.committed().values()] == [1])
+        wait_until(lambda: [o.offset for o in consumer.committed().values()] == [1], pause=0.02)
 
 
 def test_open_transactions_are_listed_and_aborted(client: Any, new_topic: New, group: str) -> None:
@@ -152,7 +152,7 @@ def test_open_transactions_are_listed_and_aborted(client: Any, new_topic: New, g
     assert admin.describe_producers([here])[here]
 
     admin.abort_transaction(group)
-    until(lambda: not admin.held_back([here]))
+    wait_until(lambda: not admin.held_back([here]), pause=0.02)
     with pytest.raises(ProducerFencedError):
         producer.commit_transaction()
     producer.close()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from pathlib import Path
 
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.change import Change
@@ -14,7 +15,7 @@ from pegel_controller.rpc.reassignment_messages import (
     AlterReassignmentsRequest,
     ReassignablePartition,
 )
-from tests.controller.node.test_node import CREATE, running_cluster, until
+from tests.controller.node.test_node import CREATE, running_cluster
 
 # In this order each of them succeeds once; a second time it would fail or do something else.
 CHANGES: tuple[Change, ...] = (

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from dev.support.node import free_port
+from dev.support.waiting import until
 from dev.support.world import real_world
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.node.controller_addresses import Controllers
@@ -21,7 +22,7 @@ from pegel_controller.rpc.quorum_messages import (
     ChangeVoterResponse,
     RemoveVoterRequest,
 )
-from tests.controller.node.test_node import Cluster, running_cluster, until
+from tests.controller.node.test_node import Cluster, running_cluster
 
 WAIT = 30.0
 

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import uuid
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
 import pytest
 
 from dev.support.node import free_port
+from dev.support.waiting import until
 from dev.support.world import real_world
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.version import current_version
@@ -31,14 +32,6 @@ from pegel_controller.rpc.framing import RpcConnection, RpcRefusedError
 from pegel_controller.rpc.hello import ROLE_BROKER, HelloRequest, open_rpc
 
 CREATE = m.CreateTopicsRequest((m.CreatableTopic("t", 2, 1),), timeout_ms=5_000)
-
-
-async def until(condition: Callable[[], bool], what: str) -> None:
-    """Polls in the event loop; only a failing test reaches the limit."""
-    async with asyncio.timeout(120):
-        while not condition():
-            await asyncio.sleep(0.002)
-    assert condition(), what
 
 
 class FakeBroker:

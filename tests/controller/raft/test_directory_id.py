@@ -21,7 +21,7 @@ async def _started(disk: MemoryDisk, commands: int = 0, seed: int = 1) -> bytes:
     """The directory id of one process of a controller, which is the only voter."""
     runner, machine = _alone(disk, seed)
     await runner.start()
-    await machine.until(lambda: runner.is_leader and len(machine.commands) >= commands)
+    await machine.watch_until(lambda: runner.is_leader and len(machine.commands) >= commands)
     found = runner.status()
     assert found.is_voter
     await runner.propose(b"x")
@@ -99,5 +99,5 @@ async def test_a_full_disk_does_not_prevent_a_start() -> None:
     await runner.start()
     assert runner.status().directory == b""
     disk.capacity = None
-    await machine.until(lambda: runner.is_leader)
+    await machine.watch_until(lambda: runner.is_leader)
     await runner.close()

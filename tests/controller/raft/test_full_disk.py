@@ -38,7 +38,7 @@ async def test_on_a_full_disk_the_log_uses_the_reserved_space() -> None:
     runner, machine = _alone(disk)
     runner.on_fatal = lambda error: pytest.fail(f"{error}")
     await runner.start()
-    await machine.until(lambda: runner.is_leader)
+    await machine.watch_until(lambda: runner.is_leader)
     await runner.propose(b"before")
     disk.capacity = 0
     for number in range(20):
@@ -46,7 +46,7 @@ async def test_on_a_full_disk_the_log_uses_the_reserved_space() -> None:
     await runner.close()
     again, machine = _alone(disk)
     await again.start()
-    await machine.until(lambda: len(machine.commands) == 21)
+    await machine.watch_until(lambda: len(machine.commands) == 21)
     await again.close()
 
 
@@ -57,7 +57,7 @@ async def test_without_any_space_the_log_waits_and_can_restart() -> None:
     runner, machine = _alone(disk, **options)
     runner.on_fatal = lambda error: pytest.fail(f"{error}")
     await runner.start()
-    await machine.until(lambda: runner.is_leader)
+    await machine.watch_until(lambda: runner.is_leader)
     disk.remove(f"/raft/{RESERVED_SPACE_FILE}")
     r = random.Random(1)
     for number in range(60):
@@ -72,6 +72,6 @@ async def test_without_any_space_the_log_waits_and_can_restart() -> None:
     await again.start()
     assert again.running
     disk.capacity = None
-    await machine.until(lambda: machine.commands[-1:] == [b"59"])
+    await machine.watch_until(lambda: machine.commands[-1:] == [b"59"])
     await again.propose(b"after")
     await again.close()

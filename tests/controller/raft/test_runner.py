@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 
 from dev.support.disk_queue import LoopDiskQueue, LoopDiskQueues
+from dev.support.waiting import until
 from dev.support.world import real_world
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
@@ -23,7 +24,6 @@ from pegel_controller.raft.errors import NotLeaderError, RaftClosedError
 from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.runner import RaftRunner
 from pegel_controller.raft.storage import SNAPSHOT_MARGIN
-from tests.controller.node.test_node import until
 
 VOTERS = {1: ("localhost", 1), 2: ("localhost", 2), 3: ("localhost", 3)}
 # No election and no transfer times out, however slow the disk is.
@@ -55,7 +55,8 @@ class Machine:
         self.leaders.append((leader_id, term, is_leader))
         self.changed.set()
 
-    async def until(self, condition: Callable[[], bool]) -> None:
+    async def watch_until(self, condition: Callable[[], bool]) -> None:
+        """Checks the condition after each change of this machine, instead of polling."""
         async with asyncio.timeout(120):
             while not condition():
                 self.changed.clear()
@@ -133,7 +134,7 @@ async def test_proposals_are_committed_in_order_on_every_node(tmp_path: Path) ->
         indexes = await asyncio.gather(*(leader.propose(c) for c in commands))
         assert indexes == list(range(indexes[0], indexes[0] + 200))
         for machine in cluster.machines.values():
-            await machine.until(lambda m=machine: len(m.commands) == 200)  # type: ignore[misc]
+            await machine.watch_until(lambda m=machine: len(m.commands) == 200)  # type: ignore[misc]
             assert machine.commands == commands
         await leader.read_barrier()
 
@@ -195,7 +196,7 @@ async def test_an_isolated_leader_is_replaced_and_its_proposals_fail(tmp_path: P
         assert not old.lease_valid(asyncio.get_running_loop().time())
         cluster.cut.clear()
         machine = cluster.machines[old.node_id]
-        await machine.until(lambda: machine.commands == [b"kept", b"new"])
+        await machine.watch_until(lambda: machine.commands == [b"kept", b"new"])
 
 
 async def test_a_dead_leader_is_replaced_before_the_election_timeout(tmp_path: Path) -> None:
@@ -223,13 +224,13 @@ async def test_snapshots_compact_the_log_and_bring_a_lagging_node_up_to_date(
         await until(lambda: leader.status().snapshot_index >= 150, "the last snapshot is saved")
         late = await cluster.start(3)
         machine = cluster.machines[3]
-        await machine.until(lambda: len(machine.commands) == 180)
+        await machine.watch_until(lambda: len(machine.commands) == 180)
         assert machine.restored == 1
         await cluster.stop(3)
         assert late.is_leader is False
         await cluster.start(3)
         machine = cluster.machines[3]
-        await machine.until(lambda: len(machine.commands) == 180)
+        await machine.watch_until(lambda: len(machine.commands) == 180)
 
 
 async def test_a_voter_uses_little_disk_space_however_much_is_written(
@@ -268,7 +269,7 @@ async def test_a_voter_uses_little_disk_space_however_much_is_written(
                     group.create_task(leader.propose(command))
             # All together: a node whose disk hangs for a moment would write the rest in one go.
             for machine in cluster.machines.values():
-                await machine.until(partial(ends_with, machine, commands[-1]))
+                await machine.watch_until(partial(ends_with, machine, commands[-1]))
             peak = max(peak, *(held(n) for n in (1, 2, 3)))
         assert after < peak < bound, "of 2,000,000 bytes written"
 
@@ -294,7 +295,7 @@ async def test_a_single_voter_leads_at_once(tmp_path: Path) -> None:
 
     runner = RaftRunner(world, 1, str(tmp_path), {1: ("h", 1)}, Nowhere(), RaftOptions(), machine)
     await runner.start()
-    await machine.until(lambda: runner.is_leader)
+    await machine.watch_until(lambda: runner.is_leader)
     assert await runner.propose(b"a") > 1
     await runner.close()
     await runner.close()
@@ -330,12 +331,12 @@ async def test_a_follower_whose_disk_hangs_still_applies_what_is_committed(tmp_p
         await leader.propose(b"0")
         slow = next(r for r in cluster.runners.values() if r is not leader)
         machine = cluster.machines[slow.node_id]
-        await machine.until(lambda: machine.commands == [b"0"])
+        await machine.watch_until(lambda: machine.commands == [b"0"])
         slow._storage.save = lambda _batch, _done: None
         commands = [b"%d" % i for i in range(5)]
         for command in commands[1:]:
             await leader.propose(command)
-        await machine.until(lambda: len(machine.commands) >= len(commands))
+        await machine.watch_until(lambda: len(machine.commands) >= len(commands))
         assert machine.commands == commands
 
 
@@ -390,7 +391,7 @@ async def test_entries_are_committed_while_a_snapshot_is_taken(
         await cluster.stop(leader.node_id)
         await cluster.start(leader.node_id)
         machine = cluster.machines[leader.node_id]
-        await machine.until(lambda: len(machine.commands) >= len(commands))
+        await machine.watch_until(lambda: len(machine.commands) >= len(commands))
         assert (machine.restored, machine.commands) == (1, commands)
 
 
@@ -419,18 +420,18 @@ async def test_an_older_snapshot_of_its_own_does_not_replace_that_of_the_leader(
         machine.snapshot_pieces = lambda: chain([b",".join(machine.commands)], waiting)
         for number in range(15):
             await leader.propose(b"%d" % number)
-        await machine.until(lambda: len(machine.commands) == 15)
+        await machine.watch_until(lambda: len(machine.commands) == 15)
         cluster.cut.add(late)
         for number in range(15, 50):
             await leader.propose(b"%d" % number)
         await until(lambda: leader.status().snapshot_index > 30, "the leader has compacted")
         cluster.cut.clear()
-        await machine.until(lambda: len(machine.commands) == 50)
+        await machine.watch_until(lambda: len(machine.commands) == 50)
         may_end.set()
         await until(lambda: runner._snapshots._task is None, "its own one is saved")
         await cluster.stop(late)
         assert (await cluster.start(late)).status().snapshot_index > 30
-        await cluster.machines[late].until(lambda: len(cluster.machines[late].commands) == 50)
+        await cluster.machines[late].watch_until(lambda: len(cluster.machines[late].commands) == 50)
         assert cluster.machines[late].commands == machine.commands
 
 

@@ -9,10 +9,10 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pegel
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from tests.grafana.load import TOPIC
 from tests.grafana.runbook.trial import SERVE, Trial, tries
-from tests.grafana.stack import Stack
 from tests.grafana.theatre import MARKS, SETTINGS, Scene, disk_of, scene, small_disk
 
 pytestmark = MARKS
@@ -45,7 +45,7 @@ def test_a_log_directory_fails(trial: Trial, stage: Scene) -> None:
         # It waits for its last scrape only if there was one before.
         address = stage.cluster.nodes[victim].http
         young = f'pegel_start_time_seconds{{instance="{address}"}} > {began}'
-        Stack.until(lambda: bool(stage.stack.query(young)), "it is scraped again")
+        wait_until(lambda: bool(stage.stack.query(young)), "it is scraped again", pause=0.1)
         disk.protect()
         trial.fires()
         trial.look()

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pegel
 from dev.support.node import free_port
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from tests.grafana.runbook.trial import Trial, tries
 from tests.grafana.stack import Stack
@@ -39,7 +40,9 @@ def mirrored(trial: Trial, folder: Path) -> Iterator[tuple[pegel.Client, LocalCl
             Stack(folder, {"pegel-exporter": [address]}, speed=SPEED) as stack,
         ):
             try:
-                stack.until(lambda: stack.query("pegel_mirror_lag_records"), "it copies", 120)
+                wait_until(
+                    lambda: stack.query("pegel_mirror_lag_records"), "it copies", 120, pause=0.1
+                )
                 trial.on(Scene(edge, stack), already=True)
                 trial.clears()
                 trial.names(1, TOPIC="t")

@@ -6,12 +6,12 @@ import time
 from pathlib import Path
 
 import pegel
+from dev.support.waiting import wait_until
 from pegel_bench.stutter import stuttering
 from pegel_broker.log.checkpoint_files import HIGH_WATERMARK_FILE, decode_offsets
 from tests.grafana.load import TOPIC
 from tests.grafana.runbook.conftest import network
 from tests.grafana.runbook.trial import SERVE, Trial, tries
-from tests.grafana.stack import Stack
 from tests.grafana.theatre import MARKS, Scene, slower
 
 pytestmark = MARKS
@@ -64,8 +64,10 @@ def _strand(scene: Scene, topic: str) -> tuple[int, int]:
     scene.cluster.kill(follower)
     _write(scene, topic)
     checkpoint = scene.cluster.nodes[leader].data_dir / "log" / HIGH_WATERMARK_FILE
-    Stack.until(
-        lambda: decode_offsets(checkpoint.read_bytes()).get((topic, 0)) == 100, "a checkpoint"
+    wait_until(
+        lambda: decode_offsets(checkpoint.read_bytes()).get((topic, 0)) == 100,
+        "a checkpoint",
+        pause=0.1,
     )
     scene.cluster.kill(leader)
     scene.cluster.restart(follower)
@@ -215,10 +217,20 @@ def test_a_follower_is_disconnected_repeatedly(
             assert time.monotonic() < deadline
             shrunk = _changes(cuttable, "shrinks", victim)
             network(cuttable).separate([victim], others, ["client"])
-            Stack.until(lambda: _changes(cuttable, "shrinks", victim) > shrunk, "it leaves", 20)  # noqa: B023
+            wait_until(
+                lambda: _changes(cuttable, "shrinks", victim) > shrunk,  # noqa: B023
+                "it leaves",
+                20,
+                pause=0.1,
+            )
             grown = _changes(cuttable, "expands", victim)
             network(cuttable).heal()
-            Stack.until(lambda: _changes(cuttable, "expands", victim) > grown, "it is back", 20)  # noqa: B023
+            wait_until(
+                lambda: _changes(cuttable, "expands", victim) > grown,  # noqa: B023
+                "it is back",
+                20,
+                pause=0.1,
+            )
         trial.fires()
         trial.names(cuttable.cluster.leader_of(TOPIC, 0), VICTIM=victim)
         trial.look()

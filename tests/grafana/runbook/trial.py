@@ -15,8 +15,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
+from dev.support.waiting import wait_until
 from tests.grafana.runbook.text import head, is_command, panel_queries, sections
-from tests.grafana.stack import Stack
 from tests.grafana.test_prometheus import filled_in
 from tests.grafana.theatre import Scene
 
@@ -122,11 +122,13 @@ class Trial:
         """Waits until the expression is true in a real Prometheus for as long as the rule
         requires."""
         alert = self.declared.alert
-        Stack.until(lambda: alert in self.scene.stack.firing(), f"{alert} fires", seconds)
+        wait_until(lambda: alert in self.scene.stack.firing(), f"{alert} fires", seconds, pause=0.1)
 
     def clears(self, seconds: float = 120) -> None:
         alert = self.declared.alert
-        Stack.until(lambda: alert not in self.scene.stack.firing(), f"{alert} is clear", seconds)
+        wait_until(
+            lambda: alert not in self.scene.stack.firing(), f"{alert} is clear", seconds, pause=0.1
+        )
 
     def look(self, *starts: str, seconds: float = 0.0) -> None:
         """Runs the items under **Look** (all, or those that begin like this), and checks their
@@ -198,7 +200,9 @@ class Trial:
     def gone(self) -> None:
         """Waits until the node has exited."""
         node = self._node
-        Stack.until(lambda: not self.scene.cluster.is_running(node.node_id), "the node has ended")
+        wait_until(
+            lambda: not self.scene.cluster.is_running(node.node_id), "the node has ended", pause=0.1
+        )
 
     def _environment(self) -> dict[str, str]:
         path = f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}"
@@ -234,7 +238,7 @@ class Trial:
                 raise AssertionError(f"{command}: {node.process.stderr.read()}")
             return self._is_ready()
 
-        Stack.until(ready, f"node {node.node_id} is ready", READY_SECONDS)
+        wait_until(ready, f"node {node.node_id} is ready", READY_SECONDS, pause=0.1)
         return "ready"
 
     def _is_ready(self) -> bool:

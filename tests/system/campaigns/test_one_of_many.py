@@ -11,7 +11,8 @@ import pytest
 from dev.campaigns.one_of_many.copies import Copies, running_copies
 from dev.campaigns.one_of_many.journal import STEPS, Entry, judge
 from dev.campaigns.runner import Program
-from dev.support.processes import PATIENT, until
+from dev.support.processes import PATIENT
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
 
@@ -36,7 +37,7 @@ def working(copies: Copies, but: Program | None = None) -> Program:
         found.append(owner)
         return True
 
-    until(is_there, "a copy that works")
+    wait_until(is_there, "a copy that works")
     return found[0]
 
 
@@ -48,13 +49,13 @@ def test_another_takes_up_what_a_copy_has_left(copies: Copies) -> None:
         first.pause()  # it may have given the lock back a moment ago: then there is no loss
         second = working(copies, but=first)
         first.resume()
-        until(
+        wait_until(
             lambda: copies.count("refused") + copies.count("lost") or copies.owner() == first,  # noqa: B023
             "the paused copy notices its loss, or has its turn again",
         )
     second.restart()
     runs = judge(copies.written()).runs
-    until(lambda: judge(copies.written()).runs > runs + 1, "runs go on")
+    wait_until(lambda: judge(copies.written()).runs > runs + 1, "runs go on")
 
 
 def test_the_judge_notices_what_is_wrong() -> None:

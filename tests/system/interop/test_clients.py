@@ -12,7 +12,8 @@ from collections.abc import Iterator
 import confluent_kafka
 import pytest
 
-from dev.support.processes import until, until_in_sync
+from dev.support.processes import until_in_sync
+from dev.support.waiting import wait_until
 from tests.system.interop.conftest import Clients
 from tests.system.interop.drivers import DRIVERS, Driver, Pair, Received
 
@@ -91,7 +92,7 @@ def test_topics_are_configured(driver: Driver, clients: Clients) -> None:
     assert config["cleanup.policy"] == "delete"
     assert config["max.message.bytes"] == "1048588"
     driver.set_topic_config(topic, "retention.ms", "7200000")
-    until(lambda: driver.topic_config(topic)["retention.ms"] == "7200000", "the new value")
+    wait_until(lambda: driver.topic_config(topic)["retention.ms"] == "7200000", "the new value")
 
 
 def test_topics_are_extended_and_deleted(driver: Driver, topic: str) -> None:

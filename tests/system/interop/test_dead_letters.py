@@ -15,7 +15,8 @@ from confluent_kafka import AcknowledgeType, ShareConsumer
 
 import pegel
 from dev.support.kafka_jars import CLASSPATH
-from dev.support.processes import WAIT, until
+from dev.support.processes import WAIT
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from pegel_bench.kafka import KafkaCluster
 from tests.system.interop.test_java_tools import JAVA
@@ -165,7 +166,9 @@ def test_the_same_letters(
         wanted = [one for each in topics.items() for one in expected(group, *each, copies=copies)]
         found = []
         with client.consumer(letters, offset_reset="earliest") as reader:
-            until(lambda: sum(reader.end_offsets().values()) >= len(wanted), "letters are written")
+            wait_until(
+                lambda: sum(reader.end_offsets().values()) >= len(wanted), "letters are written"
+            )
             ends = reader.end_offsets()
             while not reader.reached(ends):
                 batch = reader.next_batch(timeout=1.0) or ()

@@ -6,13 +6,13 @@ from __future__ import annotations
 import shutil
 import subprocess
 import threading
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 import pegel
+from dev.support.waiting import wait_until
 from pegel.admin.types import ConfigResourceType
 from pegel.testing import LocalCluster
 
@@ -74,13 +74,6 @@ def client() -> Iterator[tuple[LocalCluster, pegel.Client]]:
         yield cluster, client
 
 
-def wait(what: str, condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + PATIENCE
-    while not condition():
-        assert time.monotonic() < deadline, what
-        time.sleep(0.05)
-
-
 @pytest.mark.parametrize("kind", ["consumer", "share"])
 def test_no_record_is_lost_while_the_coordinator_is_killed_with_franz_go(
     client: tuple[LocalCluster, pegel.Client], program: Path, kind: str
@@ -94,14 +87,14 @@ def test_no_record_is_lost_while_the_coordinator_is_killed_with_franz_go(
     try:
         for number in range(RECORDS):
             pegel_client.send("t", b"%d" % number, partition=number % PARTITIONS)
-        wait("nothing is read", lambda: len(done()) >= RECORDS)
+        wait_until(lambda: len(done()) >= RECORDS, "the records are read", pause=0.05)
         group = pegel_client.admin.describe_groups([kind])[kind]
         assert group.type == kind
         before = done()
         cluster.kill(group.coordinator)
         for number in range(RECORDS):
             pegel_client.send("t", b"%d" % number, partition=number % PARTITIONS)
-        wait("the group does not go on", lambda: len(done()) >= 2 * RECORDS)
+        wait_until(lambda: len(done()) >= 2 * RECORDS, "the group goes on", pause=0.05)
     finally:
         for member in members:
             member.end()

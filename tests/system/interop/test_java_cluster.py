@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import json
 import re
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from dev.support.waiting import wait_until
 from pegel import Client
 from pegel.testing import LocalCluster
 from tests.system.interop.test_java_tools import pytestmark as java_marks
@@ -35,17 +35,6 @@ def reassign(cluster: LocalCluster, plan: Path, *arguments: str) -> str:
     )
 
 
-def until(condition: object, what: str) -> str:
-    """Runs a tool again until its output contains this."""
-    assert callable(condition)
-    deadline = time.monotonic() + 60
-    while time.monotonic() < deadline:
-        found = condition()
-        if found:
-            return str(found)
-    raise AssertionError(what)
-
-
 def test_reassign_partitions_executes_verifies_throttles_lists_and_cancels(
     cluster: LocalCluster, tmp_path: Path
 ) -> None:
@@ -61,7 +50,7 @@ def test_reassign_partitions_executes_verifies_throttles_lists_and_cancels(
         said = reassign(cluster, plan, "--verify")
         return said if "moving-0 is completed" in said else ""
 
-    said = until(verified, "the move does not end")
+    said = wait_until(verified, "the move ends")
     assert "Clearing broker-level throttles" in said
     assert "Clearing topic-level throttles" in said
     described = topics(cluster, "--describe", "--topic", "moving")

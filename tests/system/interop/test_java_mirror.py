@@ -15,10 +15,10 @@ from pathlib import Path
 
 import pytest
 
-from dev.support import processes as harness
 from dev.support.kafka_jars import CLASSPATH, mirror_maker
 from dev.support.node import free_port
 from dev.support.processes import PATIENT
+from dev.support.waiting import wait_until
 from pegel import Client, ConsumerRecord, TopicPartition
 from pegel.admin.types import ConfigResourceType
 from pegel.testing import LocalCluster
@@ -33,7 +33,7 @@ pytestmark = [*java_marks, pytest.mark.long, pytest.mark.timeout(3600)]
 
 PAGE = Path(__file__).resolve().parents[3] / "docs/operations/mirrormaker.md"
 # Frequent questions would slow MirrorMaker down.
-until = partial(harness.until, within=900, pause=0.5)
+wait_for_mirror_maker = partial(wait_until, within=900, pause=0.5)
 # For clusters of one broker; the small batches leave MirrorMaker something to do when it is killed.
 ONE_BROKER = """
 checkpoints.topic.replication.factor = 1
@@ -202,19 +202,21 @@ def move(old: Cluster, new: Cluster, folder: Path) -> None:
     old.write(range(1000))
 
     with mirror(old, new, folder):
-        until(lambda: new.end("orders") > 0, "records arrive")
+        wait_for_mirror_maker(lambda: new.end("orders") > 0, "records arrive")
     old.write(range(100))
     old.read("billing")
     old.client.admin.alter_config(TOPIC, "orders", {"segment.bytes": 3000000})
     before = contents(old.read())
     with mirror(old, new, folder):
-        until(
+        wait_for_mirror_maker(
             lambda: new.end("orders") >= len(before) and len(new.read()) >= len(before),
             "all records arrive",
         )
         ends = {TopicPartition("orders", r.partition): r.offset + 1 for r in new.read()}
-        until(lambda: new.offsets("billing") == ends, "the group's offsets arrive")
-        until(lambda: new.setting("segment.bytes") == "3000000", "a changed setting arrives")
+        wait_for_mirror_maker(lambda: new.offsets("billing") == ends, "the group's offsets arrive")
+        wait_for_mirror_maker(
+            lambda: new.setting("segment.bytes") == "3000000", "a changed setting arrives"
+        )
     assert contents(new.read()) == before
     new.write(range(10))
     assert len(new.read("billing")) == 10
@@ -231,17 +233,21 @@ def test_a_cluster_moves_from_apache_kafka_to_pegel_and_back(
 
 def grows(cluster: Cluster, copy: str) -> None:
     before = cluster.end(copy)
-    until(lambda: cluster.end(copy) > before, f"records arrive in {copy}")
+    wait_for_mirror_maker(lambda: cluster.end(copy) > before, f"records arrive in {copy}")
 
 
 def compare(source: Cluster, target: Cluster, copy: str) -> None:
     """Waits until everything has been copied, with the offsets of the group."""
     written = contents(source.read())
-    until(lambda: len(target.read(topic=copy)) >= len(written), f"all of {copy} arrives")
+    wait_for_mirror_maker(
+        lambda: len(target.read(topic=copy)) >= len(written), f"all of {copy} arrives"
+    )
     copied = target.read(topic=copy)
     assert contents(copied) == written
     ends = {TopicPartition(copy, record.partition): record.offset + 1 for record in copied}
-    until(lambda: ends.items() <= target.offsets("billing").items(), "the offsets arrive")
+    wait_for_mirror_maker(
+        lambda: ends.items() <= target.offsets("billing").items(), "the offsets arrive"
+    )
 
 
 def test_two_clusters_mirror_each_other_exactly_once(

@@ -14,7 +14,8 @@ import pytest
 
 import pegel
 from dev.support.kafka_jars import CLASSPATH
-from dev.support.processes import WAIT, until, until_in_sync
+from dev.support.processes import WAIT, until_in_sync
+from dev.support.waiting import wait_until
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
 from pegel.testing import LocalCluster
@@ -101,7 +102,7 @@ def test_no_job_is_lost_and_none_that_is_done_comes_again(cluster: LocalCluster)
         try:
             for role in ("leader", "coordinator", "persister"):
                 write()
-                until(is_done, f"all jobs are done before the {role} is killed")
+                wait_until(is_done, f"all jobs are done before the {role} is killed")
                 before = got()
                 victim = {
                     "leader": lambda: cluster.leader_of("jobs", 0),
@@ -111,7 +112,7 @@ def test_no_job_is_lost_and_none_that_is_done_comes_again(cluster: LocalCluster)
                 write()  # some of these are in progress when the broker dies
                 cluster.kill(victim)
                 write()
-                until(is_done, f"all jobs are done after the {role} was killed")
+                wait_until(is_done, f"all jobs are done after the {role} was killed")
                 cluster.restart(victim)
                 until_in_sync(cluster, "jobs")
                 until_in_sync(cluster, STATES)

@@ -13,12 +13,13 @@ import sys
 import threading
 import time
 import uuid
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 import pytest
 
 from dev.support.kafka_jars import CLASSPATH
+from dev.support.waiting import wait_until
 from pegel import Client
 from pegel.sync.consumer import Consumer
 from pegel.testing import LocalCluster
@@ -145,16 +146,17 @@ class Party:
         self.members.append(member)
         return member
 
-    def until(self, condition: Callable[[], object]) -> None:
-        deadline = time.monotonic() + 180
-        while not condition():
-            said = [(m.name, m.count, m.process.poll(), m.other[-5:]) for m in self.members]
-            assert time.monotonic() < deadline, f"{said}, {self.missing()}"
-            time.sleep(0.02)
+    def state(self) -> str:
+        said = [(m.name, m.count, m.process.poll(), m.other[-5:]) for m in self.members]
+        return f"{said}, {self.missing()}"
 
     def all_read_more(self, *members: Member) -> None:
         before = [m.count for m in members]
-        self.until(lambda: all(m.count > b for m, b in zip(members, before, strict=True)))
+        wait_until(
+            lambda: all(m.count > b for m, b in zip(members, before, strict=True)),
+            self.state,
+            pause=0.02,
+        )
 
     def read(self) -> set[tuple[int, int]]:
         return {(p, o) for m in self.members for _, p, offsets in m.reads for o in offsets}
@@ -175,7 +177,7 @@ class Party:
         self._stop.set()
         self._feeder.join()
         expected = {(p, o) for p in range(PARTITIONS) for o in range(self.sent)}
-        self.until(lambda: self.read() >= expected)
+        wait_until(lambda: self.read() >= expected, self.state, pause=0.02)
         for m in self.members:
             if m.process.poll() is None:
                 m.leave()

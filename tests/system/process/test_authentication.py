@@ -16,7 +16,8 @@ import pytest
 import pegel
 from dev.support.asking import ask_page
 from dev.support.load import Load
-from dev.support.processes import PATIENT, until, until_in_sync
+from dev.support.processes import PATIENT, until_in_sync
+from dev.support.waiting import wait_until
 from pegel.admin.types import ConfigResourceType
 from pegel.testing import LocalCluster
 
@@ -110,7 +111,9 @@ def test_without_credentials_calls_fail_within_the_timeout_and_say_what_is_missi
             return str(raised.value)
 
         # Not if half a second passes before a broker does anything.
-        until(lambda: "if it requires authentication, give" in refused(), "it says what is missing")
+        wait_until(
+            lambda: "if it requires authentication, give" in refused(), "it says what is missing"
+        )
 
 
 async def test_the_secret_of_the_brokers_is_replaced_under_load(cluster: LocalCluster) -> None:

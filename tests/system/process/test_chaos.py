@@ -11,7 +11,8 @@ from pathlib import Path
 import pytest
 
 import pegel
-from dev.support.processes import PATIENT, until, until_in_sync
+from dev.support.processes import PATIENT, until_in_sync
+from dev.support.waiting import wait_until
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel.testing import ProxiedCluster
 from pegel_bench.chaos.lan import why_not
@@ -62,7 +63,7 @@ def test_lost_records_are_detected() -> None:
         asyncio.run(_create(cluster.bootstrap))
         load = Load(cluster.bootstrap, "forgotten", 1, "seed")
         load.start()
-        until(lambda: load.acknowledged_since(0) > 50, "50 records of the prober")
+        wait_until(lambda: load.acknowledged_since(0) > 50, "50 records of the prober")
         assert not load.stop()
         assert not load.verdict().findings
         until_in_sync(cluster, "forgotten")

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from dev.support.processes import until
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from pegel_bench.processes import resident_mb
 
@@ -69,4 +69,4 @@ def test_idle_connections_use_little_memory_and_bursts_leave_nothing_behind() ->
         assert _is_answered(idle[0])
         for connection in idle:
             connection.close()
-        until(lambda: open_files() <= files, "the broker closes what its clients closed")
+        wait_until(lambda: open_files() <= files, "the broker closes what its clients closed")

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.process
 PATIENCE = 180.0
 
 
-def _until(cluster: LocalCluster, exit_code: int) -> str:
+def _await_health(cluster: LocalCluster, exit_code: int) -> str:
     """The output of `pegel cluster health` once it exits with this code."""
     deadline = time.monotonic() + PATIENCE
     while True:
@@ -43,11 +43,11 @@ def test_a_killed_leader_is_explained_and_health_has_exit_codes() -> None:
             "--config",
             "min.insync.replicas=2",
         )
-        assert _until(cluster, 0) == "healthy\n"
+        assert _await_health(cluster, 0) == "healthy\n"
         first = cluster.leader_of("orders", 0)
         cluster.kill(first)
         second = cluster.leader_of("orders", 0)
-        assert f"broker {first}" in _until(cluster, 1)
+        assert f"broker {first}" in _await_health(cluster, 1)
         code, out, _ = pegel_command(cluster, "explain", "orders", "0")
         assert code == 0
         assert out.startswith(
@@ -65,7 +65,7 @@ def test_a_killed_leader_is_explained_and_health_has_exit_codes() -> None:
         elected = [e for e in events if e["old_leader"] == first and e["leader"] == second]
         assert [e["reason"] for e in elected] == ["killed"]
         cluster.restart(first)
-        _until(cluster, 0)
+        _await_health(cluster, 0)
         code, out, _ = pegel_command(cluster, "explain", "orders")
         assert "every replica is in sync" in out
 
@@ -73,12 +73,12 @@ def test_a_killed_leader_is_explained_and_health_has_exit_codes() -> None:
 @pytest.mark.long
 def test_a_cluster_that_tolerates_no_failure_is_not_healthy() -> None:
     with LocalCluster(brokers=2, arbiters=1) as cluster:
-        assert _until(cluster, 0) == "healthy\n"
+        assert _await_health(cluster, 0) == "healthy\n"
         cluster.kill(3)
-        while "controller 3 (127.0.0.1:" not in _until(cluster, 1):
+        while "controller 3 (127.0.0.1:" not in _await_health(cluster, 1):
             pass  # at first, it only lags
         cluster.restart(3)
-        assert _until(cluster, 0) == "healthy\n"
+        assert _await_health(cluster, 0) == "healthy\n"
 
 
 @pytest.mark.long
@@ -86,7 +86,7 @@ def test_the_history_survives_every_controller(tmp_path: Path) -> None:
     with LocalCluster(brokers=3, data_dir=tmp_path) as cluster:
         pegel_command(cluster, "topics", "create", "orders", "--replication", "3")
         cluster.kill(cluster.leader_of("orders", 0))
-        _until(cluster, 1)
+        _await_health(cluster, 1)
         before = pegel_command(cluster, "cluster", "events", "--last", "1000")[1].splitlines()
         cluster.stop()
         cluster.start()
@@ -180,7 +180,7 @@ def test_corruption_of_the_only_replica_is_reported_by_every_command(tmp_path: P
         segment.write_bytes(content)
         cluster.restart(1)
         damaged = f"the replica of orders-0 on broker 1 is damaged: {segment}: damaged at byte "
-        assert damaged in _until(cluster, 2)
+        assert damaged in _await_health(cluster, 2)
         _, out, _ = pegel_command(cluster, "topics", "describe", "orders")
         assert damaged in out
         _, out, _ = pegel_command(cluster, "explain", "orders", "0")

@@ -17,9 +17,9 @@ from dev.support.processes import (
     raw,
     receive_produce,
     send_produce,
-    until,
     until_in_sync,
 )
+from dev.support.waiting import wait_until
 from pegel.protocol.errors import ErrorCode
 from pegel.testing import LocalCluster
 from pegel.testing.delivery import Sent
@@ -43,7 +43,9 @@ def _topic_led_by(cluster: LocalCluster, name: str, leader: int) -> str:
             client.admin.elect_leaders([(name, 0)])
             return cluster.leader_of(name, 0) == leader
 
-        until(leads, f"{name} is led by {leader}")  # a pause of the machine may have replaced it
+        wait_until(
+            leads, f"{name} is led by {leader}"
+        )  # a pause of the machine may have replaced it
     return name
 
 
@@ -61,7 +63,7 @@ def _answer(cluster: LocalCluster, topic: str, value: bytes, acks: int) -> int:
             answers.append(receive_produce(connection).error_code)
         return answers[-1] != ErrorCode.NOT_LEADER_OR_FOLLOWER
 
-    until(is_answered, "a leader answers")
+    wait_until(is_answered, "a leader answers")
     return answers[-1]
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import threading
-import time
 from collections.abc import Callable
 
 import pytest
@@ -17,6 +16,7 @@ from confluent_kafka import (
 )
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
 pytestmark = [pytest.mark.process, pytest.mark.interop]
@@ -117,13 +117,6 @@ class Member(threading.Thread):
         self.join(PATIENCE)
 
 
-def wait(what: str, condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + PATIENCE
-    while not condition():
-        assert time.monotonic() < deadline, what
-        time.sleep(0.05)
-
-
 def coordinator(bootstrap: str) -> int:
     """The group's coordinator; -1 while it moves.
 
@@ -175,15 +168,25 @@ def _went_on(writer: Writer, members: list[Member]) -> Callable[[], bool]:
 
 
 def _kill_and_check(cluster: LocalCluster, writer: Writer, members: list[Member]) -> None:
-    wait("each has a partition", lambda: all(len(m.assigned) == 1 for m in members))
-    wait("each has committed", lambda: all(m.assigned <= m.committed.keys() for m in members))
+    wait_until(
+        lambda: all(len(m.assigned) == 1 for m in members), "each has a partition", pause=0.05
+    )
+    wait_until(
+        lambda: all(m.assigned <= m.committed.keys() for m in members),
+        "each has committed",
+        pause=0.05,
+    )
     assignments = [m.assignments for m in members]
     before = {p: m.committed[p] for m in members for p in m.assigned}
     assert len(before) == MEMBERS
     killed = coordinator(cluster.bootstrap)
     cluster.kill(killed)
-    wait("work goes on", _went_on(writer, members))
-    wait("another coordinates", lambda: coordinator(cluster.bootstrap) not in {killed, -1})
+    wait_until(_went_on(writer, members), "work goes on", pause=0.05)
+    wait_until(
+        lambda: coordinator(cluster.bootstrap) not in {killed, -1},
+        "another coordinates",
+        pause=0.05,
+    )
     reader = Consumer(librdkafka(cluster.bootstrap, **{"group.id": GROUP}))
     wanted = [TopicPartition(TOPIC, p) for p in range(MEMBERS)]
     for found in reader.committed(wanted, PATIENCE):
@@ -192,6 +195,6 @@ def _kill_and_check(cluster: LocalCluster, writer: Writer, members: list[Member]
     # The new coordinator knows the generation: no member has to rejoin.
     assert [m.assignments for m in members] == assignments
     cluster.restart(killed)
-    wait("it coordinates again", lambda: coordinator(cluster.bootstrap) == killed)
-    wait("work goes on after its return", _went_on(writer, members))
+    wait_until(lambda: coordinator(cluster.bootstrap) == killed, "it coordinates again", pause=0.05)
+    wait_until(_went_on(writer, members), "work goes on after its return", pause=0.05)
     assert [m.assignments for m in members] == assignments

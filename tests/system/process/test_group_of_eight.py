@@ -82,7 +82,7 @@ async def test_the_coordinator_is_killed_while_eight_consume(cluster: LocalClust
             for partition in range(PARTITIONS):
                 await client.send_many(name, [b"x"] * count, partition=partition)
 
-        async def until(count: int) -> None:
+        async def until_read(count: int) -> None:
             while reading.count() < count:
                 for task in tasks:
                     if task.done():
@@ -90,7 +90,7 @@ async def test_the_coordinator_is_killed_while_eight_consume(cluster: LocalClust
                 await asyncio.sleep(0.02)
 
         await feed(200)
-        await until(200 * PARTITIONS)
+        await until_read(200 * PARTITIONS)
         coordinator = (await client.admin.describe_group(name)).coordinator
         before = await client.admin.group_offsets(name)
         assert before
@@ -98,7 +98,7 @@ async def test_the_coordinator_is_killed_while_eight_consume(cluster: LocalClust
         cluster.kill(coordinator)
         try:
             await feeding
-            await until(500 * PARTITIONS)
+            await until_read(500 * PARTITIONS)
             group = await client.admin.describe_group(name)
             assert group.coordinator != coordinator
             assert len(group.members) == MEMBERS

@@ -13,7 +13,7 @@ import pytest
 
 import pegel
 from dev.support.asking import ask_page
-from dev.support.processes import until
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
@@ -29,12 +29,14 @@ def _break_and_mend(address: str, login: str = "", trusted: str | None = None) -
         return sum(point[1] for point in ask("workshop")["load"]["points"])
 
     ask("load", {"on": True})
-    until(lambda: acknowledged() > 0, "the load is on")
+    wait_until(lambda: acknowledged() > 0, "the load is on")
     assert ask("order", {"act": "kill", "node": 1})["nodes"] == {"1": "dead"}
     before = acknowledged()
     assert not ask("order", {"act": "start", "node": 1}).get("error")
-    until(lambda: ask("workshop")["nodes"] == {"1": "running"}, "it is started once it has ended")
-    until(lambda: acknowledged() > before, "the load goes on")
+    wait_until(
+        lambda: ask("workshop")["nodes"] == {"1": "running"}, "it is started once it has ended"
+    )
+    wait_until(lambda: acknowledged() > before, "the load goes on")
     ask("load", {})
     count = ask("count", {})
     assert count["acknowledged"] > 0
@@ -49,7 +51,9 @@ def test_the_first_user_can_break_nodes() -> None:
         with pegel.Client(cluster.bootstrap, credentials=own) as client:
             client.admin.set_user(own.user, "a new one")
         (Path(cluster.data_dir) / "admin.password").write_text("a new one\n")
-        until(lambda: _counts(cluster.page, "admin:a new one"), "the page uses the new password")
+        wait_until(
+            lambda: _counts(cluster.page, "admin:a new one"), "the page uses the new password"
+        )
 
 
 def _counts(address: str, login: str) -> bool:

@@ -31,11 +31,11 @@ from dev.support.processes import (
     Writer,
     assert_nothing_lost,
     create,
-    until,
     until_in_sync,
     verdict,
     view,
 )
+from dev.support.waiting import wait_until
 from pegel.admin.types import BrokerDescription, ConfigResourceType
 from pegel.runtime import free_ports
 from pegel.runtime.free_ports import Ports
@@ -130,7 +130,7 @@ def test_nodes_do_not_outlive_their_parent(tmp_path: Path) -> None:
     assert isinstance(nodes, list)
     process.kill()
     process.communicate()
-    until(lambda: _is_gone(nodes[0]["pid"]), "the node ends")
+    wait_until(lambda: _is_gone(nodes[0]["pid"]), "the node ends")
 
 
 def test_the_cluster_of_a_killed_test_ends_as_well(tmp_path: Path) -> None:
@@ -147,7 +147,7 @@ def test_the_cluster_of_a_killed_test_ends_as_well(tmp_path: Path) -> None:
         [sys.executable, "-c", program], capture_output=True, text=True, timeout=WAIT, check=False
     )
     pid = int(done.stdout)
-    until(lambda: _is_gone(pid), "the node ends")
+    wait_until(lambda: _is_gone(pid), "the node ends")
 
 
 @pytest.mark.long
@@ -201,7 +201,7 @@ def test_a_removed_broker_is_not_restarted(tmp_path: Path) -> None:
     up, ready = _up(tmp_path, "--brokers", "3", "--base-port", "0")
     with up:
         os.kill(ready["nodes"][2]["pid"], signal.SIGTERM)  # type: ignore[index]
-        until(lambda: _brokers(ready)[3].fenced, "the cluster knows that it has ended")
+        wait_until(lambda: _brokers(ready)[3].fenced, "the cluster knows that it has ended")
         removed = _pegel("cluster", "remove", "3", "-b", str(ready["bootstrap"]))
         assert removed.stdout.startswith("removed broker 3; its node still votes"), removed.stderr
         up.terminate()
@@ -328,13 +328,15 @@ def _page(
 def test_the_live_page_shows_a_node_that_was_started_separately(tmp_path: Path) -> None:
     with LocalCluster(brokers=2, data_dir=tmp_path) as cluster:
         cluster.kill(2)
-        until(lambda: _page(cluster, "workshop")["nodes"] == {"1": "running", "2": "dead"}, "seen")
+        wait_until(
+            lambda: _page(cluster, "workshop")["nodes"] == {"1": "running", "2": "dead"}, "seen"
+        )
         cluster.restart(2)  # by `pegel server`, as `pegel up` says
         assert _page(cluster, "workshop")["nodes"] == {"1": "running", "2": "running"}
         assert "is already running" in _page(cluster, "order", {"act": "start", "node": 2})["error"]
         assert "cannot be cut off" in _page(cluster, "order", {"act": "cut", "node": 2})["error"]
         assert _page(cluster, "order", {"act": "kill", "node": 2})["nodes"]["2"] == "dead"
-        until(lambda: not cluster.is_running(2), "it is gone")
+        wait_until(lambda: not cluster.is_running(2), "it is gone")
         assert _page(cluster, "workshop")["nodes"]["2"] == "dead"
         assert _page(cluster, "order", {"act": "start", "node": 2})["nodes"]["2"] == "running"
 
@@ -569,7 +571,7 @@ def test_a_corrupt_segment_takes_only_its_replica_offline(tmp_path: Path) -> Non
         data[len(data) // 3] ^= 0xFF
         path.write_bytes(data)
         cluster.restart(victim)
-        until(lambda: "damaged at byte" in cluster.log_of(victim), "the damage is found")
+        wait_until(lambda: "damaged at byte" in cluster.log_of(victim), "the damage is found")
         line = next(x for x in cluster.log_of(victim).splitlines() if str(path) in x)
         assert "offline" in line
         assert path.read_bytes() == bytes(data)
@@ -594,7 +596,9 @@ def test_a_torn_end_is_truncated_and_fetched_again(tmp_path: Path) -> None:
         path.write_bytes(whole[:-30])
         cluster.restart(victim)
         until_in_sync(cluster, "kept")
-        until(lambda: _segment(cluster, victim, "kept").read_bytes() == whole, "it is whole again")
+        wait_until(
+            lambda: _segment(cluster, victim, "kept").read_bytes() == whole, "it is whole again"
+        )
         assert_nothing_lost(cluster, writer)
 
 
@@ -610,7 +614,9 @@ def test_a_lost_data_directory_is_restored_from_the_other_nodes(tmp_path: Path) 
         cluster.restart(victim)
         until_in_sync(cluster, "kept")
         whole = _segment(cluster, leader, "kept").read_bytes()
-        until(lambda: _segment(cluster, victim, "kept").read_bytes() == whole, "it is whole again")
+        wait_until(
+            lambda: _segment(cluster, victim, "kept").read_bytes() == whole, "it is whole again"
+        )
         assert not verdict(cluster, writer.history).lines
 
 
@@ -637,7 +643,7 @@ def test_a_start_waits_for_a_majority_and_then_continues(tmp_path: Path) -> None
     )
     try:
         assert alone.stdout is not None
-        until(lambda: _readiness(http) == 503, "it lives, and is not ready")
+        wait_until(lambda: _readiness(http) == 503, "it lives, and is not ready")
         assert not select.select([alone.stdout], [], [], 0)[0]
         alone.send_signal(signal.SIGTERM)
         assert alone.wait(WAIT) == 0
@@ -725,7 +731,9 @@ def test_sighup_reopens_a_log_file_and_ends_nodes_that_log_to_a_terminal(tmp_pat
         log = tmp_path / "data" / "node-1" / "node.log"
         log.rename(log.with_suffix(".1"))
         os.kill(node["pid"], signal.SIGHUP)
-        until(lambda: log.exists() and "SIGHUP" in log.read_text(), "the log file is made anew")
+        wait_until(
+            lambda: log.exists() and "SIGHUP" in log.read_text(), "the log file is made anew"
+        )
         assert not _is_gone(node["pid"])
         process.send_signal(signal.SIGHUP)  # its terminal was closed
         out, err = process.communicate(timeout=WAIT)

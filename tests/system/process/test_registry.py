@@ -21,9 +21,10 @@ import pegel
 from dev.campaigns.registry.clients import stored_in
 from dev.campaigns.registry.copies import running_copies
 from dev.support.manual import PAGES, examples
-from dev.support.processes import PATIENT, WAIT, until
+from dev.support.processes import PATIENT, WAIT
 from dev.support.registry_client import RegistryClient, record
 from dev.support.registry_core import confluents
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from pegel_tools.addons.registry import extra
 from pegel_tools.addons.registry.metrics import REGISTRY
@@ -57,7 +58,7 @@ def on_the_page(page: RegistryClient, topic: str) -> list[object]:
         values[:] = [each["value"] for each in found["records"]]
         return all(value.get("name") for value in values)
 
-    until(are_decoded, "the page decodes the records", pause=0.1)
+    wait_until(are_decoded, "the page decodes the records", pause=0.1)
     return [json.loads(value["text"]) for value in values]
 
 

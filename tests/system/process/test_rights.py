@@ -16,7 +16,8 @@ from pathlib import Path
 import pytest
 
 import pegel
-from dev.support.processes import PATIENT, WAIT, until
+from dev.support.processes import PATIENT, WAIT
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
 pytestmark = pytest.mark.process
@@ -168,7 +169,9 @@ def test_the_acls_in_the_manual_are_sufficient_for_applications(cluster: LocalCl
     watcher = pegel.Scram512("watcher", "a secret")
     with pegel.Client(cluster.bootstrap, credentials=watcher) as client:
         assert client.admin.describe_cluster().brokers
-        until(lambda: bool(client.admin.group_lag("copiers")), "the committed offsets are visible")
+        wait_until(
+            lambda: bool(client.admin.group_lag("copiers")), "the committed offsets are visible"
+        )
         with pytest.raises(pegel.AuthorizationError):
             client.send("orders", b"no")
 
@@ -222,7 +225,7 @@ def test_a_worker_that_may_only_read_begins_with_the_oldest_job(cluster: LocalCl
             client.work("jobs", lambda _job: done.set(), group="workers", stop=done)
         return done.is_set()
 
-    until(works, "the job is done")
+    wait_until(works, "the job is done")
 
 
 def test_errors_of_jobs_are_shown_only_to_those_who_may_read_them(cluster: LocalCluster) -> None:
@@ -245,5 +248,5 @@ def test_errors_of_jobs_are_shown_only_to_those_who_may_read_them(cluster: Local
         )
         assert last_error(admin) == "card 4711"
     with pegel.Client(cluster.bootstrap, credentials=pegel.Scram512("vera", "a secret")) as vera:
-        until(lambda: last_error(vera) is not None, "the user sees the group")
+        wait_until(lambda: last_error(vera) is not None, "the user sees the group")
         assert last_error(vera) == ""

@@ -15,7 +15,8 @@ from pathlib import Path
 import pytest
 
 import pegel
-from dev.support.processes import WAIT, create, until
+from dev.support.processes import WAIT, create
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
 pytestmark = pytest.mark.process
@@ -60,7 +61,7 @@ def test_a_broker_without_file_descriptors_recovers_once_there_are_some() -> Non
         host, _, port = node.client.rpartition(":")
         idle = [socket.create_connection((host, int(port))) for _ in range(50)]
         log = node.data_dir / "node.log"
-        until(lambda: "cannot accept connections" in log.read_text(), "it is out of files")
+        wait_until(lambda: "cannot accept connections" in log.read_text(), "it is out of files")
         resource.prlimit(node.pid, resource.RLIMIT_NOFILE, (soft, hard))
         asyncio.run(_write(cluster, "t", 10))
         assert asyncio.run(_read(cluster, "t")) == 2

@@ -14,7 +14,8 @@ from pathlib import Path
 
 import pytest
 
-from dev.support.processes import WAIT, until
+from dev.support.processes import WAIT
+from dev.support.waiting import wait_until
 from pegel.testing import ClusterError
 from pegel_bench.soak.run import Options, Soak
 
@@ -56,7 +57,7 @@ def test_ctrl_c_prints_the_results_so_far_and_leaves_nothing_behind(tmp_path: Pa
         stderr=subprocess.PIPE,
         text=True,
     )
-    until(lambda: any(tmp_path.rglob("soak-log-0/*.log")), "the log is there")
+    wait_until(lambda: any(tmp_path.rglob("soak-log-0/*.log")), "the log is there")
     running.send_signal(signal.SIGINT)
     out, said = running.communicate(timeout=WAIT)
     assert running.returncode == 130, out + said

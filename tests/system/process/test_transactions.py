@@ -8,7 +8,8 @@ from contextlib import suppress
 import pytest
 
 import pegel
-from dev.support.processes import WAIT, until, until_in_sync
+from dev.support.processes import WAIT, until_in_sync
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
 pytestmark = pytest.mark.process
@@ -73,7 +74,7 @@ class Service(threading.Thread):
         """Waits until so many more are committed."""
         wanted = self.done + batches
         try:
-            until(lambda: self.done >= wanted or self.error is not None, f"{batches} more")
+            wait_until(lambda: self.done >= wanted or self.error is not None, f"{batches} more")
         except AssertionError as late:
             late.add_note(f"after {self.done}, {self.doing}: {self.obstacle()}")
             raise
@@ -112,7 +113,7 @@ def test_exactly_once_while_leaders_coordinators_and_the_application_are_replace
         service.more(5)
         before, service = service, Service(cluster.bootstrap)
         service.more(5)
-        until(lambda: not before.is_alive(), "the one before is fenced")
+        wait_until(lambda: not before.is_alive(), "the one before is fenced")
         assert isinstance(before.error, pegel.ProducerFencedError)
 
         found: list[bytes | None] = []

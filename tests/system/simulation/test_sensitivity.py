@@ -31,7 +31,7 @@ from dev.simulation.cluster.sensitivity_table import (
     summary,
     write_rows,
 )
-from dev.support import replicas
+from dev.support import waiting
 from dev.support.steady_time import steady_time
 
 __all__ = ["steady_time"]  # the detecting tests also have it in their own packages
@@ -118,7 +118,7 @@ def test_removing_a_safeguard_is_detected_by_its_test(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     test = _passing(BY_TESTS[name])
-    monkeypatch.setattr(replicas, "WAIT_LIMIT", 5.0)  # some wait for what now never happens
+    monkeypatch.setattr(waiting, "LIMIT", 5.0)  # some wait for what now never happens
     with without(SAFEGUARDS[name]), pytest.raises((Exception, pytest.fail.Exception)):
         test()
 

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import (
     HEADER_SIZE,
@@ -150,12 +151,6 @@ def write(runtime: Runtime, *values: bytes) -> asyncio.Future[Any]:
     return handle
 
 
-async def until(condition: Callable[[], bool]) -> None:
-    async with asyncio.timeout(TIMEOUT):
-        while not condition():
-            await asyncio.sleep(0)
-
-
 @asynccontextmanager
 async def running_runtime(**options: Any) -> AsyncIterator[Runtime]:
     runtime = CoordinatorRuntime("topic", LoopClock(), lambda _: Diary(), **options)
@@ -168,7 +163,7 @@ async def running_runtime(**options: Any) -> AsyncIterator[Runtime]:
 async def loaded(runtime: Runtime, log: FakeLog) -> Diary:
     runtime.load(PARTITION, log)
     log.commit()
-    await until(lambda: runtime.check(PARTITION) is ErrorCode.NONE)
+    await until(lambda: runtime.check(PARTITION) is ErrorCode.NONE, pause=0)
     return runtime.machine(PARTITION)
 
 
@@ -209,7 +204,7 @@ async def test_a_coordinator_serves_requests_once_its_log_is_committed_and_repla
             await asyncio.sleep(0)
         assert runtime.check(PARTITION) is ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
         log.held.set()
-        await until(lambda: runtime.check(PARTITION) is ErrorCode.NONE)
+        await until(lambda: runtime.check(PARTITION) is ErrorCode.NONE, pause=0)
         assert runtime.machine(PARTITION).replayed == [b"1", b"2", b"3"]
 
 
@@ -395,7 +390,7 @@ async def test_an_unreadable_record_prevents_loading() -> None:
         log.commit()
         replica = runtime.shard(PARTITION)
         assert replica is not None
-        await until(lambda: replica.failed != "")
+        await until(lambda: replica.failed != "", pause=0)
         assert "not a page" in replica.failed
         assert runtime.check(PARTITION) is ErrorCode.NOT_COORDINATOR
 
@@ -433,13 +428,13 @@ async def test_timers_of_many_partitions_run_in_turns_the_earliest_first() -> No
         count = 2 * runtime_module.TIMERS_AT_ONCE
         for partition in range(count):
             runtime.load(partition, FakeLog())
-        await until(lambda: not any(map(runtime.check, range(count))))
+        await until(lambda: not any(map(runtime.check, range(count))), pause=0)
         machines = [runtime.machine(partition) for partition in reversed(range(count))]
         for deadline, machine in enumerate(machines):
             machine.deadline = deadline - count
         runtime._on_timer()
         assert [m.on_time_calls for m in machines] == [1] * (count // 2) + [0] * (count // 2)
-        await until(lambda: all(machine.on_time_calls for machine in machines))
+        await until(lambda: all(machine.on_time_calls for machine in machines), pause=0)
 
 
 async def test_transaction_markers_are_not_replayed_as_records() -> None:
@@ -527,7 +522,7 @@ async def test_a_marker_that_arrives_during_loading_is_replayed_once() -> None:
         log.end_offset -= 1
         last = log._batches.pop()
         log.held.set()
-        await until(lambda: runtime.check(PARTITION) is ErrorCode.NONE)
+        await until(lambda: runtime.check(PARTITION) is ErrorCode.NONE, pause=0)
         log._batches.append(last)
         log.end_offset += 1
         ledger = runtime.machine(PARTITION)

@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.runtime import standby
 from tests.broker.coordinator.runtime.test_runtime import (
@@ -15,7 +16,6 @@ from tests.broker.coordinator.runtime.test_runtime import (
     batch,
     loaded,
     running_runtime,
-    until,
 )
 
 
@@ -62,7 +62,7 @@ def quick_rounds(monkeypatch: pytest.MonkeyPatch) -> None:
 
 async def standing_by(runtime: Runtime, log: FollowedLog) -> FollowedLog:
     runtime.standbys.add(PARTITION, log)
-    await until(lambda: log.rounds > 0)
+    await until(lambda: log.rounds > 0, pause=0)
     return log
 
 
@@ -99,7 +99,7 @@ async def test_a_standby_notices_a_truncation_during_its_read() -> None:
         log = await standing_by(runtime, FollowedLog(b"a", b"lost"))
         log.held = asyncio.Event()
         log.add(b"lost too")
-        await until(lambda: log.reads == 3)
+        await until(lambda: log.reads == 3, pause=0)
         log.replace_from(1, b"x", b"y")
         log.held.set()
         assert (await loaded(runtime, log)).replayed == [b"a", b"x", b"y"]
@@ -128,7 +128,7 @@ async def test_a_former_coordinator_stands_by_again() -> None:
         (await loaded(runtime, log)).replayed.append(b"ahead of the log")
         runtime.unload(PARTITION)
         log.rounds = 0
-        await until(lambda: log.rounds > 0)
+        await until(lambda: log.rounds > 0, pause=0)
         log.reads = 0
         assert (await loaded(runtime, log)).replayed == [b"a"]
         assert log.reads == 0
@@ -143,7 +143,7 @@ async def test_a_standby_counts_as_loading_until_it_has_caught_up(
         runtime.standbys.add(0, short)
         runtime.standbys.add(1, long)
         assert runtime.standbys.loading() == [1]
-        await until(lambda: long.rounds > 0)
+        await until(lambda: long.rounds > 0, pause=0)
         assert runtime.standbys.loading() == []
 
 
@@ -152,11 +152,11 @@ async def test_a_standby_that_has_given_up_counts_as_loading_until_it_succeeds()
     async with running_runtime() as runtime:
         log = FollowedLog(b"a", b"broken")
         failed = runtime.standbys.add(PARTITION, log)
-        await until(lambda: failed.retry_at is not None)
+        await until(lambda: failed.retry_at is not None, pause=0)
         assert runtime.standbys.loading() == [PARTITION]
         log.replace_from(1, b"b")
         failed.retry_at = 0.0
-        await until(lambda: log.rounds > 0)
+        await until(lambda: log.rounds > 0, pause=0)
         assert runtime.standbys.loading() == []
 
 
@@ -166,7 +166,7 @@ async def test_partitions_that_will_move_here_are_replayed_first() -> None:
         other.held = asyncio.Event()
         runtime.standbys.add(0, other)
         runtime.standbys.add(1, preferred).is_preferred = True
-        await until(lambda: other.reads > 0)
+        await until(lambda: other.reads > 0, pause=0)
         assert preferred.reads == 1
 
 
@@ -177,6 +177,6 @@ async def test_a_log_that_cannot_be_replayed_is_not_read_again_and_again(
         broken, other = FollowedLog(b"a", b"broken"), FollowedLog(b"a")
         runtime.standbys.add(0, broken)
         await standing_by(runtime, other)
-        await until(lambda: other.rounds > 3)
+        await until(lambda: other.rounds > 3, pause=0)
         assert broken.reads == 2
     assert "cannot replay topic-0 as a standby coordinator: not a page" in caplog.text

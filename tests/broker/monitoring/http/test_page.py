@@ -127,7 +127,7 @@ async def test_all_tabs_share_one_source_of_events(monkeypatch: pytest.MonkeyPat
             assert " 200" in head
             return json.loads(body)
 
-        async def until(last: int, is_wanted: Callable[[Any], bool]) -> int:
+        async def poll_for(last: int, is_wanted: Callable[[Any], bool]) -> int:
             async with asyncio.timeout(120):
                 while True:
                     told = await poll(last)
@@ -136,11 +136,11 @@ async def test_all_tabs_share_one_source_of_events(monkeypatch: pytest.MonkeyPat
                         return last
                     await asyncio.sleep(0.05)
 
-        tabs = [await until(-1, lambda update: "view" in update) for _ in range(20)]
+        tabs = [await poll_for(-1, lambda update: "view" in update) for _ in range(20)]
         client = await node.connect()
         await produce(client, "t", records(b"x", b"y"))
         for last in tabs:
-            await until(last, lambda update: _has_risen(update.get("changes", {})))
+            await poll_for(last, lambda update: _has_risen(update.get("changes", {})))
         assert "view" in (await poll(1))["updates"][0], "that was too long ago"
         assert page.loaded.live.is_watched
 

@@ -12,7 +12,8 @@ from typing import Any, cast
 import pytest
 
 from dev.support.calls import counting_calls
-from dev.support.replicas import TOPIC, TOPIC_ID, WALL_MS, LoopClock, Member, Replicas, until
+from dev.support.replicas import TOPIC, TOPIC_ID, WALL_MS, LoopClock, Member, Replicas
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import encode_batch
 from pegel_broker.addons.queues.group.group import ShareGroup

@@ -12,7 +12,7 @@ import pytest
 from dev.support.disk_queue import LoopDiskQueues
 from dev.support.memory_disk import MemoryDisk
 from dev.support.node import free_port, running_node
-from dev.support.replicas import until
+from dev.support.waiting import until
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork

@@ -9,6 +9,7 @@ from contextlib import AsyncExitStack, suppress
 import pytest
 
 from dev.support.node import NodeUnderTest, running_node
+from dev.support.waiting import until
 from pegel import (
     AsyncClient,
     BrokerError,
@@ -53,11 +54,6 @@ async def end_sessions(node: NodeUnderTest) -> None:
         assert (await raw.ask(close, 0, StateSessionResponse)).error_code == 0
 
 
-async def until(condition) -> None:
-    while not condition():
-        await asyncio.sleep(0)
-
-
 async def test_clients_take_turns_in_order_with_growing_tokens() -> None:
     async with running_node() as node:
         inside: list[int] = []
@@ -77,7 +73,7 @@ async def test_clients_take_turns_in_order_with_growing_tokens() -> None:
             async with asyncio.TaskGroup() as group:
                 for number, client in enumerate((one, two, one, two)):
                     group.create_task(work(client, number))
-                    await until(lambda: len(keys(node)) == number + 2)  # noqa: B023
+                    await until(lambda: len(keys(node)) == number + 2, pause=0)  # noqa: B023
                 assert log == []
                 await first.release()
             with pytest.raises(LockError, match="was released"):
@@ -101,7 +97,7 @@ async def test_waiting_ends_in_time_or_when_cancelled_and_leaves_nothing_behind(
                     raise AssertionError
 
             waiting = asyncio.create_task(wait())
-            await until(lambda: len(keys(node)) == 2)
+            await until(lambda: len(keys(node)) == 2, pause=0)
             waiting.cancel()
             await asyncio.wait([waiting])
             assert waiting.cancelled()
@@ -109,8 +105,8 @@ async def test_waiting_ends_in_time_or_when_cancelled_and_leaves_nothing_behind(
             await asyncio.sleep(0)
             early.cancel()  # perhaps before its request has left
             await asyncio.wait([early])
-            await until(lambda: len(keys(node)) == 1)
-        await until(lambda: not keys(node))
+            await until(lambda: len(keys(node)) == 1, pause=0)
+        await until(lambda: not keys(node), pause=0)
 
 
 async def test_nobody_waits_for_himself() -> None:
@@ -298,7 +294,7 @@ async def test_a_closed_client_gives_up_its_locks() -> None:
         lock = await one.lock("x", ttl=60).acquire()
         async with connect(node) as two:
             waiting = asyncio.create_task(two.lock("x").acquire())
-            await until(lambda: len(keys(node)) == 2)
+            await until(lambda: len(keys(node)) == 2, pause=0)
             await one.close()
             assert lock.lost.is_set()
             assert (await waiting).token > lock.token
@@ -309,7 +305,7 @@ def test_a_client_can_be_closed_while_it_waits(caplog: pytest.LogCaptureFixture)
         async with running_node() as node, connect(node) as one, one.lock("x"):
             two = connect(node)
             waiting = asyncio.create_task(two.lock("x").acquire())
-            await until(lambda: len(keys(node)) == 2)
+            await until(lambda: len(keys(node)) == 2, pause=0)
             await two.close()
             with pytest.raises(ClosedError):
                 await waiting
@@ -333,7 +329,7 @@ async def test_an_election_is_seen_by_everybody() -> None:
             assert await anext(seen) == first
             assert await two.election("scheduler").leader() == first
             next_one = asyncio.create_task(two.election("scheduler", me="host-2").campaign())
-            await until(lambda: len(keys(node)) == 2)
+            await until(lambda: len(keys(node)) == 2, pause=0)
         second = await next_one
         assert await anext(seen) == Leader("host-2", second.token)
         await second.resign()

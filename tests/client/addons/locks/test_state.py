@@ -8,9 +8,10 @@ from contextlib import aclosing
 import pytest
 
 from dev.support.node import running_node
+from dev.support.waiting import until
 from pegel import BrokerError, LockLostError, RecordTooLargeError
 from pegel.addons.locks.entries import StateChange
-from tests.client.addons.locks.test_locks import connect, end_sessions, until
+from tests.client.addons.locks.test_locks import connect, end_sessions
 
 
 async def test_values_are_read_written_and_deleted() -> None:
@@ -109,11 +110,11 @@ async def test_followers_see_whole_transactions() -> None:
 
         async with connect(node) as client:
             following = asyncio.create_task(follow())
-            await until(lambda: seen == [{}])
+            await until(lambda: seen == [{}], pause=0)
             await client.state.transaction(put={"s/a": b"1", "s/b": b"1", "other": b""})
-            await until(lambda: len(seen) == 2)
+            await until(lambda: len(seen) == 2, pause=0)
             await client.state.transaction(put={"s/a": b"2"}, delete=["s/b"])
-            await until(lambda: len(seen) == 3)
+            await until(lambda: len(seen) == 3, pause=0)
             assert seen[1:] == [{"s/a": b"1", "s/b": b"1"}, {"s/a": b"2"}]
             following.cancel()
             await asyncio.wait([following])

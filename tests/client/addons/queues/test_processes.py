@@ -16,7 +16,8 @@ import psutil
 import pytest
 
 import pegel
-from dev.support.processes import WAIT, until
+from dev.support.processes import WAIT
+from dev.support.waiting import wait_until
 from pegel.addons.queues.calls.handler import Handler
 from pegel.addons.queues.calls.processes import Processes
 from tests.client.addons.queues.child_handlers import handle
@@ -101,7 +102,7 @@ async def test_a_call_is_ended_with_its_subprocesses(caplog, monkeypatch, end):
         else:
             attempt.cancel()
             await asyncio.wait([attempt])
-        until(lambda: have_ended(caplog.messages[0].split()), "all processes have ended")
+        wait_until(lambda: have_ended(caplog.messages[0].split()), "all processes have ended")
 
 
 async def test_a_signal_to_all_processes_does_not_end_those_that_are_starting(monkeypatch):
@@ -151,7 +152,7 @@ def test_a_child_that_holds_the_gil_does_not_outlive_a_killed_worker(kafka, tmp_
             assert (len(pids), have_ended(pids)) == (2, False)
         finally:
             worker.kill()
-    until(lambda: have_ended(pids), "all processes have ended")
+    wait_until(lambda: have_ended(pids), "all processes have ended")
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ import threading
 import uuid
 import weakref
 from collections import Counter
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, suppress
 from typing import Any
@@ -20,6 +20,7 @@ import pytest
 
 import pegel
 from dev.support.processes import WAIT
+from dev.support.waiting import until
 from pegel.addons.queues import supply, worker
 from pegel.addons.queues.calls import in_process
 from pegel.addons.queues.calls.handler import Handler
@@ -40,11 +41,6 @@ class TookTooLong(BaseException):
 def short_polls(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(worker, "_LOOK", 0.01)
     monkeypatch.setattr(supply, "_WAIT", 0.05)
-
-
-async def until(condition: Callable[[], object]) -> None:
-    while not condition():
-        await asyncio.sleep(0.005)
 
 
 @asynccontextmanager

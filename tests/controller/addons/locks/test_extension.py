@@ -8,6 +8,7 @@ from random import Random
 
 import pytest
 
+from dev.support.waiting import until
 from dev.support.world import real_world
 from pegel_controller.addons.locks.extension import LOCKS_EXTENSION
 from pegel_controller.addons.locks.records import RECORD_TYPES
@@ -28,7 +29,7 @@ from pegel_controller.node.node import ControllerNode
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.rpc.feature_messages import FeatureUpdate, UpdateFeaturesRequest
 from tests.controller.addons.locks.test_requests import FEATURES, PUT, offered
-from tests.controller.node.test_node import Cluster, running_cluster, until
+from tests.controller.node.test_node import Cluster, running_cluster
 
 # Written by the release 7e0b35a9: the feature, two sessions, three keys, the end of one session.
 ENTRIES = [

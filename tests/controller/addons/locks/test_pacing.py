@@ -9,13 +9,14 @@ from unittest.mock import patch
 import pytest
 
 from dev.support.broker_session import NEVER, HandClock
+from dev.support.waiting import until
 from pegel_controller.addons.locks import pacing as state_pacing
 from pegel_controller.addons.locks.messages import ConfirmStateRequest, RenewStateSessionsRequest
 from pegel_controller.addons.locks.pacing import ELECTION_PAUSE, WAIT_MAX, StatePacing
 from pegel_controller.addons.locks.shared_state import state_of
 from pegel_controller.node import broker_probes
 from tests.controller.addons.locks.test_requests import PUT, offered
-from tests.controller.node.test_node import running_cluster, until
+from tests.controller.node.test_node import running_cluster
 
 
 class Paced:

@@ -9,6 +9,7 @@ from tempfile import TemporaryDirectory
 from unittest.mock import patch
 
 from dev.support.node import free_port
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import LOCKS, OperationKind, queue_key
 from pegel_controller.addons.locks import requests as state_requests
@@ -34,7 +35,7 @@ from pegel_controller.node.node import ControllerNode
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.feature_messages import FeatureUpdate, UpdateFeaturesRequest
 from pegel_controller.rpc.hello import ROLE_CONTROLLER, HelloRequest
-from tests.controller.node.test_node import Cluster, FakeBroker, running_cluster, until
+from tests.controller.node.test_node import Cluster, FakeBroker, running_cluster
 
 KEY = queue_key(LOCKS, "a", 1)
 PUT = ChangeStateRequest((), (StateOperation(OperationKind.PUT, KEY, value=b"v"),), ())

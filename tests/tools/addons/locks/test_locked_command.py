@@ -13,7 +13,8 @@ from pathlib import Path
 import pytest
 
 import pegel
-from dev.support.processes import PATIENT, until
+from dev.support.processes import PATIENT
+from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from pegel_tools.addons.locks.locked_command import LockedCommand
 from tests.tools.cli import harness
@@ -143,7 +144,7 @@ async def test_no_command_goes_on_without_its_lock(cluster: LocalCluster, tmp_pa
             assert running.returncode == 1
             assert b"the lock 'c' is lost" in error
         await running.wait()
-        await asyncio.to_thread(until, is_dead, "all processes of the command are dead")
+        await asyncio.to_thread(wait_until, is_dead, "all processes of the command are dead")
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")

@@ -11,6 +11,7 @@ from typing import Any
 
 import pegel
 from dev.support.node import running_node
+from dev.support.waiting import until
 from pegel.batches import BatchFetcher
 from pegel.protocol.record_batch import Record, decode_batch
 from pegel.runtime.clock import RealClock
@@ -76,11 +77,16 @@ class Sites:
         return said
 
     async def until(self, condition: Callable[[], Any]) -> None:
-        async with asyncio.timeout(TIMEOUT):
-            while not (await found if asyncio.iscoroutine(found := condition()) else found):
-                for task in self._running:
-                    assert not task.done(), task.exception()
-                await asyncio.sleep(0.005)
+        """The shared ``until``, which here also fails as soon as a mirror has stopped."""
+
+        async def holds() -> bool:
+            if await found if asyncio.iscoroutine(found := condition()) else found:
+                return True
+            for task in self._running:
+                assert not task.done(), task.exception()
+            return False
+
+        await until(holds, pause=0.005)
 
 
 def with_sites(test: Callable[[Sites], Awaitable[None]]) -> Callable[[], None]:

@@ -11,8 +11,9 @@ from urllib.parse import quote
 
 import pytest
 
-from dev.support.processes import WAIT, until
+from dev.support.processes import WAIT
 from dev.support.registry_client import RegistryClient, record
+from dev.support.waiting import wait_until
 from pegel_tools.addons.registry import examiner
 from pegel_tools.addons.registry.core.decisions import Policy
 from pegel_tools.addons.registry.core.inquiry import REFERENCES_MAX
@@ -306,7 +307,7 @@ def test_a_schema_is_registered_although_its_client_has_left(
     connection.close()
     assert api.ok("GET /subjects") == []
     go_on.set()
-    until(lambda: api.ok("GET /subjects") == ["s"], "it is registered")
+    wait_until(lambda: api.ok("GET /subjects") == ["s"], "it is registered")
 
 
 def test_a_slow_check_stops_nothing_and_is_repeated_if_its_subject_changes(
