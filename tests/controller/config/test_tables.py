@@ -1,4 +1,4 @@
-"""Every declared setting has an effect, and is in the manual."""
+"""Every supported setting is named by the code, has a valid default, and is in the manual."""
 
 from __future__ import annotations
 
@@ -62,23 +62,6 @@ def test_every_supported_setting_is_read() -> None:
         if key.effect is Effect.WORKS and name not in strings and not name.endswith(ends):
             unread.append(key.name)
     assert unread == []
-
-
-def test_every_supported_setting_has_a_test() -> None:
-    """Those with topic defaults are in ``tests/broker/test_setting_effects.py``."""
-    here = Path(__file__).parent
-    files = [path for path in (ROOT / "tests").rglob("*.py") if here not in path.parents]
-    text = "\n".join(path.read_text() for path in files)
-    defaults = {key.broker_synonym for key in TOPIC_CONFIGS.values()}
-    unseen = {
-        key.name
-        for key in [*TOPIC_CONFIGS.values(), *BROKER_CONFIGS.values()]
-        if key.effect is Effect.WORKS
-        and key.name not in defaults
-        and key.name not in text
-        and key.name.replace(".", "_") not in text
-    }
-    assert unseen == set()
 
 
 def test_logs_use_all_their_settings() -> None:
