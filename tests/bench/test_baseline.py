@@ -16,8 +16,8 @@ from pegel_bench.report.page import page
 from pegel_bench.report.table import COLUMNS
 from pegel_bench.result import Report, Row
 from pegel_bench.verdict import judge
-from tests.bench.test_reports import report as report_of
-from tests.bench.test_runs import bench, finished
+from tests.bench.reports import report as report_of
+from tests.bench.running import bench, finished
 
 
 def row(target: str, number: int, rate: float, **case: object) -> Row:

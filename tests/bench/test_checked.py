@@ -19,7 +19,7 @@ from pegel_bench.load.consuming import Meter
 from pegel_bench.load.control import Control
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.spec import LoadResult, LoadSpec
-from tests.bench.test_runs import bench, finished, honest
+from tests.bench.running import bench, finished, honest
 
 pytestmark = pytest.mark.long
 

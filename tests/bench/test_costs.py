@@ -15,7 +15,7 @@ from pegel_bench import costs
 from pegel_bench.load.spec import LoadResult
 from pegel_bench.report.costs import tables
 from pegel_bench.result import Row
-from tests.bench.test_reports import report as report_of
+from tests.bench.reports import report as report_of
 
 PERF = """\
 # Samples: 200 of event 'cpu-clock:pppH'

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-import json
 import signal
 from typing import Any
 
@@ -13,19 +11,9 @@ from click.testing import CliRunner
 from pegel.testing import LocalCluster
 from pegel_bench import cli
 from pegel_bench.workloads import crowd
-from tests.bench.test_runs import bench, finished
+from tests.bench.running import bench, finished, rows_of
 
 ALL = {"clients": [1000], "groups": [1000], "partitions": [10000]}
-
-
-def rows_of(*arguments: str) -> list[dict[str, Any]]:
-    async def main() -> tuple[int, str, str]:
-        return await finished(await bench(*arguments, "--json"))
-
-    code, out, err = asyncio.run(main())
-    assert code == 0, err
-    rows: list[dict[str, Any]] = json.loads(out)["rows"]
-    return rows
 
 
 @pytest.mark.parametrize(

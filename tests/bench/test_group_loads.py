@@ -7,7 +7,7 @@ from click.testing import CliRunner
 
 from pegel.testing import LocalCluster
 from pegel_bench import cli
-from tests.bench.test_crowd import rows_of
+from tests.bench.running import rows_of
 
 
 def test_each_member_needs_a_partition() -> None:

@@ -19,7 +19,7 @@ from pegel_bench.kafka import VERSION
 from pegel_bench.processes import run_to_end, signals_held
 from pegel_bench.targets import Target
 from pegel_bench.workloads.footprint import _ready_seconds
-from tests.bench.test_runs import finished
+from tests.bench.running import finished
 
 
 def strike() -> None:

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from pegel.testing import LocalCluster
-from tests.bench.test_runs import bench, finished
+from tests.bench.running import bench, finished
 
 pytestmark = [pytest.mark.long, pytest.mark.process]
 

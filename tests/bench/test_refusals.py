@@ -14,12 +14,7 @@ from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.schema import Message
-from tests.bench.test_runs import (
-    bench,
-    finished,
-    honest,
-    row_of,
-)
+from tests.bench.running import bench, finished, honest, row_of
 
 pytestmark = pytest.mark.long
 

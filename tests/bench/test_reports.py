@@ -19,8 +19,9 @@ from pegel_bench.report.markdown import markdown
 from pegel_bench.report.metrics import Metrics
 from pegel_bench.report.page import page
 from pegel_bench.report.table import ratio_rows, show, summary_rows
-from pegel_bench.result import Report, Row
+from pegel_bench.result import Row
 from pegel_bench.targets import Target
+from tests.bench.reports import report
 
 
 def row(target: str, number: int, rate: float, **more: object) -> Row:
@@ -33,25 +34,6 @@ def row(target: str, number: int, rate: float, **more: object) -> Row:
         curve=[(0.0, 0.5), (50.0, 1.0), (99.0, 2.0)],
         verified=True,
         **more,  # type: ignore[arg-type]
-    )
-
-
-def report(*rows: Row) -> Report:
-    return Report(
-        command="pegel bench <test>",
-        environment={
-            "at": "now",
-            "cpu": "a & b",
-            "cores": 2,
-            "memory_gib": 1.0,
-            "copy_gb_per_s": 9.5,
-            "system": "s",
-            "python": "3",
-            "packages": {},
-        },
-        setup={"seed": 0},
-        targets={name: {"version": "1"} for name in dict.fromkeys(r.target for r in rows)},
-        rows=list(rows),
     )
 
 

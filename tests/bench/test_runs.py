@@ -9,7 +9,6 @@ import csv
 import json
 import platform
 import signal
-import sys
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -22,39 +21,12 @@ from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.schema import Message
 from pegel_tools.cli.main import pegel
-
-
-async def bench(*arguments: str) -> asyncio.subprocess.Process:
-    return await asyncio.create_subprocess_exec(
-        sys.executable,
-        "-m",
-        "pegel",
-        "bench",
-        *arguments,
-        stdout=asyncio.subprocess.PIPE,
-        stderr=asyncio.subprocess.PIPE,
-    )
-
-
-async def finished(process: asyncio.subprocess.Process) -> tuple[int, str, str]:
-    out, err = await process.communicate()
-    assert process.returncode is not None
-    return process.returncode, out.decode(), err.decode()
+from tests.bench.running import bench, finished, honest, row_of
 
 
 async def until_produced(cluster: FakeCluster, requests: int) -> None:
     while len(cluster.requests(ProduceRequest)) < requests:
         await asyncio.sleep(0.005)
-
-
-def row_of(document: str) -> dict[str, Any]:
-    rows = json.loads(document)["rows"]
-    assert len(rows) == 1
-    found: dict[str, Any] = rows[0]
-    return found
-
-
-honest = FakeBroker.answer  # with a script for its responses
 
 
 @contextlib.asynccontextmanager

@@ -13,7 +13,7 @@ import pegel
 from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
 from pegel_bench.bench import TOPIC_PREFIX
-from tests.bench.test_runs import bench, finished
+from tests.bench.running import bench, finished
 
 pytestmark = [pytest.mark.long, pytest.mark.process]
 

@@ -33,7 +33,7 @@ from pegel_broker.security.tls import TlsContexts
 from pegel_controller.config import BROKER_CONFIGS, Effect
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.replacement import Replacements
-from tests.broker.handlers.test_groups import commit, find, join
+from tests.broker.handlers.classic_group_requests import commit, find, join
 
 SET, DELETE = 0, 1
 ADDRESS = "10.0.0.1"

@@ -8,7 +8,7 @@ from dev.support.fake_broker import FakeCluster
 from pegel import AsyncClient, BrokerError, Client
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
-from tests.client.consumer.test_group import fill, member
+from tests.client.consumer.group_members import fill, member
 from tests.client.sync.served import served
 
 

@@ -25,7 +25,7 @@ from pegel_deploy.addons.registry.container import translate
 from pegel_deploy.addons.registry.variables import treatment
 from pegel_tools.addons.registry.command import registry
 from pegel_tools.cli.main import pegel
-from tests.deploy.test_install import HOSTS, FakeHost
+from tests.deploy.fake_host import HOSTS, FakeHost
 
 UNIT = "pegel-registry.service"
 

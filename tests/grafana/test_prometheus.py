@@ -18,27 +18,11 @@ from grafana.boards import BOARDS
 from grafana.panels import Panel
 from pegel.testing import LocalCluster
 from pegel_tools.addons.mirror.metrics import MIRROR
+from tests.grafana.expressions import filled_in
 from tests.grafana.load import Load
 from tests.grafana.stack import RULES, Stack
 
 pytestmark = [pytest.mark.process, pytest.mark.prometheus]
-
-_VARIABLES = {
-    "$cluster": ".+",
-    "$job": ".+",
-    "$instance": ".+",
-    "$topic": ".+",
-    "$group": ".+",
-    "$__rate_interval": "8s",
-}
-
-
-def filled_in(expression: str) -> str:
-    """A panel's expression as Grafana sends it, with everything selected."""
-    for name, value in _VARIABLES.items():
-        expression = expression.replace(name, value)
-    assert "$" not in expression, expression
-    return expression
 
 
 def _panels() -> list[tuple[str, str, str]]:

@@ -46,7 +46,7 @@ from pegel.protocol.messages.update_features import (
 )
 from pegel_broker.handlers import features, transactions
 from pegel_broker.handlers.registry import advertised
-from tests.broker.network.test_sasl import log_in
+from tests.broker.network.sasl_requests import log_in
 
 KAFKA_4_4 = {*range(4), *range(8, 52), 55, 57, 60, 61, *range(64, 67), 68, 69, *range(74, 82),
              *range(83, 93), 94}  # fmt: skip

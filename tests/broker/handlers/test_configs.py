@@ -8,14 +8,10 @@ from dev.support.node import RawClient, produce, records, running_node
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import alter_configs as full
-from pegel.protocol.messages import incremental_alter_configs as incremental
 from pegel.protocol.messages.describe_configs import (
-    DescribeConfigsRequest,
-    DescribeConfigsResource,
     DescribeConfigsResourceResult,
-    DescribeConfigsResponse,
-    DescribeConfigsResult,
 )
+from tests.broker.handlers.config_requests import alter, describe
 
 TOPIC, BROKER = 2, 4
 SET, DELETE, APPEND, SUBTRACT = range(4)
@@ -23,51 +19,14 @@ SET, DELETE, APPEND, SUBTRACT = range(4)
 LONG, LIST = 5, 7
 
 
-async def _describe(
-    client: RawClient, *resources: tuple[int, str], keys: list[str] | None = None, version: int = 4
-) -> list[DescribeConfigsResult]:
-    request = DescribeConfigsRequest(
-        resources=[
-            DescribeConfigsResource(resource_type=kind, resource_name=name, configuration_keys=keys)
-            for kind, name in resources
-        ],
-        include_synonyms=True,
-        include_documentation=version >= 3,
-    )
-    return (await client.ask(request, version, DescribeConfigsResponse)).results
-
-
 async def _one(client: RawClient, kind: int, name: str, key: str) -> DescribeConfigsResourceResult:
-    (result,) = await _describe(client, (kind, name), keys=[key])
+    (result,) = await describe(client, (kind, name), keys=[key])
     assert (result.error_code, result.error_message) == (0, "")
     return result.configs[0]
 
 
 def _sources(entry: DescribeConfigsResourceResult) -> list[tuple[str, str | None, int]]:
     return [(s.name, s.value, s.source) for s in entry.synonyms]
-
-
-async def _alter(
-    client: RawClient,
-    *resources: tuple[int, str, list[tuple[str, int, str | None]]],
-    validate_only: bool = False,
-) -> list[tuple[int, str | None]]:
-    request = incremental.IncrementalAlterConfigsRequest(
-        resources=[
-            incremental.AlterConfigsResource(
-                resource_type=kind,
-                resource_name=name,
-                configs=[
-                    incremental.AlterableConfig(name=k, config_operation=op, value=v)
-                    for k, op, v in operations
-                ],
-            )
-            for kind, name, operations in resources
-        ],
-        validate_only=validate_only,
-    )
-    response = await client.ask(request, 1, incremental.IncrementalAlterConfigsResponse)
-    return [(r.error_code, r.error_message) for r in response.responses]
 
 
 async def _until_value(client: RawClient, topic: str, key: str, value: str) -> None:
@@ -82,7 +41,7 @@ async def test_every_key_of_a_topic_is_described_with_its_source(version: int) -
     async with running_node() as node:
         await node.create("t", retention_ms=1_000)
         client = await node.connect()
-        (result,) = await _describe(client, (TOPIC, "t"), version=version)
+        (result,) = await describe(client, (TOPIC, "t"), version=version)
         entries = {c.name: c for c in result.configs}
         assert {"cleanup.policy", "min.insync.replicas", "segment.bytes"} <= set(entries)
         changed, untouched = entries["retention.ms"], entries["retention.bytes"]
@@ -101,7 +60,7 @@ async def test_chosen_keys_and_missing_resources() -> None:
     async with running_node() as node:
         await node.create("t")
         client = await node.connect()
-        good, missing, stranger, kind = await _describe(
+        good, missing, stranger, kind = await describe(
             client,
             (TOPIC, "t"),
             (TOPIC, "nope"),
@@ -136,7 +95,7 @@ async def test_a_cluster_wide_default_applies_to_topics() -> None:
     async with running_node() as node:
         await node.create("t")
         client = await node.connect()
-        assert await _alter(client, (BROKER, "", [("message.max.bytes", SET, "5000")])) == [
+        assert await alter(client, (BROKER, "", [("message.max.bytes", SET, "5000")])) == [
             (0, None)
         ]
         await _until_value(client, "t", "max.message.bytes", "5000")
@@ -146,7 +105,7 @@ async def test_a_cluster_wide_default_applies_to_topics() -> None:
             ("message.max.bytes", "5000", DEFAULT_BROKER_CONFIG),
             ("message.max.bytes", "1048588", DEFAULT_CONFIG),
         ]
-        (default,) = await _describe(client, (BROKER, ""))
+        (default,) = await describe(client, (BROKER, ""))
         # min.insync.replicas is a cluster default from the first on: ELR needs one (KIP-966).
         assert [(c.name, c.value) for c in default.configs] == [
             ("message.max.bytes", "5000"),
@@ -167,7 +126,7 @@ async def test_incremental_operations() -> None:
             (SET, "delete", "delete"),
             (DELETE, None, "delete"),
         ):
-            assert await _alter(client, (TOPIC, "t", [("cleanup.policy", operation, value)])) == [
+            assert await alter(client, (TOPIC, "t", [("cleanup.policy", operation, value)])) == [
                 (0, None)
             ]
             await _until_value(client, "t", "cleanup.policy", expected)
@@ -180,7 +139,7 @@ async def test_an_invalid_resource_does_not_affect_the_others() -> None:
         for name in ("a", "b", "c", "d", "e"):
             await node.create(name)
         client = await node.connect()
-        told = await _alter(
+        told = await alter(
             client,
             (TOPIC, "a", [("no.such.key", SET, "1")]),
             (TOPIC, "b", [("retention.ms", SET, "1234")]),
@@ -206,11 +165,11 @@ async def test_kafkas_broker_settings_without_a_meaning_here_are_accepted() -> N
     """Tests and tools written for Kafka set keys that have no meaning here."""
     async with running_node() as node:
         client = await node.connect()
-        told = await _alter(client, (BROKER, "1", [("log.cleaner.threads", SET, "2")]))
+        told = await alter(client, (BROKER, "1", [("log.cleaner.threads", SET, "2")]))
         assert told == [(0, None)]
-        told = await _alter(client, (BROKER, "1", [("node.id", SET, "7")]))
+        told = await alter(client, (BROKER, "1", [("node.id", SET, "7")]))
         assert told[0][0] == ErrorCode.INVALID_REQUEST
-        told = await _alter(client, (BROKER, "7", [("log.cleaner.threads", SET, "2")]))
+        told = await alter(client, (BROKER, "7", [("log.cleaner.threads", SET, "2")]))
         assert told[0][0] != 0
 
 
@@ -220,10 +179,10 @@ async def test_validate_only_changes_nothing() -> None:
         client = await node.connect()
         good: tuple[int, str, list[tuple[str, int, str | None]]]
         good = (TOPIC, "t", [("retention.ms", SET, "5")])
-        assert await _alter(client, good, validate_only=True) == [(0, None)]
+        assert await alter(client, good, validate_only=True) == [(0, None)]
         bad: tuple[int, str, list[tuple[str, int, str | None]]]
         bad = (TOPIC, "t", [("retention.ms", SET, "x")])
-        ((error, message),) = await _alter(client, bad, validate_only=True)
+        ((error, message),) = await alter(client, bad, validate_only=True)
         assert error == ErrorCode.INVALID_CONFIG
         assert "retention.ms" in (message or "")
         assert (await _one(client, TOPIC, "t", "retention.ms")).config_source == DEFAULT_CONFIG

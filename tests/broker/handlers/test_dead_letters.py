@@ -24,7 +24,7 @@ from pegel_broker.addons.queues.leader.groups import ShareGroups
 from pegel_broker.addons.queues.leader.persister import Persister
 from pegel_broker.addons.queues.service import Queues
 from pegel_controller.metadata.image import RESOURCE_GROUP, RESOURCE_TOPIC
-from tests.broker.handlers.test_share_fetch import (
+from tests.broker.handlers.share_group_requests import (
     ACCEPT,
     REJECT,
     RELEASE,

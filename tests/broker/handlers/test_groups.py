@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from unittest.mock import patch
 
 import pytest
 
-from dev.support.node import NodeUnderTest, RawClient, produce, records, running_node
+from dev.support.node import RawClient, produce, records, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_topics import (
     CreatableTopic,
@@ -33,11 +31,6 @@ from pegel.protocol.messages.find_coordinator import (
     FindCoordinatorResponse,
 )
 from pegel.protocol.messages.heartbeat import HeartbeatRequest, HeartbeatResponse
-from pegel.protocol.messages.join_group import (
-    JoinGroupRequest,
-    JoinGroupRequestProtocol,
-    JoinGroupResponse,
-)
 from pegel.protocol.messages.leave_group import (
     LeaveGroupRequest,
     LeaveGroupResponse,
@@ -68,89 +61,18 @@ from pegel.protocol.messages.offset_fetch import (
     OffsetFetchRequestTopics,
     OffsetFetchResponse,
 )
-from pegel.protocol.messages.sync_group import (
-    SyncGroupRequest,
-    SyncGroupRequestAssignment,
-    SyncGroupResponse,
-)
 from pegel_broker.coordinator.group.shard import GroupShard
 from pegel_broker.coordinator.runtime.replica_log import ReplicaLog
 from pegel_broker.handlers import group_admin
 from tests.broker.coordinator.group.harness import subscription
-
-SETTINGS = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 3}
-
-
-@asynccontextmanager
-async def node_with_coordinator(
-    **settings: object,
-) -> AsyncIterator[tuple[NodeUnderTest, RawClient]]:
-    """A node with a group coordinator and a topic ``t`` of two partitions, and a connection."""
-    merged = {**SETTINGS, **{k.replace("_", "."): v for k, v in settings.items()}}
-    async with running_node(**merged) as node:
-        await node.create("t", partitions=2)
-        client = await node.connect()
-        await find(client, "g")
-        yield node, client
-
-
-async def find(client: RawClient, *groups: str) -> FindCoordinatorResponse:
-    request = FindCoordinatorRequest(key_type=0, coordinator_keys=list(groups))
-    return await client.ask(request, 5, FindCoordinatorResponse)
-
-
-async def join(
-    client: RawClient, group: str = "g", member_id: str = "", *, version: int = 9
-) -> JoinGroupResponse:
-    request = JoinGroupRequest(
-        group_id=group,
-        session_timeout_ms=10_000,
-        rebalance_timeout_ms=10_000,
-        member_id=member_id,
-        protocol_type="consumer",
-        protocols=[JoinGroupRequestProtocol(name="range", metadata=subscription("t"))],
-    )
-    response = await client.ask(request, version, JoinGroupResponse)
-    if response.error_code == ErrorCode.MEMBER_ID_REQUIRED:
-        return await join(client, group, response.member_id, version=version)
-    return response
-
-
-async def sync(
-    client: RawClient, joined: JoinGroupResponse, group: str = "g", *, version: int = 5
-) -> SyncGroupResponse:
-    request = SyncGroupRequest(
-        group_id=group,
-        generation_id=joined.generation_id,
-        member_id=joined.member_id,
-        protocol_type="consumer",
-        protocol_name="range",
-        assignments=[SyncGroupRequestAssignment(member_id=joined.member_id, assignment=b"all")],
-    )
-    return await client.ask(request, version, SyncGroupResponse)
-
-
-async def commit(
-    client: RawClient,
-    offset: int,
-    *,
-    group: str = "g",
-    topic: str = "t",
-    partition: int = 0,
-    version: int = 9,
-    metadata: str | None = None,
-) -> int:
-    part = OffsetCommitRequestPartition(
-        partition_index=partition,
-        committed_offset=offset,
-        committed_leader_epoch=5,
-        committed_metadata=metadata,
-    )
-    request = OffsetCommitRequest(
-        group_id=group, topics=[OffsetCommitRequestTopic(name=topic, partitions=[part])]
-    )
-    response = await client.ask(request, version, OffsetCommitResponse)
-    return response.topics[0].partitions[0].error_code
+from tests.broker.handlers.classic_group_requests import (
+    SETTINGS,
+    commit,
+    find,
+    join,
+    node_with_coordinator,
+    sync,
+)
 
 
 async def fetch(

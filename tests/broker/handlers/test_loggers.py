@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 
 from dev.support.node import running_node
-from tests.broker.handlers.test_configs import _alter, _describe
+from tests.broker.handlers.config_requests import alter, describe
 
 LOGGER, METRICS, BROKER = 8, 16, 4
 SET, DELETE, APPEND = range(3)
@@ -26,13 +26,13 @@ def _levels_are_left_as_they_were() -> Iterator[None]:
 async def test_a_level_can_be_set_described_and_reset() -> None:
     async with running_node() as node:
         client = await node.connect()
-        assert await _alter(client, (LOGGER, "1", [(NAME, SET, "DEBUG")])) == [(0, None)]
+        assert await alter(client, (LOGGER, "1", [(NAME, SET, "DEBUG")])) == [(0, None)]
         assert logging.getLogger(NAME).isEnabledFor(logging.DEBUG)
-        (found,) = await _describe(client, (LOGGER, "1"), keys=[NAME])
+        (found,) = await describe(client, (LOGGER, "1"), keys=[NAME])
         assert [(c.name, c.value, c.config_source) for c in found.configs] == [(NAME, "DEBUG", 6)]
-        told = await _alter(client, (LOGGER, "1", [(NAME, SET, "ERROR")]), validate_only=True)
+        told = await alter(client, (LOGGER, "1", [(NAME, SET, "ERROR")]), validate_only=True)
         assert told == [(0, None)]
-        assert await _alter(client, (LOGGER, "1", [(NAME, DELETE, None)])) == [(0, None)]
+        assert await alter(client, (LOGGER, "1", [(NAME, DELETE, None)])) == [(0, None)]
         assert logging.getLogger(NAME).level == logging.NOTSET
 
 
@@ -53,7 +53,7 @@ async def test_an_invalid_level_changes_nothing(
     async with running_node() as node:
         client = await node.connect()
         good = (BROKER, "1", [("log.retention.ms", SET, "5000")])
-        told = await _alter(client, (LOGGER, broker, [(NAME, SET, "DEBUG"), operation]), good)
+        told = await alter(client, (LOGGER, broker, [(NAME, SET, "DEBUG"), operation]), good)
         assert [code for code, _ in told] == [error, 0]
         assert logging.getLogger(NAME).level == logging.NOTSET
 
@@ -61,7 +61,7 @@ async def test_an_invalid_level_changes_nothing(
 async def test_resources_without_settings() -> None:
     async with running_node() as node:
         client = await node.connect()
-        found, unnamed = await _describe(client, (METRICS, "x"), (METRICS, ""))
+        found, unnamed = await describe(client, (METRICS, "x"), (METRICS, ""))
         assert (found.error_code, found.configs) == (0, [])
         assert unnamed.error_code == 42
 
@@ -70,8 +70,8 @@ async def test_secret_and_unknown_settings_are_not_shown() -> None:
     async with running_node() as node:
         client = await node.connect()
         change = [("a.plug-ins.password", SET, "secret"), ("num.io.threads", SET, "9")]
-        assert await _alter(client, (BROKER, "1", change), (BROKER, "", change)) == [(0, None)] * 2
-        for found in await _describe(client, (BROKER, "1"), (BROKER, "")):
+        assert await alter(client, (BROKER, "1", change), (BROKER, "", change)) == [(0, None)] * 2
+        for found in await describe(client, (BROKER, "1"), (BROKER, "")):
             entries = {c.name: c for c in found.configs}
             hidden, shown = entries["a.plug-ins.password"], entries["num.io.threads"]
             assert (hidden.value, hidden.is_sensitive) == (None, True)

@@ -19,8 +19,6 @@ from pegel.protocol.messages import RESPONSES
 from pegel.protocol.messages.create_acls import AclCreation, CreateAclsRequest, CreateAclsResponse
 from pegel.protocol.messages.delete_acls import (
     DeleteAclsFilter,
-    DeleteAclsRequest,
-    DeleteAclsResponse,
 )
 from pegel.protocol.messages.produce import PartitionProduceData, TopicProduceData
 from pegel.protocol.record_batch.encode import encode_batch
@@ -42,15 +40,9 @@ from pegel_broker.handlers.authorization.needs import (
 )
 from pegel_broker.handlers.authorization.special import SPECIAL
 from pegel_broker.handlers.registry import advertised
-from tests.broker.network.test_sasl import log_in
+from tests.broker.handlers.rights import RIGHTS, allow, connected, errors_in
 
 O, R, E = Operation, Resource, ErrorCode  # noqa: E741
-RIGHTS = {
-    "users": "admin:a\nalice:a\n",
-    "authorizer_class_name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-    "super_users": "User:admin",
-    "connection_failed_authentication_delay_ms": 1,
-}
 TOPIC, GROUP, CLUSTER, TRANSACTION = (
     E.TOPIC_AUTHORIZATION_FAILED,
     E.GROUP_AUTHORIZATION_FAILED,
@@ -369,58 +361,10 @@ ROWS: Mapping[ApiKey, Row] = {
 }  # fmt: skip
 
 
-def errors_in(value: Any) -> set[int]:
-    """Every error code of a response, whatever its field is called."""
-    if isinstance(value, list):
-        return set().union(*map(errors_in, value))
-    if not isinstance(value, Struct):
-        return set()
-    found = set()
-    for field in type(value).fields:
-        inner = getattr(value, field.name)
-        found |= {inner} if field.name.endswith("error_code") else errors_in(inner)
-    return found - {0}
-
-
-async def connected(node: NodeUnderTest, user: str) -> RawClient:
-    client = await node.connect()
-    assert (await log_in(client, "PLAIN", user, "a")).error_code == 0
-    return client
-
-
 async def ask(client: RawClient, api_key: ApiKey) -> Any:
     request: Message = m.REQUESTS[api_key](**ROWS[api_key].fields)
     version = min(advertised()[api_key].client_version, 12 if api_key in {0, 1} else 99)
     return await client.ask(request, version, RESPONSES[api_key])
-
-
-async def allow(admin: RawClient, *rights: Right) -> None:
-    """Replaces all ACLs."""
-    everything = DeleteAclsFilter(
-        resource_type_filter=1,
-        pattern_type_filter=1,
-        operation=1,
-        permission_type=1,
-        resource_name_filter=None,
-        principal_filter=None,
-        host_filter=None,
-    )
-    gone = await admin.ask(DeleteAclsRequest(filters=[everything]), 3, DeleteAclsResponse)
-    assert not errors_in(gone)
-    wanted = [
-        AclCreation(
-            resource_type=resource,
-            resource_name=name,
-            resource_pattern_type=Pattern.LITERAL,
-            principal="User:alice",
-            host="127.0.0.0/8",
-            operation=operation,
-            permission_type=Permission.ALLOW,
-        )
-        for operation, resource, name in rights
-    ]
-    made = await admin.ask(CreateAclsRequest(creations=wanted), 3, CreateAclsResponse)
-    assert not errors_in(made)
 
 
 async def prepare(node: NodeUnderTest, admin: RawClient) -> None:

@@ -12,8 +12,7 @@ from pegel.protocol.messages import create_partitions as cp
 from pegel.protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicsResponse
 from pegel.protocol.messages.share_group_heartbeat import ShareGroupHeartbeatResponse
 from pegel_broker.addons.queues.leader.persister import Persister, StateSummary
-from tests.broker.handlers.test_share_fetch import hired, jobs
-from tests.broker.handlers.test_share_offsets import beat, coordinator, offsets
+from tests.broker.handlers.share_group_requests import beat, coordinator, hired, jobs, offsets
 
 
 def given(response: ShareGroupHeartbeatResponse) -> list[int]:

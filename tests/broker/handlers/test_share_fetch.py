@@ -6,7 +6,6 @@ import asyncio
 
 from dev.support.node import NodeUnderTest, RawClient, produce, records, running_node
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
 from pegel.protocol.messages.incremental_alter_configs import (
     AlterableConfig,
@@ -14,110 +13,10 @@ from pegel.protocol.messages.incremental_alter_configs import (
     IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
 )
-from pegel.protocol.record_batch.batch import iter_batches
-from pegel.protocol.record_batch.decode import decode_batch
 from pegel_broker.addons.queues.service import Queues
 from pegel_controller.metadata.group_configs import groups_with_configs
 from pegel_controller.metadata.image import RESOURCE_GROUP
-
-ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4
-
-
-class Worker:
-    """A member with a share session on one partition."""
-
-    def __init__(self, node: NodeUnderTest, client: RawClient, member: str) -> None:
-        self.client = client
-        self.member = member
-        self.topic_id = node.topic_id("jobs")
-        self.epoch = 0
-
-    async def fetch(
-        self,
-        *said: tuple[int, int, int],
-        most: int = 500,
-        wait_ms: int = 0,
-        mode: int = 1,
-        min_epoch: int | None = None,
-    ) -> f.ShareFetchResponse:
-        partition = f.FetchPartition(
-            partition_index=0,
-            acknowledgement_batches=[
-                f.AcknowledgementBatch(first_offset=first, last_offset=last, acknowledge_types=[k])
-                for first, last, k in said
-            ],
-        )
-        epoch = self.epoch if min_epoch is None else min_epoch
-        topics = [f.FetchTopic(topic_id=self.topic_id, partitions=[partition])]
-        response = await self.client.ask(
-            f.ShareFetchRequest(
-                group_id="workers",
-                member_id=self.member,
-                share_session_epoch=epoch,
-                max_wait_ms=wait_ms,
-                min_bytes=1,
-                max_records=most,
-                batch_size=most,
-                share_acquire_mode=mode,
-                topics=topics if said or not epoch else [],
-            ),
-            2,
-            f.ShareFetchResponse,
-        )
-        if not response.error_code:
-            self.epoch += 1
-        return response
-
-    async def take(self, *said: tuple[int, int, int], **how: int) -> list[tuple[int, int, int]]:
-        """The acquired records; the first fetch may come before the state is loaded."""
-        response = await self.fetch(*said, wait_ms=60_000, **how)
-        assert response.error_code == 0, response.error_message
-        data = response.responses[0].partitions[0]
-        assert (data.error_code, data.acknowledge_error_code) == (0, 0), data
-        taken = data.acquired_records
-        sent = {
-            offset
-            for at, _ in iter_batches(memoryview(bytes(data.records)))  # type: ignore[arg-type]
-            for offset in decode_batch(bytes(data.records), at).offsets  # type: ignore[arg-type]
-        }
-        assert all({t.first_offset, t.last_offset} <= sent for t in taken)
-        return [(t.first_offset, t.last_offset, t.delivery_count) for t in taken]
-
-    async def say(self, first: int, last: int, kind: int, *, epoch: int | None = None) -> int:
-        partition = a.AcknowledgePartition(
-            partition_index=0,
-            acknowledgement_batches=[
-                a.AcknowledgementBatch(
-                    first_offset=first, last_offset=last, acknowledge_types=[kind]
-                )
-            ],
-        )
-        response = await self.client.ask(
-            a.ShareAcknowledgeRequest(
-                group_id="workers",
-                member_id=self.member,
-                is_renew_ack=kind == RENEW,
-                share_session_epoch=self.epoch if epoch is None else epoch,
-                topics=[a.AcknowledgeTopic(topic_id=self.topic_id, partitions=[partition])],
-            ),
-            2,
-            a.ShareAcknowledgeResponse,
-        )
-        if response.error_code:
-            return response.error_code
-        self.epoch += 1
-        return response.responses[0].partitions[0].error_code
-
-
-async def hired(node: NodeUnderTest, *members: str) -> list[Worker]:
-    """Members of a group that begins with the first record."""
-    assert node.node.broker is not None
-    return [Worker(node, await node.connect(), member) for member in members]
-
-
-async def jobs(node: NodeUnderTest, *values: bytes) -> None:
-    client = await node.connect()
-    assert (await produce(client, "jobs", records(*values))).error_code == 0
+from tests.broker.handlers.share_group_requests import ACCEPT, RELEASE, hired, jobs
 
 
 async def test_members_share_a_partition() -> None:

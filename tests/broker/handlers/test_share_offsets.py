@@ -11,12 +11,10 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import alter_share_group_offsets as a
 from pegel.protocol.messages import delete_groups as dg
 from pegel.protocol.messages import delete_share_group_offsets as d
-from pegel.protocol.messages import describe_share_group_offsets as s
 from pegel.protocol.messages import describe_share_partitions as dp
 from pegel.protocol.messages import offset_commit as oc
 from pegel.protocol.messages import offset_delete as od
 from pegel.protocol.messages import share_group_describe as sd
-from pegel.protocol.messages.find_coordinator import FindCoordinatorRequest, FindCoordinatorResponse
 from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatRequest,
     ShareGroupHeartbeatResponse,
@@ -26,40 +24,15 @@ from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
 from pegel_broker.replication.manager import ReplicaManager
-from tests.broker.handlers.test_share_fetch import ACCEPT, RELEASE, hired, jobs
-
-
-async def beat(
-    client: RawClient, epoch: int, member: str = "one", topics: list[str] | None = None
-) -> ShareGroupHeartbeatResponse:
-    """Once the coordinator is ready."""
-    request = ShareGroupHeartbeatRequest(
-        group_id="workers", member_id=member, member_epoch=epoch, subscribed_topic_names=topics
-    )
-    while True:
-        response = await client.ask(request, 1, ShareGroupHeartbeatResponse)
-        if response.error_code not in {
-            ErrorCode.NOT_COORDINATOR,
-            ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
-        }:
-            return response
-
-
-async def coordinator(node: NodeUnderTest) -> RawClient:
-    client = await node.connect()
-    request = FindCoordinatorRequest(key_type=0, coordinator_keys=["workers"])
-    await client.ask(request, 4, FindCoordinatorResponse)
-    return client
-
-
-async def offsets(client: RawClient) -> list[tuple[int, int, int]]:
-    """Start offset, lag and error of each partition."""
-    asked = s.DescribeShareGroupOffsetsRequestGroup(group_id="workers", topics=None)
-    request = s.DescribeShareGroupOffsetsRequest(groups=[asked])
-    response = await client.ask(request, 1, s.DescribeShareGroupOffsetsResponse)
-    (group,) = response.groups
-    assert group.error_code == 0, group.error_message
-    return [(p.start_offset, p.lag, p.error_code) for t in group.topics for p in t.partitions]
+from tests.broker.handlers.share_group_requests import (
+    ACCEPT,
+    RELEASE,
+    beat,
+    coordinator,
+    hired,
+    jobs,
+    offsets,
+)
 
 
 async def alter(client: RawClient, start: int) -> int:

@@ -38,7 +38,7 @@ from pegel_broker.coordinator.transaction_verification import (
 from pegel_broker.handlers import group_offsets
 from pegel_broker.replication.partition.replica import LocalReplica
 from tests.broker.coordinator.group.harness import GROUP, Coordinator
-from tests.broker.handlers.test_groups import find
+from tests.broker.handlers.classic_group_requests import find
 
 PRODUCER = 4711
 

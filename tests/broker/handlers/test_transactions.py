@@ -51,7 +51,7 @@ from pegel.protocol.schema import Message
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.transaction import level
 from pegel_controller.control import topics as control
-from tests.broker.network.test_sasl import log_in
+from tests.broker.network.sasl_requests import log_in
 
 
 class Leaders:

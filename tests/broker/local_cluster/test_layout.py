@@ -37,13 +37,7 @@ from pegel_broker.membership.removed_brokers_file import (
 from pegel_controller.metadata import MetadataDelta
 from pegel_controller.metadata.delta import Change
 from pegel_controller.metadata.image import BrokerState
-
-
-class Anywhere(Ports):
-    """Takes every port that somebody names, also if another program uses it."""
-
-    def hold(self, _port: int) -> bool:
-        return True
+from tests.broker.local_cluster.fake_ports import Anywhere
 
 
 def _start(

@@ -22,8 +22,8 @@ from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.security.sasl.tokens import TokenRules
 from pegel_broker.security.token_issuers import Issuers
-from tests.broker.monitoring.http.test_authenticator import status
-from tests.broker.network.test_sasl import is_served
+from tests.broker.monitoring.http.page_requests import status
+from tests.broker.network.sasl_requests import is_served
 
 KEY = SigningKey()
 SETTINGS = {

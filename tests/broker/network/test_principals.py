@@ -12,7 +12,7 @@ from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsRes
 from pegel_broker.config.principal import ANONYMOUS, BROKER, principal_of_user
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import answer_here, handlers
-from tests.broker.network.test_sasl import SETTINGS, log_in
+from tests.broker.network.sasl_requests import SETTINGS, log_in
 
 
 @pytest.fixture

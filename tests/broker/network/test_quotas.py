@@ -21,13 +21,6 @@ from dev.support.node import (
 from pegel.protocol.codec import encode_request
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.add_partitions_to_txn import AddPartitionsToTxnRequest
-from pegel.protocol.messages.alter_client_quotas import (
-    AlterClientQuotasRequest,
-    AlterClientQuotasResponse,
-    EntityData,
-    EntryData,
-    OpData,
-)
 from pegel.protocol.messages.api_versions import ApiVersionsRequest
 from pegel.protocol.messages.create_topics import (
     CreatableTopic,
@@ -47,20 +40,9 @@ from pegel_broker.network.accounting import ResponseSlot
 from pegel_broker.quota.clients import Throttle
 from pegel_broker.quota.exempt import watcher_id
 from pegel_controller.metadata.quotas import Limit
+from tests.broker.network.quota_requests import limit
 
 DAYS = 1.0  # bytes per second: writing a batch mutes the client for longer than the test
-
-
-async def limit(node: NodeUnderTest, key: str, rate: float | None, **entity: str | None) -> None:
-    client = await node.connect()
-    parts = [
-        EntityData(entity_type=kind.replace("_", "-"), entity_name=name)
-        for kind, name in entity.items()
-    ]
-    operation = OpData(key=key, remove=True) if rate is None else OpData(key=key, value=rate)
-    request = AlterClientQuotasRequest(entries=[EntryData(entity=parts, ops=[operation])])
-    answer = await client.ask(request, 1, AlterClientQuotasResponse)
-    assert answer.entries[0].error_code == 0, answer.entries[0].error_message
 
 
 async def connect(node: NodeUnderTest, client_id: str) -> RawClient:

@@ -19,12 +19,10 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import REQUESTS
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel.protocol.messages.fetch import FetchResponse
-from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
+from pegel.protocol.messages.metadata import MetadataRequest
 from pegel.protocol.messages.sasl_authenticate import (
     SaslAuthenticateRequest,
-    SaslAuthenticateResponse,
 )
-from pegel.protocol.messages.sasl_handshake import SaslHandshakeRequest, SaslHandshakeResponse
 from pegel.protocol.messages.write_txn_markers import (
     WritableTxnMarker,
     WritableTxnMarkerTopic,
@@ -52,46 +50,16 @@ from pegel_broker.security.sasl.sasl import (
 )
 from pegel_controller.metadata.image import MetadataImage, ScramCredential
 from pegel_controller.metadata.records import SecretRenewal
+from tests.broker.network.sasl_requests import (
+    MECHANISMS,
+    SETTINGS,
+    exchange,
+    is_served,
+    log_in,
+    shake,
+)
 
-USERS = "# the first ones\nalice:a secret\nbob:another:one\n"
-MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
-SETTINGS = {"users": USERS, "connection_failed_authentication_delay_ms": 1}
 PLAIN_TOKEN = b"\0alice\0a secret"
-
-
-async def shake(client: RawClient, mechanism: str, version: int = 1) -> SaslHandshakeResponse:
-    request = SaslHandshakeRequest(mechanism=mechanism)
-    return await client.ask(request, version, SaslHandshakeResponse)
-
-
-async def exchange(client: RawClient, token: bytes, version: int = 2) -> SaslAuthenticateResponse:
-    request = SaslAuthenticateRequest(auth_bytes=token)
-    return await client.ask(request, version, SaslAuthenticateResponse)
-
-
-async def log_in(
-    client: RawClient, mechanism: str, user: str = "alice", password: str = "a secret"
-) -> SaslAuthenticateResponse:
-    """The last response, whatever it says."""
-    answer = await shake(client, mechanism)
-    assert answer.error_code == 0
-    if mechanism == "PLAIN":
-        return await exchange(client, f"\0{user}\0{password}".encode())
-    name = "SCRAM-SHA-256" if mechanism == BROKER_MECHANISM else mechanism
-    scram = ScramClient([name], user, password)
-    first = await exchange(client, scram.get_client_first().encode())
-    if first.error_code:
-        return first
-    scram.set_server_first(bytes(first.auth_bytes).decode())
-    last = await exchange(client, scram.get_client_final().encode())
-    if not last.error_code:
-        scram.set_server_final(bytes(last.auth_bytes).decode())
-    return last
-
-
-async def is_served(client: RawClient) -> bool:
-    answer = await client.ask(MetadataRequest(topics=[]), 9, MetadataResponse)
-    return bool(answer.brokers)
 
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)

@@ -15,7 +15,7 @@ from pegel_broker.network import listener as listener_module
 from pegel_broker.network.listener import ClientListener
 from pegel_broker.security.sasl.sasl import BROKER_MECHANISM, BrokerCredentials, PasswordCheck
 from pegel_broker.security.sasl.session import CHECKS_AT_A_TIME, UNKNOWN_FRAME_BYTES
-from tests.broker.network.test_sasl import SETTINGS, exchange, is_served, log_in, shake
+from tests.broker.network.sasl_requests import SETTINGS, exchange, is_served, log_in, shake
 
 
 async def test_a_large_frame_before_authentication_is_rejected() -> None:

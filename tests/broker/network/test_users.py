@@ -22,7 +22,7 @@ from pegel_broker.config.node_config import NodeConfigError
 from pegel_broker.network.authentication import MAX_FIRST_USERS, parse_first_users, read_users
 from pegel_controller.control.credentials import MAX_CHANGES
 from pegel_controller.rpc.credential_messages import AlterCredentialsRequest, CredentialChange
-from tests.broker.network.test_sasl import MECHANISMS, SETTINGS, log_in
+from tests.broker.network.sasl_requests import MECHANISMS, SETTINGS, log_in
 
 
 async def test_a_deleted_user_is_disconnected_and_kept_out() -> None:

@@ -16,7 +16,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.schema import Message
 from pegel.types import CommittedOffset
-from tests.client.consumer.test_group import T, committed, connected, drain, fill, member
+from tests.client.consumer.group_members import T, committed, connected, drain, fill, member
 
 
 @pytest.mark.parametrize(

@@ -24,7 +24,7 @@ from pegel.protocol.messages.consumer_group_heartbeat import (
 )
 from pegel.protocol.messages.join_group import JoinGroupRequest
 from pegel.types import TopicPartition
-from tests.client.consumer.test_group import (
+from tests.client.consumer.group_members import (
     OPTIONS,
     T,
     committed,

@@ -17,7 +17,7 @@ from pegel.protocol.messages.share_group_describe import (
     ShareGroupDescribeResponse,
 )
 from pegel.types import TopicPartition
-from tests.client.consumer.test_group import T, connected, drain, fill, member
+from tests.client.consumer.group_members import T, connected, drain, fill, member
 
 
 async def test_an_unauthorized_consumer_retries_less_and_less_often() -> None:

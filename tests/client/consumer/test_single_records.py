@@ -17,7 +17,7 @@ from pegel.consumer.cursor import Cursor
 from pegel.protocol.mypyc_support import Forwarded
 from pegel.protocol.record_batch import encode_batch
 from pegel.types import record_factory
-from tests.client.consumer.test_small_batches import T0, state_at
+from tests.client.consumer.fetch_state import T0, state_at
 
 
 def test_after_an_interrupt_no_record_is_skipped():

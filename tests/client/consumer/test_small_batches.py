@@ -11,13 +11,10 @@ from dev.support.seeds import quick_first
 from pegel import AsyncClient
 from pegel.consumer.batch_sizing import BatchSizer
 from pegel.consumer.completed_fetch import CompletedFetch
-from pegel.consumer.subscription import Subscription
 from pegel.protocol.record_batch import Codec, CorruptBatchError, encode_batch, read_header
 from pegel.protocol.record_batch.batch import HEADER_SIZE, set_log_append_time, write_header
 from pegel.protocol.record_batch.control import EndMarker, encode_marker
-from pegel.types import TopicPartition
-
-T0 = TopicPartition("t", 0)
+from tests.client.consumer.fetch_state import T0, state_at
 
 
 def random_log(rng):
@@ -44,13 +41,6 @@ def random_log(rng):
         offset += count + rng.choice([0, 0, 0, 4])
         epoch += rng.random() < 0.1
     return batches
-
-
-def state_at(offset):
-    subscription = Subscription(1024)
-    subscription.add([T0], None)
-    subscription.states[T0].seek(offset)
-    return subscription.states[T0]
 
 
 def read_all(data, start, most, wanted):

@@ -10,7 +10,7 @@ from dev.support.fake_broker import Fault
 from pegel.errors import AuthorizationError, ClosedError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
-from tests.client.consumer.test_group import T, connected, drain, fill, member
+from tests.client.consumer.group_members import T, connected, drain, fill, member
 
 
 async def test_a_failed_start_takes_no_records_from_the_next_one() -> None:

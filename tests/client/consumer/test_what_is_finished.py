@@ -11,11 +11,11 @@ import pytest
 from pegel.consumer.consumer import Consumer
 from pegel.sync.client import Client
 from pegel.types import ConsumerBatch, ConsumerRecord
-from tests.client.consumer import test_group
-from tests.client.consumer.test_group import T, connected, drain, fill
+from tests.client.consumer import group_members
+from tests.client.consumer.group_members import T, connected, drain, fill
 from tests.client.sync.served import served
 
-member = partial(test_group.member, max_records=10)
+member = partial(group_members.member, max_records=10)
 
 
 class Broken(Exception):

@@ -25,7 +25,7 @@ from pegel.metrics.users_file import REFRESH_INTERVAL, ListedUsers
 from pegel.runtime.disk import ThreadDiskQueue
 from pegel.runtime.network import RealNetwork
 from pegel.security.password_hashing import HashingLimiter
-from tests.client.metrics.test_http import Served
+from tests.client.metrics.served import Served
 
 
 def basic(user: str, password: str) -> bytes:

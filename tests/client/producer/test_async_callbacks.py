@@ -11,11 +11,11 @@ from pegel.errors import BrokerError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.types import RecordMetadata
-from tests.client.producer.test_producer import _client, _values
+from tests.client.producer.harness import connected, values_in
 
 
 async def test_an_async_callback_sends_a_failed_record_again() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         told: list[Exception | None] = []
         ended = asyncio.Event()
         async with client.producer() as producer:
@@ -30,7 +30,7 @@ async def test_an_async_callback_sends_a_failed_record_again() -> None:
             async with asyncio.timeout(60):
                 await ended.wait()
         assert [type(error) for error in told] == [BrokerError]
-        assert _values(cluster) == [b"again"]
+        assert values_in(cluster) == [b"again"]
 
 
 async def test_a_callback_may_be_a_coroutine_that_is_made_of_a_generator() -> None:
@@ -41,14 +41,14 @@ async def test_a_callback_may_be_a_coroutine_that_is_made_of_a_generator() -> No
         yield
         told.append(error)
 
-    async with _client() as (_, client), client.producer() as producer:
+    async with connected() as (_, client), client.producer() as producer:
         await producer.send_soon("t", b"1", on_delivery=note)
     assert told == [None]
 
 
 def test_an_error_of_an_async_callback_is_logged(caplog: pytest.LogCaptureFixture) -> None:
     async def body() -> None:
-        async with _client() as (_, client):
+        async with connected() as (_, client):
 
             async def fail(_error: Exception | None, _where: RecordMetadata | None) -> None:
                 raise ZeroDivisionError

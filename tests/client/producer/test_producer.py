@@ -4,14 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 
 import pytest
 
 from dev.support.fake_apis import HANDLERS
 from dev.support.fake_broker import FakeBroker, FakeCluster, Fault
-from dev.support.leftovers import assert_no_task_is_left
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import (
@@ -33,27 +30,11 @@ from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.record_batch import encode_batch, read_header
 from pegel.protocol.schema import Message
 from pegel.runtime.clock import RealClock
-
-OPTIONS = ClientOptions(request_timeout=2.0, connect_timeout=2.0, topic_grace=0.05, stall=0.05)
-
-
-@asynccontextmanager
-async def _client(
-    brokers: int = 1, options: ClientOptions = OPTIONS
-) -> AsyncIterator[tuple[FakeCluster, AsyncClient]]:
-    async with FakeCluster(brokers) as cluster:
-        cluster.add_topic("t", partitions=brokers)
-        async with AsyncClient(cluster.bootstrap, options=options, rng=random.Random(3)) as client:
-            yield cluster, client
-    await assert_no_task_is_left()
-
-
-def _values(cluster: FakeCluster, partition: int = 0) -> list[bytes | None]:
-    return cluster.topics["t"].partitions[partition].values()
+from tests.client.producer.harness import connected, values_in
 
 
 async def test_a_record_with_all_that_it_may_have() -> None:
-    async with _client() as (_, client):
+    async with connected() as (_, client):
         where = await client.send("t", b"v", key=b"k", headers=[("h", b"1")], timestamp=1234)
         assert where == ("t", 0, 0, 1234)
         assert (await client.send("t", None, key=b"k")).offset == 1
@@ -85,14 +66,14 @@ async def test_a_program_that_sends_without_a_pause_lets_others_work() -> None:
 @pytest.mark.parametrize("acks", [0, 1, "all"])
 @pytest.mark.parametrize("compression", ["none", "gzip", "snappy", "lz4", "zstd"])
 async def test_many_records_with_keys(acks: int, compression: str) -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         values: list[bytes | None] = [b"value %d" % i for i in range(500)]
         keys: list[bytes | None] = [b"key %d" % (i % 7) for i in range(500)]
         async with client.producer(acks=acks, compression=compression) as producer:  # type: ignore[arg-type]
             result = await producer.send_many("t", values, keys=keys)
             assert result.count == 500
         await client.send("t", b"behind the others")  # acks=0 does not say when it is there
-        assert sorted(v for p in range(1) for v in _values(cluster, p)[:500] if v) == sorted(
+        assert sorted(v for p in range(1) for v in values_in(cluster, p)[:500] if v) == sorted(
             v for v in values if v
         )
 
@@ -106,7 +87,7 @@ async def test_long_columns_leave_the_event_loop_to_others() -> None:
             turns += 1
             await asyncio.sleep(0)
 
-    async with _client(brokers=2) as (cluster, client):
+    async with connected(brokers=2) as (cluster, client):
         keys = [b"%d" % n for n in range(50_000)]
         producer = client.producer()
         await producer.send("t", b"")
@@ -121,7 +102,7 @@ async def test_long_columns_leave_the_event_loop_to_others() -> None:
 
 @pytest.mark.parametrize("is_known", [True, False])
 async def test_later_calls_do_not_overtake_long_columns(is_known: bool) -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         producer = client.producer()
         if is_known:
             for _ in range(3):  # the last one reserves space for others
@@ -157,7 +138,7 @@ async def test_later_calls_do_not_overtake_long_columns(is_known: bool) -> None:
 async def test_concurrent_calls_keep_their_order_in_every_partition(
     size, options, interceptors
 ) -> None:
-    async with _client(brokers=2, options=ClientOptions()) as (cluster, client):
+    async with connected(brokers=2, options=ClientOptions()) as (cluster, client):
         keys = [b"%d" % (n % 10) for n in range(size)]
         async with client.producer(interceptors=interceptors, **options) as producer:
             await producer.send("t", b"0", key=b"0")
@@ -166,7 +147,7 @@ async def test_concurrent_calls_keep_their_order_in_every_partition(
                 producer.send_many("t", [b"2"] * size, keys=keys),
                 *(producer.send("t", b"3", key=key) for key in keys[:10]),
             )
-        found = [_values(cluster, partition) for partition in range(2)]
+        found = [values_in(cluster, partition) for partition in range(2)]
         assert sum(map(len, found)) == 2 * size + 11
         for values in found:
             assert values == sorted(values)
@@ -174,7 +155,7 @@ async def test_concurrent_calls_keep_their_order_in_every_partition(
 
 
 async def test_a_call_behind_one_that_waits_for_the_buffer_says_that_the_buffer_is_full() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         producer = client.producer(batch_bytes=1000, buffer_bytes=2000)
         await producer.send("t", b"")
         cluster.brokers[1].stop()
@@ -205,7 +186,7 @@ async def test_one_iteration_of_the_event_loop_encodes_a_bounded_number_of_recor
             await asyncio.sleep(0)
 
     monkeypatch.setattr("pegel.producer.batch.encode_batch", encode)
-    async with _client(options=ClientOptions()) as (cluster, client):
+    async with connected(options=ClientOptions()) as (cluster, client):
         cluster.add_topic("wide", partitions=20)
         async with client.producer(linger_ms=60_000, batch_bytes=60_000) as producer:
             for partition in range(20):
@@ -218,13 +199,13 @@ async def test_one_iteration_of_the_event_loop_encodes_a_bounded_number_of_recor
 
 
 async def test_a_value_that_cannot_be_serialized_is_named_by_its_place_in_a_long_call() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         async with client.producer(value_serializer=str.encode) as producer:
             with pytest.raises(TypeError) as caught:
                 await producer.send_many("t", ["text"] * 7000 + [7])
             assert "while serializing value 7000 of a call, for t" in caught.value.__notes__
             await producer.send_many("t", list(map(str, range(7000))))
-        assert _values(cluster) == [b"%d" % n for n in range(7000)]
+        assert values_in(cluster) == [b"%d" % n for n in range(7000)]
 
 
 async def test_a_generator_may_yield_the_same_object_again_and_again() -> None:
@@ -233,15 +214,15 @@ async def test_a_generator_may_yield_the_same_object_again_and_again() -> None:
         for value[0] in b"abc":
             yield value
 
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         async with client.producer(value_serializer=bytes) as producer:
             await producer.send_many("t", changing())
-        assert _values(cluster) == [b"a", b"b", b"c"]
+        assert values_in(cluster) == [b"a", b"b", b"c"]
 
 
 @pytest.mark.parametrize("turns", [2, 3, 4])
 async def test_calls_that_arrive_at_any_moment_of_a_long_one_keep_their_order(turns) -> None:
-    async with _client(options=ClientOptions()) as (cluster, client):
+    async with connected(options=ClientOptions()) as (cluster, client):
         async with client.producer() as producer:
             await producer.send("t", b"")
             calls = [asyncio.create_task(producer.send_many("t", [b""] * 5000 * turns))]
@@ -250,11 +231,11 @@ async def test_calls_that_arrive_at_any_moment_of_a_long_one_keep_their_order(tu
                 if number % 10 == 0:
                     await asyncio.sleep(0)
             await asyncio.gather(*calls)
-        assert _values(cluster) == sorted(_values(cluster))
+        assert values_in(cluster) == sorted(values_in(cluster))
 
 
 async def test_calls_that_wait_in_line_use_partitions_that_were_added_meanwhile() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         async with client.producer() as producer:
             await producer.send("t", b"")
             async with producer._lookups.turn("t", 60):
@@ -268,11 +249,11 @@ async def test_calls_that_wait_in_line_use_partitions_that_were_added_meanwhile(
                 cluster.topics["t"].partitions.append(grown)
                 await client._cluster.metadata.refresh()
             await calls
-        assert _values(cluster, 1) == [b"many", b"one"]
+        assert values_in(cluster, 1) == [b"many", b"one"]
 
 
 async def test_a_producer_closed_during_a_call_takes_no_more_of_its_records() -> None:
-    async with _client() as (_, client):
+    async with connected() as (_, client):
         keys = [b"%d" % n for n in range(20_000)]
         for turns in range(1, 16):  # the call has to wait for the buffer again and again
             producer = client.producer(batch_bytes=16384, buffer_bytes=32768)
@@ -286,16 +267,16 @@ async def test_a_producer_closed_during_a_call_takes_no_more_of_its_records() ->
 
 
 async def test_the_order_in_an_only_partition_does_not_depend_on_keys() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         async with client.producer() as producer:
             values = [b"%d" % i for i in range(5)]
             await producer.send_many("t", values, keys=[b"a", None, b"b", None, b"a"])
-        assert _values(cluster) == values
+        assert values_in(cluster) == values
 
 
 async def test_headers_are_those_of_the_call() -> None:
     """A program may change its list, to use it again, before the records are sent."""
-    async with _client() as (_, client):
+    async with connected() as (_, client):
         headers = [("h", b"1")]
         async with client.producer(linger_ms=1) as producer:
             await producer.send_soon("t", b"", headers=headers)
@@ -306,7 +287,7 @@ async def test_headers_are_those_of_the_call() -> None:
 
 
 async def test_calls_of_one_turn_share_a_batch_and_a_request() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         async with client.producer() as producer:
             soon = [await producer.send_soon("t", b"%d" % i) for i in range(100)]
             offsets = [(await delivery).offset for delivery in soon]
@@ -316,7 +297,7 @@ async def test_calls_of_one_turn_share_a_batch_and_a_request() -> None:
 
 async def test_calls_before_the_topic_is_known_are_written_in_their_order() -> None:
     """Also a call that comes when the answer is there and the first have not gone on yet."""
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         async with client.producer() as producer:
             calls = [asyncio.create_task(producer.send("t", b"%03d" % i)) for i in range(100)]
             view = client._cluster.metadata.view
@@ -326,11 +307,11 @@ async def test_calls_before_the_topic_is_known_are_written_in_their_order() -> N
                 calls.append(asyncio.create_task(producer.send("t", b"%03d" % i)))
                 await asyncio.sleep(0)
             await asyncio.gather(*calls)
-        assert _values(cluster) == [b"%03d" % i for i in range(110)]
+        assert values_in(cluster) == [b"%03d" % i for i in range(110)]
 
 
 async def test_who_waits_for_a_topic_may_be_cancelled_and_hears_that_there_is_none() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         async with client.producer() as producer:
             calls = [asyncio.create_task(producer.send("t", b"%d" % i)) for i in range(4)]
             await asyncio.sleep(0)
@@ -341,7 +322,7 @@ async def test_who_waits_for_a_topic_may_be_cancelled_and_hears_that_there_is_no
             lost = [asyncio.create_task(producer.send("nope", b"v")) for _ in range(3)]
             for error in await asyncio.gather(*lost, return_exceptions=True):
                 assert isinstance(error, TopicNotFoundError)
-        assert _values(cluster) == [b"1", b"3"]
+        assert values_in(cluster) == [b"1", b"3"]
 
 
 RETRIED = [
@@ -358,17 +339,17 @@ RETRIED = [
 
 @pytest.mark.parametrize("fault", RETRIED)
 async def test_what_can_be_retried_is_written_once(fault: Fault | ErrorCode) -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         cluster.script(ApiKey.PRODUCE, fault, fault)
         assert (await client.send("t", b"v")).offset == 0
-        assert _values(cluster) == [b"v"]
+        assert values_in(cluster) == [b"v"]
 
 
 async def test_a_request_without_an_answer_is_sent_again_with_its_sequence() -> None:
-    async with _client(options=ClientOptions(request_timeout=0.2)) as (cluster, client):
+    async with connected(options=ClientOptions(request_timeout=0.2)) as (cluster, client):
         cluster.script(ApiKey.PRODUCE, Fault.SILENCE_AFTER)
         assert (await client.send("t", b"v")).offset == 0
-        assert _values(cluster) == [b"v"]
+        assert values_in(cluster) == [b"v"]
         assert len(cluster.requests(ProduceRequest)) == 2
 
 
@@ -377,7 +358,7 @@ async def test_any_weather_keeps_every_record_once_and_in_order(seed: int) -> No
     """Five requests in flight, random faults: the log is what was sent."""
     rng = random.Random(seed)
 
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         faults = [*RETRIED, None, None, None, None]
         for _ in range(30):
             fault = rng.choice(faults)
@@ -389,14 +370,14 @@ async def test_any_weather_keeps_every_record_once_and_in_order(seed: int) -> No
         async with client.producer(batch_bytes=200) as producer:
             soon = [await producer.send_soon("t", v, partition=0) for v in sent]
             offsets = [(await delivery).offset for delivery in soon]
-        assert _values(cluster) == sent
+        assert values_in(cluster) == sent
         assert offsets == list(range(400))
 
 
 @pytest.mark.parametrize("seed", range(6))
 async def test_leaders_that_move_and_die(seed: int) -> None:
     rng = random.Random(seed)
-    async with _client(brokers=3) as (cluster, client):
+    async with connected(brokers=3) as (cluster, client):
         sent: list[bytes | None] = [b"%d" % i for i in range(300)]
 
         async def chaos() -> None:
@@ -423,11 +404,11 @@ async def test_leaders_that_move_and_die(seed: int) -> None:
                 await delivery
             trouble.cancel()
             await asyncio.wait([trouble])
-        assert _values(cluster) == sent
+        assert values_in(cluster) == sent
 
 
 async def test_a_broker_that_hangs_is_left_once_another_leads() -> None:
-    async with _client(brokers=2, options=ClientOptions(request_timeout=1000.0, stall=0.05)) as (
+    async with connected(brokers=2, options=ClientOptions(request_timeout=1000.0, stall=0.05)) as (
         cluster,
         client,
     ):
@@ -440,12 +421,12 @@ async def test_a_broker_that_hangs_is_left_once_another_leads() -> None:
         started = asyncio.get_running_loop().time()
         await sending
         assert asyncio.get_running_loop().time() - started < 60.0
-        assert _values(cluster) == [b"before", b"after"]
+        assert values_in(cluster) == [b"before", b"after"]
 
 
 async def test_a_broker_that_hangs_does_not_keep_a_new_producer_from_its_id() -> None:
     """It was waited for as long as for any request: 30 s by default."""
-    async with _client(brokers=2, options=ClientOptions(request_timeout=1000.0, stall=0.05)) as (
+    async with connected(brokers=2, options=ClientOptions(request_timeout=1000.0, stall=0.05)) as (
         cluster,
         client,
     ):
@@ -457,7 +438,7 @@ async def test_a_broker_that_hangs_does_not_keep_a_new_producer_from_its_id() ->
 
 
 async def test_a_new_leader_named_in_the_answer_is_asked_at_once() -> None:
-    async with _client(brokers=2, options=ClientOptions(stall=60.0)) as (cluster, client):
+    async with connected(brokers=2, options=ClientOptions(stall=60.0)) as (cluster, client):
         await client.send("t", b"1", partition=0)
         cluster.move("t", 0, 2)
         seen = len(cluster.log)
@@ -480,17 +461,17 @@ def _epochs(cluster: FakeCluster) -> list[tuple[int, int]]:
     ],
 )
 async def test_a_broker_that_lost_the_producers_state_sees_a_new_epoch(code: ErrorCode) -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         await client.send("t", b"1")
         cluster.script(ApiKey.PRODUCE, code)
         await client.send("t", b"2")
         await client.send("t", b"3")
-        assert _values(cluster) == [b"1", b"2", b"3"]
+        assert values_in(cluster) == [b"1", b"2", b"3"]
         assert _epochs(cluster) == [(0, 0), (1, 0), (1, 1)]
 
 
 async def test_records_lost_by_an_unclean_election_do_not_stop_the_producer() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         for i in range(4):
             await client.send("t", b"%d" % i)
         partition = cluster.topics["t"].partitions[0]
@@ -498,27 +479,27 @@ async def test_records_lost_by_an_unclean_election_do_not_stop_the_producer() ->
         state = next(iter(partition.producers.values()))
         state.batches = state.batches[:2]
         await client.send("t", b"on")
-        assert _values(cluster) == [b"0", b"1", b"on"]
+        assert values_in(cluster) == [b"0", b"1", b"on"]
 
 
 async def test_a_record_that_is_refused_fails_alone() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD)
         with pytest.raises(BrokerError) as caught:
             await client.send("t", b"bad")
         assert caught.value.code is ErrorCode.INVALID_RECORD
         assert not caught.value.retriable
         await client.send("t", b"good")
-        assert _values(cluster) == [b"good"]
+        assert values_in(cluster) == [b"good"]
         assert _epochs(cluster) == [(1, 0)], "else a new leader would wait for what is missing"
 
 
 async def test_a_batch_that_is_too_large_is_split_until_it_fits() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         cluster.topics["t"].partitions[0].max_message_bytes = 400
         sent: list[bytes | None] = [b"%050d" % i for i in range(100)]
         result = await client.send_many("t", sent)
-        assert _values(cluster) == sent
+        assert values_in(cluster) == sent
         assert sum(r.count for r in result.ranges) == 100
         assert result.ranges[0].first_offset == 0
         async with client.producer() as producer:
@@ -529,7 +510,7 @@ async def test_a_batch_that_is_too_large_is_split_until_it_fits() -> None:
 
 
 async def test_deadlines() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         async with client.producer(delivery_timeout=0.5) as producer:
             await producer.send("t", b"1")
             cluster.brokers[1].stop()
@@ -538,11 +519,11 @@ async def test_deadlines() -> None:
             await cluster.brokers[1].start()
         async with client.producer() as producer:
             await producer.send("t", b"3")
-        assert _values(cluster) == [b"1", b"3"]
+        assert values_in(cluster) == [b"1", b"3"]
 
 
 async def test_memory_stays_within_its_bound() -> None:
-    async with _client() as (_, client):
+    async with connected() as (_, client):
         async with client.producer(batch_bytes=1000, buffer_bytes=5000) as producer:
             memory = producer._sender.memory
             most = 0
@@ -558,7 +539,7 @@ async def test_memory_stays_within_its_bound() -> None:
 
 
 async def test_a_failure_that_nobody_awaited_is_told_by_flush_and_by_close() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         producer = client.producer()
         cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD, ErrorCode.INVALID_RECORD)
         await producer.send_soon("t", b"1")
@@ -574,7 +555,7 @@ async def test_a_failure_that_nobody_awaited_is_told_by_flush_and_by_close() -> 
 
 
 async def test_closing_is_bounded_and_fails_what_is_left() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         producer = client.producer()
         await producer.send("t", b"1")
         cluster.brokers[1].hung = True
@@ -586,7 +567,7 @@ async def test_closing_is_bounded_and_fails_what_is_left() -> None:
 
 
 async def test_errors_of_the_caller() -> None:
-    async with _client() as (_, client):
+    async with connected() as (_, client):
         with pytest.raises(TopicNotFoundError, match="pegel topics create"):
             await client.send("nope", b"v")
         with pytest.raises(TypeError, match="encode"):
@@ -608,7 +589,7 @@ async def test_nobody_there_is_an_error_within_the_time_out_that_names_the_addre
 
 
 async def test_cancelling_a_send_leaves_the_others_alone() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         async with client.producer() as producer:
             await producer.send("t", b"0")
             sends = [asyncio.create_task(producer.send("t", b"%d" % i)) for i in range(1, 9)]
@@ -616,11 +597,11 @@ async def test_cancelling_a_send_leaves_the_others_alone() -> None:
             sends[3].cancel()
             results = await asyncio.gather(*sends, return_exceptions=True)
         assert sum(isinstance(r, BaseException) for r in results) == 1
-        assert len(_values(cluster)) in {8, 9}
+        assert len(values_in(cluster)) in {8, 9}
 
 
 async def test_old_brokers_are_spoken_to_in_their_versions() -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         cluster.versions |= {
             ApiKey.PRODUCE: 7,
             ApiKey.METADATA: 5,
@@ -638,7 +619,7 @@ async def test_a_record_that_comes_while_the_producer_closes_fails() -> None:
     async def _send_many(producer: Producer) -> None:
         await producer.send_many("late", [b"many"])
 
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         cluster.add_topic("late")
         producer = client.producer()
         sending = [
@@ -656,7 +637,7 @@ async def test_a_record_that_comes_while_the_producer_closes_fails() -> None:
 
 @pytest.mark.parametrize("first", ["awaited at once", "awaited after it failed"])
 async def test_an_error_that_the_caller_had_is_not_raised_again(first: str) -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         producer = client.producer()
         cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD, ErrorCode.INVALID_RECORD)
         one = await producer.send_soon("t", b"1", partition=0)
@@ -686,7 +667,7 @@ async def test_of_a_batch_that_was_split_only_what_nobody_awaited_is_told(waits:
         error = ErrorCode.MESSAGE_TOO_LARGE
         return HANDLERS[ApiKey.PRODUCE](cluster, 1, message, version, error=error)  # type: ignore[no-any-return]
 
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         cluster.script(ApiKey.PRODUCE, refuse_large)
         producer = client.producer(linger_ms=5)
         sizes = [10, 10, 10, 2000, 10, 10, 10, 10]

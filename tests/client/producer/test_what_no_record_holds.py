@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.client.producer.test_producer import _client, _values
+from tests.client.producer.harness import connected, values_in
 
 IMPOSSIBLE = [
     ({"headers": [("h", "text")]}, TypeError, "header's value is bytes, not str; encode text"),
@@ -21,7 +21,7 @@ IMPOSSIBLE = [
 
 @pytest.mark.parametrize(("bad", "error", "text"), IMPOSSIBLE)
 async def test_it_fails_alone(bad: dict[str, Any], error: type[Exception], text: str) -> None:
-    async with _client() as (cluster, client):
+    async with connected() as (cluster, client):
         cluster.add_topic("u", partitions=1)
         columns = {"headers" if "headers" in bad else "timestamps": [v] for v in bad.values()}
         async with client.producer(delivery_timeout=1.0) as producer:
@@ -37,5 +37,5 @@ async def test_it_fails_alone(bad: dict[str, Any], error: type[Exception], text:
             assert (await beside).offset == 0
             await producer.send("t", b"after", partition=0)
             await producer.flush(timeout=60)
-            assert _values(cluster)[-1] == b"after"
-            assert b"bad" not in _values(cluster)
+            assert values_in(cluster)[-1] == b"after"
+            assert b"bad" not in values_in(cluster)

@@ -18,6 +18,7 @@ from pegel_controller.metadata.image import (
     PartitionState,
 )
 from pegel_controller.metadata.records import Record, decode_records, encode_records
+from pegel_controller.metadata.snapshot import decode_snapshot, encode_snapshot
 from pegel_controller.node.extension import ControllerExtension
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.reassignment_messages import (
@@ -296,3 +297,17 @@ def check(
         known = {*new.isr, *new.elr, *new.last_known_elr}
         kept = safe & known or {*old.last_known_elr} & {*new.last_known_elr}
         assert not safe or kept or new.leader_recovery_state, "an unclean election"
+
+
+def three(**configs: str) -> Harness:
+    h = Harness()
+    h.start(1, 2, 3)
+    assert not h.create("t", **configs).error
+    return h
+
+
+def take_over(h: Harness) -> None:
+    """Another controller, started from a snapshot of the committed state."""
+    image = decode_snapshot(encode_snapshot(h.image))
+    h.controller = Controller(Random(7))
+    h.controller.on_leadership(h.now, image)

@@ -13,14 +13,7 @@ from pegel_controller.control.proposed_state import ProposedState
 from pegel_controller.metadata.image import INTERNAL_TOPICS, RESOURCE_BROKER, MetadataImage
 from pegel_controller.metadata.snapshot import decode_snapshot, encode_snapshot
 from pegel_controller.rpc import messages as m
-from tests.controller.control.harness import Harness
-
-
-def three(**configs: str) -> Harness:
-    h = Harness()
-    h.start(1, 2, 3)
-    assert not h.create("t", **configs).error
-    return h
+from tests.controller.control.harness import Harness, three
 
 
 def test_a_killed_leader_is_replaced_by_a_member_of_the_isr() -> None:

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from tests.controller.control.harness import Harness
-from tests.controller.control.test_controller import three
+from tests.controller.control.harness import Harness, three
 
 
 def _live(h: Harness, seconds: float) -> None:

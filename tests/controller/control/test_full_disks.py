@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.controller.control.harness import Harness
-from tests.controller.control.test_controller import three
+from tests.controller.control.harness import Harness, three
 
 
 def _settle(h: Harness, full: set[int]) -> None:

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from pegel_controller.metadata.snapshot import decode_snapshot, encode_snapshot
-from tests.controller.control.harness import Harness
-from tests.controller.control.test_reassignment import take_over
-from tests.controller.control.test_replacement import TIMEOUT, cluster, loads, wait
+from tests.controller.control.harness import Harness, take_over
+from tests.controller.control.racks import TIMEOUT, cluster, loads, wait
 
 
 def _racks(h: Harness) -> list[int]:

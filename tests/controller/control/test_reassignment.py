@@ -11,12 +11,11 @@ import pytest
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.partition.partition import Partition
 from pegel_controller.control.controller import Controller
-from pegel_controller.metadata.snapshot import decode_snapshot, encode_snapshot
 from pegel_controller.rpc.reassignment_messages import (
     AlterReassignmentsRequest,
     ReassignablePartition,
 )
-from tests.controller.control.harness import Harness
+from tests.controller.control.harness import Harness, take_over
 
 
 def five(factor: int = 3, **configs: str) -> Harness:
@@ -359,13 +358,6 @@ def test_a_move_completes_after_losing_the_controller_at_any_step(
         state = h.partition()
         assert (state.replicas, set(state.isr)) == (target, set(target)), lost_at
         assert state.leader in target
-
-
-def take_over(h: Harness) -> None:
-    """Another controller, started from a snapshot of the committed state."""
-    image = decode_snapshot(encode_snapshot(h.image))
-    h.controller = Controller(Random(7))
-    h.controller.on_leadership(h.now, image)
 
 
 @pytest.mark.parametrize("seed", range(25))

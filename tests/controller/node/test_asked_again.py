@@ -15,7 +15,7 @@ from pegel_controller.rpc.reassignment_messages import (
     AlterReassignmentsRequest,
     ReassignablePartition,
 )
-from tests.controller.node.test_node import CREATE, running_cluster
+from tests.controller.node.cluster import CREATE, running_cluster
 
 # In this order each of them succeeds once; a second time it would fail or do something else.
 CHANGES: tuple[Change, ...] = (

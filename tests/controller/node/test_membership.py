@@ -22,7 +22,7 @@ from pegel_controller.rpc.quorum_messages import (
     ChangeVoterResponse,
     RemoveVoterRequest,
 )
-from tests.controller.node.test_node import Cluster, running_cluster
+from tests.controller.node.cluster import Cluster, running_cluster
 
 WAIT = 30.0
 

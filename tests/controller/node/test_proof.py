@@ -31,6 +31,7 @@ from pegel_controller.rpc.proof import (
     parse_secrets,
 )
 from pegel_controller.rpc.server import RpcServer, RpcService
+from tests.controller.node.secret_owner import Owner
 
 OLD, NEW = b"the old secret of the nodes", b"the new secret of the nodes"
 
@@ -48,14 +49,6 @@ class Service:
         self.raft.append(payload)
 
     def on_peer_closed(self, *_: object) -> None: ...
-
-
-class Owner:
-    def on_rpc_request(self, *_: object) -> None: ...
-
-    def on_rpc_push(self, *_: object) -> None: ...
-
-    def on_rpc_closed(self, *_: object) -> None: ...
 
 
 def secrets(*known: bytes, required: bool = True) -> NodeSecrets | None:

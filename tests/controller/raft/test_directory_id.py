@@ -12,14 +12,14 @@ from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.ready import HardState
 from pegel_controller.raft.wal import DIRECTORY_FILE, RecordKind, WriteAheadLog
 from pegel_controller.raft.wal_format import frame
-from tests.controller.raft.test_full_disk import _alone
+from tests.controller.raft.runners import single_voter
 
 FILE = f"/raft/{DIRECTORY_FILE}"
 
 
 async def _started(disk: MemoryDisk, commands: int = 0, seed: int = 1) -> bytes:
     """The directory id of one process of a controller, which is the only voter."""
-    runner, machine = _alone(disk, seed)
+    runner, machine = single_voter(disk, seed)
     await runner.start()
     await machine.watch_until(lambda: runner.is_leader and len(machine.commands) >= commands)
     found = runner.status()
@@ -95,7 +95,7 @@ async def test_a_full_disk_does_not_prevent_a_start() -> None:
     log.append(None, [Entry(1, 1, EntryKind.COMMAND, b"old")], HardState(1, 1, 1), sync=True)
     log.close()
     disk.capacity = 0
-    runner, machine = _alone(disk)
+    runner, machine = single_voter(disk)
     await runner.start()
     assert runner.status().directory == b""
     disk.capacity = None

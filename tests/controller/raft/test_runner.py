@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import errno
 import sys
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
 from functools import partial
 from itertools import chain, pairwise
@@ -24,43 +24,11 @@ from pegel_controller.raft.errors import NotLeaderError, RaftClosedError
 from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.runner import RaftRunner
 from pegel_controller.raft.storage import SNAPSHOT_MARGIN
+from tests.controller.raft.runners import Machine
 
 VOTERS = {1: ("localhost", 1), 2: ("localhost", 2), 3: ("localhost", 3)}
 # No election and no transfer times out, however slow the disk is.
 PATIENT = RaftOptions(election_timeout_min=30, election_timeout_max=60)
-
-
-class Machine:
-    """Records its calls; its state is the list of commands."""
-
-    def __init__(self) -> None:
-        self.commands: list[bytes] = []
-        self.restored = 0
-        self.leaders: list[tuple[int | None, int, bool]] = []
-        self.changed = asyncio.Event()
-
-    def apply(self, index: int, term: int, data: bytes) -> None:
-        self.commands.append(data)
-        self.changed.set()
-
-    def snapshot_pieces(self) -> list[bytes]:
-        return [b",".join(self.commands)]
-
-    def restore(self, index: int, term: int, data: bytes) -> None:
-        self.commands = data.split(b",") if data else []
-        self.restored += 1
-        self.changed.set()
-
-    def on_leader_change(self, leader_id: int | None, term: int, is_leader: bool) -> None:
-        self.leaders.append((leader_id, term, is_leader))
-        self.changed.set()
-
-    async def watch_until(self, condition: Callable[[], bool]) -> None:
-        """Checks the condition after each change of this machine, instead of polling."""
-        async with asyncio.timeout(120):
-            while not condition():
-                self.changed.clear()
-                await self.changed.wait()
 
 
 class Cluster:

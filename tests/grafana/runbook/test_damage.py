@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pegel
 from pegel.protocol.record_batch.batch import iter_batches
-from tests.grafana.runbook.test_replicas import _two_replicas
+from tests.grafana.runbook.topics import two_replicas
 from tests.grafana.runbook.trial import SERVE, Trial, tries
 from tests.grafana.theatre import MARKS, Scene
 
@@ -49,7 +49,7 @@ def _damage(scene: Scene, node: int, topic: str) -> int:
 )
 def test_one_replica_is_corrupt(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
-    _leader, follower = _two_replicas(stage, "damaged")
+    _leader, follower = two_replicas(stage, "damaged")
     _fill(stage, "damaged")
     stage.cluster.kill(follower)
     byte = _damage(stage, follower, "damaged")
@@ -75,7 +75,7 @@ def test_one_replica_is_corrupt(trial: Trial, stage: Scene) -> None:
 )
 def test_a_replica_cannot_be_opened(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
-    _leader, follower = _two_replicas(stage, "unhosted")
+    _leader, follower = two_replicas(stage, "unhosted")
     _fill(stage, "unhosted")
     stage.cluster.kill(follower)
     _damage(stage, follower, "unhosted")
@@ -134,7 +134,7 @@ def test_the_only_replica_is_corrupt(trial: Trial, stage: Scene) -> None:
 )
 def test_only_the_leader_epoch_checkpoint_is_corrupt(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
-    _leader, follower = _two_replicas(stage, "epochs")
+    _leader, follower = two_replicas(stage, "epochs")
     _fill(stage, "epochs")
     stage.cluster.terminate(follower)
     checkpoint = stage.cluster.nodes[follower].data_dir / "log/epochs-0/leader-epoch-checkpoint"

@@ -11,6 +11,7 @@ from pegel_bench.stutter import stuttering
 from pegel_broker.log.checkpoint_files import HIGH_WATERMARK_FILE, decode_offsets
 from tests.grafana.load import TOPIC
 from tests.grafana.runbook.conftest import network
+from tests.grafana.runbook.topics import two_replicas
 from tests.grafana.runbook.trial import SERVE, Trial, tries
 from tests.grafana.theatre import MARKS, Scene, slower
 
@@ -32,24 +33,6 @@ CUT = {
 FORBID = {"pegel topics alter TOPIC --unset unclean.leader.election.enable": "^altered topic"}
 
 
-def _two_replicas(scene: Scene, topic: str, **config: str) -> tuple[int, int]:
-    """The leader and the follower of a new topic with one partition."""
-
-    async def create(client: pegel.AsyncClient) -> None:
-        settings = {key.replace("_", "."): value for key, value in config.items()}
-        await client.create_topic(topic, partitions=1, replication=2, config=settings)
-
-    scene.ask(create)
-    leader = scene.cluster.leader_of(topic, 0)
-    (replicas,) = [
-        entry["replicas"]
-        for entry in scene.cluster.view(leader)["broker"]["partitions"]
-        if entry["topic"] == topic
-    ]
-    (follower,) = [r for r in replicas if r != leader]
-    return leader, follower
-
-
 def _write(scene: Scene, topic: str, count: int = 100) -> None:
     async def write(client: pegel.AsyncClient) -> None:
         async with client.producer(acks="all") as producer:
@@ -60,7 +43,7 @@ def _write(scene: Scene, topic: str, count: int = 100) -> None:
 
 def _strand(scene: Scene, topic: str) -> tuple[int, int]:
     """Stops the only replica with 100 acknowledged records; one without them is running."""
-    leader, follower = _two_replicas(scene, topic)
+    leader, follower = two_replicas(scene, topic)
     scene.cluster.kill(follower)
     _write(scene, topic)
     checkpoint = scene.cluster.nodes[leader].data_dir / "log" / HIGH_WATERMARK_FILE
@@ -139,7 +122,7 @@ def test_committed_records_are_truncated(trial: Trial, stage: Scene) -> None:
 @tries("PegelUnderMinIsr", look={DESCRIBE: r"^ +0 +(\d) +\d+ +\1,{N} +\1 "}, do={SERVE: "ready"})
 def test_a_replica_required_for_writes_is_down(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
-    _leader, follower = _two_replicas(stage, "needed", min_insync_replicas="2")
+    _leader, follower = two_replicas(stage, "needed", min_insync_replicas="2")
     trial.names(follower, TOPIC="needed")
     stage.cluster.kill(follower)
     trial.fires()
@@ -155,7 +138,7 @@ def test_a_replica_required_for_writes_is_down(trial: Trial, stage: Scene) -> No
 )
 def test_a_replica_required_for_writes_hangs(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
-    leader, follower = _two_replicas(stage, "slow", min_insync_replicas="2")
+    leader, follower = two_replicas(stage, "slow", min_insync_replicas="2")
     trial.names(leader, TOPIC="slow")
     stage.cluster.pause(follower)
     trial.run("seq 1000 | pegel produce slow --acks 1")

@@ -16,8 +16,8 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from dev.support.waiting import wait_until
+from tests.grafana.expressions import filled_in
 from tests.grafana.runbook.text import head, is_command, panel_queries, sections
-from tests.grafana.test_prometheus import filled_in
 from tests.grafana.theatre import Scene
 
 F = TypeVar("F", bound=Callable[..., None])

@@ -19,7 +19,7 @@ from dev.support.processes import WAIT
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from pegel_bench.kafka import KafkaCluster
-from tests.system.interop.test_java_tools import JAVA
+from tests.system.interop.java_tools import JAVA
 
 pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.long]
 needs_java = [

@@ -14,8 +14,8 @@ from dev.support.node import RawClient
 from dev.support.processes import WAIT
 from pegel.runtime.parsing.addresses import parse_address
 from pegel.testing import LocalCluster
-from tests.broker.addons.locks.test_fenced_topics import enter, leave
-from tests.system.interop.test_java_tools import tool
+from tests.broker.addons.locks.state_requests import enter, leave
+from tests.system.interop.java_tools import tool
 
 pytestmark = [pytest.mark.interop, pytest.mark.process]
 

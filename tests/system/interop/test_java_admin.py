@@ -6,7 +6,6 @@ The same requests without a JVM are in ``tests/broker/handlers/test_admin_answer
 from __future__ import annotations
 
 import json
-import shutil
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -14,12 +13,9 @@ from pathlib import Path
 import pytest
 
 import pegel
-from dev.support.kafka_jars import CLASSPATH
 from pegel.testing import LocalCluster
+from tests.system.interop.java_tools import ADMIN_TIMEOUT_S, TOOLS, command
 
-JAVA = shutil.which("java")
-TIMEOUT_S = 60.0
-TOOLS = "org.apache.kafka.tools"
 CONFIGS = "org.apache.kafka.tools.ConfigCommand"
 REASSIGN = f"{TOOLS}.reassign.ReassignPartitionsCommand"
 
@@ -37,12 +33,6 @@ def cluster() -> Iterator[LocalCluster]:
         yield cluster
 
 
-def command(main: str, *arguments: str) -> list[str]:
-    assert JAVA is not None
-    quick = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m"]
-    return [JAVA, *quick, "-cp", CLASSPATH, main, *arguments]
-
-
 def run(cluster: LocalCluster, main: str, *arguments: str) -> tuple[int, str]:
     """The exit status and the whole output."""
     done = subprocess.run(
@@ -50,7 +40,7 @@ def run(cluster: LocalCluster, main: str, *arguments: str) -> tuple[int, str]:
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
-        timeout=TIMEOUT_S,
+        timeout=ADMIN_TIMEOUT_S,
         check=False,
     )
     return done.returncode, done.stdout

@@ -12,10 +12,9 @@ import pytest
 from dev.support.waiting import wait_until
 from pegel import Client
 from pegel.testing import LocalCluster
-from tests.system.interop.test_java_tools import pytestmark as java_marks
-from tests.system.interop.test_java_tools import tool, topics
+from tests.system.interop.java_tools import tool, topics
 
-pytestmark = java_marks
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process]
 
 
 @pytest.fixture(scope="module")

@@ -25,11 +25,16 @@ from pegel.testing import LocalCluster
 from pegel_bench.kafka import KafkaCluster
 from pegel_broker.coordinator.runtime.effects import Record
 from pegel_broker.coordinator.transaction.records import read_record
-from tests.system.interop.test_java_tools import JAVA
-from tests.system.interop.test_java_tools import pytestmark as java_marks
+from tests.system.interop.java_tools import JAVA
 
 # The JVMs of a busy machine need minutes to start.
-pytestmark = [*java_marks, pytest.mark.long, pytest.mark.timeout(3600)]
+pytestmark = [
+    pytest.mark.interop,
+    pytest.mark.java,
+    pytest.mark.process,
+    pytest.mark.long,
+    pytest.mark.timeout(3600),
+]
 
 PAGE = Path(__file__).resolve().parents[3] / "docs/operations/mirrormaker.md"
 # Frequent questions would slow MirrorMaker down.

@@ -17,7 +17,7 @@ from pegel.security.acl.rules import (
     Rule,
 )
 from pegel.testing import LocalCluster
-from tests.system.interop.test_java_admin import TIMEOUT_S, TOOLS, command
+from tests.system.interop.java_tools import ADMIN_TIMEOUT_S, TOOLS, command
 
 pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process]
 O, R = Operation, Resource  # noqa: E741
@@ -54,7 +54,7 @@ def acls(cluster: LocalCluster, tmp_path: Path) -> Acls:
             check=False,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
-            timeout=TIMEOUT_S,
+            timeout=ADMIN_TIMEOUT_S,
         )
         assert done.returncode == 0, done.stdout
         assert "Exception" not in done.stdout

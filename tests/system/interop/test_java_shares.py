@@ -20,10 +20,9 @@ from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
 from pegel.testing import LocalCluster
 from pegel.types import CommittedOffset, TopicPartition
-from tests.system.interop.test_java_tools import JAVA
-from tests.system.interop.test_java_tools import pytestmark as java_marks
+from tests.system.interop.java_tools import JAVA
 
-pytestmark = [*java_marks, pytest.mark.long]
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process, pytest.mark.long]
 
 JOBS = 200  # at a time
 STATES = "__share_group_state"

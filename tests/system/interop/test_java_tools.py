@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import shutil
-import subprocess
 import time
 import uuid
 from collections.abc import Iterator
@@ -13,16 +11,13 @@ from pathlib import Path
 
 import pytest
 
-from dev.support.kafka_jars import CLASSPATH
 from pegel import Client
 from pegel.admin.types import ConfigResourceType
 from pegel.testing import LocalCluster
 from tests.system.interop.drivers.confluent import Confluent
 from tests.system.interop.drivers.interface import Pair
 from tests.system.interop.drivers.kafka_python import KafkaPython
-
-JAVA = shutil.which("java")
-TIMEOUT_S = 45.0
+from tests.system.interop.java_tools import tool, topics
 
 pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process]
 
@@ -36,35 +31,6 @@ def cluster() -> Iterator[LocalCluster]:
 @pytest.fixture
 def topic() -> str:
     return f"java-{uuid.uuid4().hex[:10]}"
-
-
-def tool(name: str, *arguments: str, lines: str = "") -> str:
-    """Returns the output of this tool class; an error fails the test with the whole output."""
-    assert JAVA is not None
-    done = subprocess.run(
-        # These run for a second: a JVM without compilation starts faster.
-        [
-            JAVA,
-            "-XX:TieredStopAtLevel=1",
-            "-XX:+UseSerialGC",
-            "-Xmx256m",
-            "-cp",
-            CLASSPATH,
-            f"org.apache.kafka.tools.{name}",
-            *arguments,
-        ],
-        input=lines,
-        capture_output=True,
-        text=True,
-        timeout=TIMEOUT_S,
-        check=False,
-    )
-    assert done.returncode == 0, f"{name} {arguments}:\n{done.stdout}\n{done.stderr}"
-    return done.stdout
-
-
-def topics(cluster: LocalCluster, *arguments: str) -> str:
-    return tool("TopicCommand", "--bootstrap-server", cluster.bootstrap, *arguments)
 
 
 def consume(cluster: LocalCluster, topic: str, partition: int, count: int) -> list[str]:

@@ -10,10 +10,9 @@ import pytest
 
 import pegel
 from pegel.testing import LocalCluster
-from tests.system.interop.test_java_tools import pytestmark as java_marks
-from tests.system.interop.test_java_tools import tool
+from tests.system.interop.java_tools import tool
 
-pytestmark = java_marks
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process]
 
 NAME = "billing-1"
 

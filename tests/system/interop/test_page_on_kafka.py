@@ -19,9 +19,8 @@ from dev.support.browser import open_page
 from dev.support.kafka_jars import CLASSPATH
 from dev.support.processes import WAIT
 from pegel_bench.kafka import KafkaCluster
-from tests.system.interop.test_java_tools import pytestmark as java_marks
 
-pytestmark = [*java_marks, pytest.mark.long]
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process, pytest.mark.long]
 
 RECORDS = 30
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import subprocess
 import sys
 
@@ -19,3 +20,20 @@ def pegel_command(cluster: LocalCluster, *arguments: str) -> tuple[int, str, str
         check=False,
     )
     return done.returncode, done.stdout, done.stderr
+
+
+async def cluster_command(cluster: LocalCluster, *arguments: str) -> tuple[int, str, str]:
+    process = await asyncio.create_subprocess_exec(
+        sys.executable,
+        "-m",
+        "pegel",
+        "cluster",
+        *arguments,
+        "--bootstrap",
+        cluster.bootstrap,
+        stdout=asyncio.subprocess.PIPE,
+        stderr=asyncio.subprocess.PIPE,
+    )
+    out, err = await process.communicate()
+    assert process.returncode is not None
+    return process.returncode, out.decode(), err.decode()

@@ -15,6 +15,7 @@ from dev.support.load import PATIENCE, ConfluentLoad, Load
 from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
 from pegel_tools.balance.limit import read_limit
+from tests.system.process.command import cluster_command
 
 pytestmark = [pytest.mark.long, pytest.mark.process]
 
@@ -25,23 +26,6 @@ PARTITIONS = 9
 def cluster() -> Iterator[LocalCluster]:
     with LocalCluster(brokers=4, settings=PATIENT) as cluster:
         yield cluster
-
-
-async def command(cluster: LocalCluster, *arguments: str) -> tuple[int, str, str]:
-    process = await asyncio.create_subprocess_exec(
-        sys.executable,
-        "-m",
-        "pegel",
-        "cluster",
-        *arguments,
-        "--bootstrap",
-        cluster.bootstrap,
-        stdout=asyncio.subprocess.PIPE,
-        stderr=asyncio.subprocess.PIPE,
-    )
-    out, err = await process.communicate()
-    assert process.returncode is not None
-    return process.returncode, out.decode(), err.decode()
 
 
 async def shares(client: pegel.AsyncClient, what: str) -> dict[int, int]:
@@ -116,33 +100,33 @@ async def test_a_new_broker_gets_its_share_and_another_is_drained_under_load() -
                 ConfluentLoad(cluster.bootstrap, "librdkafka", PARTITIONS) as librdkafka,
             ):
                 await load.acknowledged(500)
-                code, out, _ = await command(cluster, "balance", "--json")
+                code, out, _ = await cluster_command(cluster, "balance", "--json")
                 planned = json.loads(out)
                 assert code == 0
                 assert all(move["reasons"] for move in planned["moves"])
                 assert (await shares(client, "replicas"))[4] == 0, "a plan changes nothing"
-                code, out, err = await command(cluster, "balance", "--apply")
+                code, out, err = await cluster_command(cluster, "balance", "--apply")
                 assert (code, err) == (0, ""), err
                 for what in ("replicas", "leaders"):
                     found = (await shares(client, what)).values()
                     assert max(found) - min(found) <= 1, what
-                code, out, err = await command(cluster, "balance")
+                code, out, err = await cluster_command(cluster, "balance")
                 assert (code, out, err) == (0, "balanced: nothing to move\n", "")
-                code, _, err = await command(cluster, "remove", "2")
+                code, _, err = await cluster_command(cluster, "remove", "2")
                 assert code == 1
                 assert "pegel cluster drain 2" in err
-                code, out, err = await command(cluster, "drain", "2")
+                code, out, err = await cluster_command(cluster, "drain", "2")
                 assert (code, err) == (0, ""), err
                 assert (await shares(client, "replicas"))[2] == 0
                 assert (await shares(client, "leaders"))[2] == 0
-                code, _, err = await command(cluster, "remove", "2")
+                code, _, err = await cluster_command(cluster, "remove", "2")
                 assert code == 1
                 assert "is running" in err
                 await asyncio.to_thread(cluster.terminate, 2)
                 while "is running" in err:  # until the controller has noticed
-                    code, _, err = await command(cluster, "remove", "2")
+                    code, _, err = await cluster_command(cluster, "remove", "2")
                 assert (code, err) == (0, ""), err
-                code, _, err = await command(cluster, "drain", "3")
+                code, _, err = await cluster_command(cluster, "drain", "3")
                 assert code == 1
                 assert (
                     "has 3 replicas (2 such topics), and only 2 live brokers would be left" in err
@@ -178,29 +162,29 @@ async def test_a_limit_outlives_its_command_and_is_removed_after_the_moves() -> 
                 await asyncio.sleep(0.01)
             moving.kill()
             await moving.wait()
-            code, out, err = await command(cluster, "moves")
+            code, out, err = await cluster_command(cluster, "moves")
             assert (code, err) == (0, "")
             assert "each broker copies at most 100 kB/s" in out
             assert await client.admin.list_reassignments(), "10 MB take longer"
-            code, out, err = await command(cluster, "moves", "--limit", "1GB/s")
+            code, out, err = await cluster_command(cluster, "moves", "--limit", "1GB/s")
             assert (code, err) == (0, ""), out
             while await client.admin.list_reassignments():
                 await asyncio.sleep(0.1)
             while await read_limit(client.admin, 10.0) is not None:
                 await asyncio.sleep(0.1)
-            code, _, err = await command(cluster, "moves", "--limit", "1GB/s")
+            code, _, err = await cluster_command(cluster, "moves", "--limit", "1GB/s")
             assert code == 1
             assert "no replicas are moving" in err
 
 
 async def test_moves_are_shown_and_cancelled(cluster: LocalCluster) -> None:
-    code, out, err = await command(cluster, "moves")
+    code, out, err = await cluster_command(cluster, "moves")
     assert (code, out, err) == (0, "no replicas are moving\n", "")
-    code, out, err = await command(cluster, "moves", "--cancel")
+    code, out, err = await cluster_command(cluster, "moves", "--cancel")
     assert (code, out, err) == (0, "cancelled 0 moves\n", "")
-    code, _, err = await command(cluster, "elect", "nowhere")
+    code, _, err = await cluster_command(cluster, "elect", "nowhere")
     assert code == 1
     assert "nowhere" in err
-    code, out, err = await command(cluster, "elect", "--json")
+    code, out, err = await cluster_command(cluster, "elect", "--json")
     assert (code, err) == (0, ""), err
     assert json.loads(out)["failed"] == []

@@ -13,7 +13,7 @@ from dev.support.world import real_world
 from pegel.testing import LocalCluster
 from pegel_controller.rpc.framing import RpcRefusedError
 from pegel_controller.rpc.hello import ROLE_BROKER, HelloRequest, open_rpc
-from tests.controller.node.test_proof import Owner
+from tests.controller.node.secret_owner import Owner
 
 pytestmark = pytest.mark.process
 

@@ -19,7 +19,7 @@ from dev.support.processes import WAIT, Writer, assert_nothing_lost, create, vie
 from pegel.runtime.free_ports import Ports
 from pegel.testing import LocalCluster
 from pegel_broker.local_cluster.layout import BOTH, load
-from tests.system.process.test_balance import command
+from tests.system.process.command import cluster_command
 
 pytestmark = pytest.mark.process
 
@@ -64,16 +64,18 @@ async def test_a_new_node_is_a_broker_at_once_and_votes_on_request() -> None:
                 await client.admin.create_topic("t", partitions=3, replication=3)
                 async with Load(client, "t", 3) as load:
                     await load.acknowledged(100)
-                    code, out, err = await command(cluster, "quorum", "add", hint.split()[-1])
+                    code, out, err = await cluster_command(
+                        cluster, "quorum", "add", hint.split()[-1]
+                    )
                     assert (code, out, err) == (0, "controller 4 has a vote\n", "")
                     found = await client.admin.describe_quorum()
                     assert sorted(v.node_id for v in found.voters) == [1, 2, 3, 4]
                     assert all(v.log_end_offset > 0 and v.address for v in found.voters)
-                    code, _, err = await command(cluster, "quorum", "remove", "9")
+                    code, _, err = await cluster_command(cluster, "quorum", "remove", "9")
                     assert code == 1
                     assert "voters are 1, 2, 3, 4" in err
                     leader = found.leader_id
-                    code, out, err = await command(cluster, "quorum", "remove", str(leader))
+                    code, out, err = await cluster_command(cluster, "quorum", "remove", str(leader))
                     assert (code, err) == (0, ""), err
                     await load.acknowledged(100)
                     found = await client.admin.describe_quorum()
@@ -96,7 +98,7 @@ def test_a_node_added_as_a_voter_is_listed_until_it_votes(tmp_path: Path) -> Non
         layout.save(cluster.data_dir)
         (cluster.data_dir / "node-2").mkdir()
         (cluster.data_dir / "node-2" / "server.properties").touch()
-        code, out, err = asyncio.run(command(cluster, "quorum"))
+        code, out, err = asyncio.run(cluster_command(cluster, "quorum"))
     address = f"2@127.0.0.1:{layout.nodes[2].controller}"
     assert (code, err) == (0, "")
     assert out.endswith(f"give node 2 its vote with: pegel cluster quorum add {address}\n")
@@ -108,7 +110,7 @@ def test_an_added_arbiter_belongs_to_the_restarted_cluster(tmp_path) -> None:  #
         process = await added(cluster, "--arbiter")
         try:
             hint = await line(process.stderr)
-            code, _, err = await command(cluster, "quorum", "add", hint.split()[-1])
+            code, _, err = await cluster_command(cluster, "quorum", "add", hint.split()[-1])
             assert (code, err) == (0, ""), err
             assert json.loads(await line(process.stdout))["client"] is None
         finally:
@@ -127,19 +129,19 @@ def test_without_a_majority_of_controllers_the_missing_ones_are_reported(tmp_pat
     """The remaining brokers keep old metadata, in which the dead ones count as live."""
 
     async def main(cluster: LocalCluster) -> None:
-        _, out, err = await command(cluster, "describe", "--json")
+        _, out, err = await cluster_command(cluster, "describe", "--json")
         assert (json.loads(out)["may_be_outdated"], err) == (False, "")
         cluster.kill(2)
         cluster.kill(3)
         code = 0
         while not code:  # the leader needs a moment to notice
-            code, _, err = await command(cluster, "quorum")
+            code, _, err = await cluster_command(cluster, "quorum")
         assert re.search(r"controllers 2 \(\S+\) and 3 \(\S+\) do not answer, and 2 of 3", err)
-        code, out, err = await command(cluster, "describe", "--json")
+        code, out, err = await cluster_command(cluster, "describe", "--json")
         assert code == 0
         assert json.loads(out)["may_be_outdated"]
         assert "no active controller, so this may be out of date" in err
-        code, out, _ = await command(cluster, "health", "--json")
+        code, out, _ = await cluster_command(cluster, "health", "--json")
         assert code == 2
         problems = json.loads(out)["problems"]  # more may result from the first
         problem = next(each for each in problems if "no controller leads" in each["text"])
@@ -178,7 +180,7 @@ def test_one_controller_continues_if_the_others_lost_their_disks(tmp_path: Path)
         assert layout is not None
         for node in (2, 3):
             address = f"{node}@127.0.0.1:{layout.nodes[node].controller}"
-            assert (await command(cluster, "quorum", "add", address))[0] == 0
+            assert (await cluster_command(cluster, "quorum", "add", address))[0] == 0
         assert view(cluster, 1)["controller"]["voters"] == [1, 2, 3]
 
     with LocalCluster(brokers=3, data_dir=data_dir) as cluster:

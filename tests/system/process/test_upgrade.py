@@ -13,16 +13,10 @@ import pytest
 
 import pegel
 from dev.support.load import PATIENCE, Load
-from dev.support.node import RawClient
 from dev.support.upgrades import ROOT, Nodes, roll, sources_of
-from pegel.protocol.messages.state_transaction import (
-    StateOperation,
-    StateTransactionRequest,
-    StateTransactionResponse,
-)
-from pegel.protocol.shared_state import OperationKind
 from pegel.runtime.free_ports import Ports
 from pegel_bench.chaos.releases import LATEST, RELEASES
+from tests.system.process.shared_value import share_a_value
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 
@@ -58,17 +52,6 @@ def test_an_upgrade(release: str, tmp_path: Path) -> None:
         nodes = Nodes(tmp_path, stack.enter_context(Ports()))
         stack.callback(nodes.close)
         asyncio.run(main(nodes, sources_of(RELEASES[release], tmp_path / "old")))
-
-
-async def share_a_value(nodes: Nodes) -> None:
-    """Shared state has records of its own, which older releases do not know."""
-    client = RawClient(*await asyncio.open_connection("127.0.0.1", nodes.clients[1]))
-    put = StateOperation(kind=OperationKind.PUT, key="a", value=b"1")
-    request = StateTransactionRequest(success=[put])
-    async with asyncio.timeout(PATIENCE):  # offered soon after the last node was upgraded
-        while (await client.ask(request, 0, StateTransactionResponse)).error_code:
-            await asyncio.sleep(0.1)
-    client.close()
 
 
 @pytest.mark.parametrize("release", RELEASES)

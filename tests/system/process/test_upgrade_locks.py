@@ -17,7 +17,7 @@ from dev.support.upgrades import PACKAGES, ROOT, Nodes, sources_of
 from pegel.protocol.shared_state import LOCKS
 from pegel.runtime.free_ports import Ports
 from pegel_bench.chaos.releases import RELEASES
-from tests.system.process.test_upgrade import share_a_value
+from tests.system.process.shared_value import share_a_value
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 

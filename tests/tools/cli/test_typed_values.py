@@ -8,7 +8,7 @@ from typing import Any
 import click
 import pytest
 
-from tests.tools.cli.test_help import COMMANDS
+from tests.tools.cli.commands import COMMANDS
 
 NO_NUMBER = ("", " ", "x", "1.5", "1e3", "1,000", "10MB", "2d", "0x10", "nan", "inf")
 # By the name of the type: obviously invalid values.

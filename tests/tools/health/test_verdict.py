@@ -18,7 +18,7 @@ from pegel.admin.types import (
 from pegel_tools.health.health import GroupState
 from pegel_tools.health.problem import Health, Problem
 from pegel_tools.health.verdict import ClusterFacts, judge
-from tests.tools.health.test_losses import NOW, cluster, quorum, topic, voter
+from tests.tools.health.descriptions import NOW, cluster, quorum, topic, voter
 
 
 def _judge(*topics: TopicDescription, of: ClusterDescription | None = None, **more: object):

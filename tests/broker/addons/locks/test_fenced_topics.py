@@ -6,31 +6,16 @@ from collections.abc import Sequence
 
 import pytest
 
-from dev.support.node import RawClient, produce, running_node
+from dev.support.node import produce, running_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import PartitionProduceResponse
-from pegel.protocol.messages.state_session import StateSessionRequest, StateSessionResponse
 from pegel.protocol.record_batch.compression import Codec
 from pegel.protocol.record_batch.encode import encode_batch
-from pegel.protocol.shared_state import LOCKS, SessionRequestKind, queue_key
-from tests.broker.addons.locks.test_shared_state import catch_up, opened, put, transact
-
-LOCK = "nightly"
-
-
-async def enter(client: RawClient, lock: str = LOCK) -> tuple[int, int]:
-    """Join the queue of the lock: the session, and its token once it is the owner."""
-    session_id = await opened(client, ttl_ms=600_000)
-    response = await transact(client, put(queue_key(LOCKS, lock, session_id), b"", session_id))
-    assert response.error_code == 0, response.error_message
-    await catch_up(client)
-    return session_id, response.revision
-
-
-async def leave(client: RawClient, session_id: int) -> None:
-    request = StateSessionRequest(kind=SessionRequestKind.CLOSE, session_id=session_id)
-    assert (await client.ask(request, 0, StateSessionResponse)).error_code == 0
-    await catch_up(client)
+from tests.broker.addons.locks.state_requests import (
+    LOCK,
+    enter,
+    leave,
+)
 
 
 def fenced(

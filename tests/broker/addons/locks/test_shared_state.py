@@ -10,7 +10,6 @@ import pytest
 
 from dev.support.node import RawClient, running_node
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages import state_session as s
 from pegel.protocol.messages import state_transaction as t
 from pegel.protocol.messages import watch_state as w
 from pegel.protocol.messages.update_features import (
@@ -31,17 +30,8 @@ from pegel.protocol.shared_state import (
     queue_prefix,
 )
 from pegel.security.acl.rules import Operation, Resource, Right
-from tests.broker.handlers.test_rights import RIGHTS, allow, connected
-
-
-def put(key: str, value: bytes = b"", session_id: int = 0, **more: Any) -> t.StateOperation:
-    return t.StateOperation(
-        kind=OperationKind.PUT, key=key, value=value, session_id=session_id, **more
-    )
-
-
-def get(key: str, **more: Any) -> t.StateOperation:
-    return t.StateOperation(kind=OperationKind.GET, key=key, **more)
+from tests.broker.addons.locks.state_requests import catch_up, get, opened, put, session, transact
+from tests.broker.handlers.rights import RIGHTS, allow, connected
 
 
 def delete(key: str, **more: Any) -> t.StateOperation:
@@ -54,26 +44,6 @@ def missing(key: str) -> t.StateComparison:
     )
 
 
-async def transact(
-    client: RawClient,
-    *success: t.StateOperation,
-    compares: list[t.StateComparison] | None = None,
-    **more: Any,
-) -> t.StateTransactionResponse:
-    request = t.StateTransactionRequest(compares=compares or [], success=[*success], **more)
-    return await client.ask(request, 0, t.StateTransactionResponse)
-
-
-async def session(client: RawClient, kind: int, **more: Any) -> s.StateSessionResponse:
-    return await client.ask(s.StateSessionRequest(kind=kind, **more), 0, s.StateSessionResponse)
-
-
-async def opened(client: RawClient, ttl_ms: int = 10_000, name: str = "host-1") -> int:
-    response = await session(client, SessionRequestKind.OPEN, ttl_ms=ttl_ms, name=name)
-    assert response.error_code == 0, response.error_message
-    return response.session_id
-
-
 async def watch(
     client: RawClient, from_revision: int, *ranges: w.StateRange, max_wait_ms: int = 20_000
 ) -> w.WatchStateResponse:
@@ -81,11 +51,6 @@ async def watch(
         ranges=[*ranges], from_revision=from_revision, max_wait_ms=max_wait_ms
     )
     return await client.ask(request, 0, w.WatchStateResponse)
-
-
-async def catch_up(client: RawClient) -> None:
-    """A broker may confirm a change before its own copy has it; a read waits for that."""
-    assert (await transact(client, get("any"))).error_code == 0
 
 
 async def test_a_lock_goes_from_one_session_to_the_next() -> None:

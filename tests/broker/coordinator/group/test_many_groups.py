@@ -16,7 +16,7 @@ from pegel_broker.coordinator.group.records import GroupMetadataValue, group_rec
 from pegel_broker.coordinator.group.shard import GroupShard
 from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime
-from tests.broker.coordinator.runtime.test_runtime import FakeLog, LoopClock
+from tests.broker.coordinator.runtime.harness import FakeLog, LoopClock
 
 STEP = 10
 

@@ -9,7 +9,7 @@ import pytest
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.runtime import standby
-from tests.broker.coordinator.runtime.test_runtime import (
+from tests.broker.coordinator.runtime.harness import (
     PARTITION,
     FakeLog,
     Runtime,

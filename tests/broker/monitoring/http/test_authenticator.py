@@ -2,41 +2,20 @@
 
 from __future__ import annotations
 
-import asyncio
 import base64
 import ssl
-import urllib.error
-import urllib.request
 from pathlib import Path
 
 import pytest
 
 import pegel
 from dev.support.certificates import ALICE, AUTHORITY, NODE, STRANGER
-from dev.support.node import NodeUnderTest, running_node
+from dev.support.node import running_node
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.node.errors import NodeError
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 from pegel_controller.rpc.credential_messages import AlterCredentialsRequest, CredentialChange
-
-
-async def status(
-    node: NodeUnderTest, path: str, authorization: str = "", context: ssl.SSLContext | None = None
-) -> int:
-    host, port = node.node.addresses.http or ("", 0)
-    protocol = "http" if context is None else "https"
-    headers = {"Authorization": authorization} if authorization else {}
-    request = urllib.request.Request(f"{protocol}://{host}:{port}{path}", headers=headers)
-
-    def ask() -> int:
-        try:
-            with urllib.request.urlopen(request, context=context) as answer:
-                return int(answer.status)
-        except urllib.error.HTTPError as error:
-            error.close()
-            return error.code
-
-    return await asyncio.to_thread(ask)
+from tests.broker.monitoring.http.page_requests import status
 
 
 def basic(text: str) -> str:

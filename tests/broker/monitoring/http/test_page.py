@@ -17,27 +17,7 @@ from dev.support.node import NodeUnderTest, produce, records, running_node
 from pegel_broker.node.http_part import HttpPart
 from pegel_controller.metadata import MetadataImage
 from pegel_tools.addons.page import live
-
-OWN = "x-pegel-page: 1\r\ncontent-type: application/json\r\n"
-
-
-async def ask(
-    node: NodeUnderTest, path: str, headers: str = "", body: bytes | None = None
-) -> tuple[str, bytes]:
-    """Headers and body of one response."""
-    assert node.node.addresses.http is not None
-    reader, writer = await asyncio.open_connection(*node.node.addresses.http)
-    method = "GET" if body is None else "POST"
-    length = "" if body is None else f"content-length: {len(body)}\r\n"
-    host = "" if "host:" in headers else "host: localhost\r\n"
-    writer.write(
-        f"{method} {path} HTTP/1.1\r\n{host}{headers}{length}connection: close\r\n\r\n".encode()
-        + (body or b"")
-    )
-    async with asyncio.timeout(120):
-        head, _, rest = (await reader.read()).partition(b"\r\n\r\n")
-    writer.close()
-    return head.decode(), rest
+from tests.broker.monitoring.http.page_requests import OWN, ask
 
 
 class Watcher:

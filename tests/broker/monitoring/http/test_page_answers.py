@@ -7,7 +7,6 @@ import json
 from base64 import b64encode
 from pathlib import Path
 from typing import Any
-from urllib.parse import urlencode
 from uuid import UUID
 
 import pytest
@@ -23,14 +22,9 @@ from pegel.runtime.network import RealNetwork
 from pegel_broker.config.node_config import ListenerConfig
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 from pegel_tools.addons.page.serve import new_page_server
-from tests.broker.addons.locks.test_fenced_topics import enter
-from tests.broker.monitoring.http.test_page import OWN, ask
+from tests.broker.addons.locks.state_requests import enter
+from tests.broker.monitoring.http.page_requests import OWN, ask, get
 from tests.client.addons.schemas.written import ADDRESS, avro
-
-
-async def get(node: NodeUnderTest, what: str, headers: str = "", **about: object) -> Any:
-    _, body = await ask(node, f"/page/api/{what}?{urlencode(about)}", headers)
-    return json.loads(body)
 
 
 async def post(node: NodeUnderTest, what: str, **about: object) -> Any:

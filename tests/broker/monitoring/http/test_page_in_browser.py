@@ -12,7 +12,7 @@ from dev.support.browser import open_page
 from dev.support.node import produce, records, running_node
 from pegel.admin.types import LogDir
 from pegel_tools.health.verdict import ClusterFacts, judge, verdict_document
-from tests.tools.health.test_losses import cluster, topic
+from tests.tools.health.descriptions import cluster, topic
 
 if TYPE_CHECKING:
     from playwright.async_api import Route

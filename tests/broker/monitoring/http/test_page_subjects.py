@@ -13,7 +13,7 @@ from dev.support.node import running_node
 from dev.support.schema_registry import SchemaRegistry, schema_registry
 from pegel import AsyncClient, Plain
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
-from tests.broker.monitoring.http.test_page_answers import get
+from tests.broker.monitoring.http.page_requests import get
 
 ID = {"name": "id", "type": "long"}
 NOTE = {"name": "note", "type": "string", "default": "<b>none</b>"}

@@ -11,7 +11,7 @@ from grafana.document import document
 from pegel_broker.local_cluster import layout
 from pegel_broker.monitoring.metrics import declared as d
 from pegel_broker.node.server_command import server
-from tests.broker.local_cluster.test_layout import Anywhere
+from tests.broker.local_cluster.fake_ports import Anywhere
 
 ROOT = Path(__file__).resolve().parents[4]
 

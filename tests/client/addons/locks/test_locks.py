@@ -13,7 +13,6 @@ from dev.support.waiting import until
 from pegel import (
     AsyncClient,
     BrokerError,
-    ClientOptions,
     ClosedError,
     LockError,
     LockLostError,
@@ -21,9 +20,8 @@ from pegel import (
 )
 from pegel.addons.locks import session_clock
 from pegel.addons.locks.election import Leader
-from pegel.protocol.messages.state_session import StateSessionRequest, StateSessionResponse
-from pegel.protocol.shared_state import SessionRequestKind
 from pegel_controller.addons.locks.shared_state import state_of
+from tests.client.addons.locks.clients import connect, end_sessions
 from tests.client.sync.served import in_thread
 
 
@@ -33,25 +31,9 @@ def _early_renewals(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(session_clock, "_RENEWED_AFTER", 1 / 200)
 
 
-def connect(node: NodeUnderTest, **options: object) -> AsyncClient:
-    address = node.node.addresses.client
-    assert address is not None
-    chosen = ClientOptions(topic_grace=30, **options)  # type: ignore[arg-type]
-    return AsyncClient([f"{address[0]}:{address[1]}"], options=chosen)
-
-
 def keys(node: NodeUnderTest) -> list[str]:
     assert node.node.broker is not None
     return [key for key, _ in state_of(node.node.broker.image).entries.items()]
-
-
-async def end_sessions(node: NodeUnderTest) -> None:
-    """What ``pegel locks end`` does, for everybody."""
-    raw = await node.connect()
-    request = StateSessionRequest(kind=SessionRequestKind.LIST)
-    for one in (await raw.ask(request, 0, StateSessionResponse)).sessions:
-        close = StateSessionRequest(kind=SessionRequestKind.CLOSE, session_id=one.session_id)
-        assert (await raw.ask(close, 0, StateSessionResponse)).error_code == 0
 
 
 async def test_clients_take_turns_in_order_with_growing_tokens() -> None:

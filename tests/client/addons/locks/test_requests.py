@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import AsyncGenerator
-from contextlib import asynccontextmanager
 from types import SimpleNamespace
 
 import pytest
@@ -13,16 +11,14 @@ import pytest
 from dev.support.fake_broker import FakeCluster, Fault
 from pegel.addons.locks.places import Kind, leave, members
 from pegel.addons.locks.requests import StateRequests
-from pegel.cluster.cluster import Cluster
-from pegel.config import ClientOptions, parse_bootstrap
-from pegel.protocol.api_keys import APIS, ApiKey
+from pegel.config import ClientOptions
+from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.state_transaction import (
     StateTransactionRequest,
     StateTransactionResponse,
 )
-from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
+from tests.client.addons.locks.clients import three_brokers
 
 
 @pytest.mark.parametrize(
@@ -48,29 +44,6 @@ async def test_a_change_keeps_its_id_when_it_was_refused_for_now(refused: ErrorC
     await StateRequests(cluster).transact(StateTransactionRequest(), "x")  # type: ignore[arg-type]
     assert len(ids) == 3
     assert len({*ids}) == 1
-
-
-@asynccontextmanager
-async def three_brokers(
-    seed: int = 0, versions: dict[ApiKey, int] | None = None
-) -> AsyncGenerator[tuple[FakeCluster, Cluster], None]:
-    """Brokers that answer changes of shared state, and a client that knows all of them."""
-    async with FakeCluster(brokers=3) as brokers:
-        api = ApiKey.STATE_TRANSACTION
-        brokers.versions.update({api: APIS[api].max_version, **(versions or {})})
-        brokers.script(api, *[StateTransactionResponse()] * 10)
-        cluster = Cluster(
-            parse_bootstrap(brokers.bootstrap),
-            network=RealNetwork(),
-            clock=RealClock(),
-            rng=random.Random(seed),
-            options=ClientOptions(),
-        )
-        try:
-            await cluster.metadata.refresh()
-            yield brokers, cluster
-        finally:
-            await cluster.close()
 
 
 def test_requests_stay_with_one_broker() -> None:

@@ -11,7 +11,7 @@ from dev.support.node import running_node
 from dev.support.waiting import until
 from pegel import BrokerError, LockLostError, RecordTooLargeError
 from pegel.addons.locks.entries import StateChange
-from tests.client.addons.locks.test_locks import connect, end_sessions
+from tests.client.addons.locks.clients import connect, end_sessions
 
 
 async def test_values_are_read_written_and_deleted() -> None:

@@ -25,7 +25,7 @@ from pegel.protocol.messages.watch_state import (
     WatchStateRequest,
     WatchStateResponse,
 )
-from tests.client.addons.locks.test_requests import three_brokers
+from tests.client.addons.locks.clients import three_brokers
 
 API = ApiKey.WATCH_STATE
 STATE_APIS = {API: APIS[API].max_version, ApiKey.STATE_TRANSACTION: 0}

@@ -13,7 +13,7 @@ import pytest
 
 import pegel
 from dev.support.fake_broker import FakeCluster
-from tests.client.addons.queues.test_queue import ACCEPT, REJECT, RELEASE, FakeShares
+from tests.client.addons.queues.fake_shares import ACCEPT, REJECT, RELEASE, FakeShares
 
 Program = Callable[[Any], Any]
 ENDINGS: list[tuple[Program, int]] = []

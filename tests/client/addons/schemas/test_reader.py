@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 import sys
 from base64 import b64encode
@@ -25,6 +24,7 @@ from pegel.addons.schemas.protobuf_builtin import builtin_file
 from pegel.addons.schemas.reader import Reading, Schemas
 from pegel.addons.schemas.registry import Registry
 from pegel.runtime.clock import RealClock
+from tests.client.addons.schemas.reading import read, read_framed
 from tests.client.addons.schemas.written import (
     ADDRESS,
     ORDER,
@@ -41,16 +41,6 @@ TEXT = {"type": "string"}
 def registry() -> Iterator[SchemaRegistry]:
     with schema_registry() as found:
         yield found
-
-
-def read(registry: SchemaRegistry, *data: bytes, user_info: str = "") -> list[Reading]:
-    schemas = Schemas(Registry(registry.url, user_info), RealClock())
-    return read_framed(schemas, *map(framed, data))
-
-
-def read_framed(schemas: Schemas, *data: Framed | None) -> list[Reading]:
-    found = asyncio.run(schemas.read(data))
-    return [found[each] for each in data if each is not None]
 
 
 def test_avro_with_a_reference_and_logical_types(registry: SchemaRegistry) -> None:

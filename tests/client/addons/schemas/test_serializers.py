@@ -28,7 +28,7 @@ from pegel.addons.queues.calls.handler import Handler
 from pegel.addons.queues.calls.in_process import InProcess
 from pegel.addons.queues.job import Job
 from pegel.addons.schemas.framing import message_place, place_bytes
-from tests.client.addons.schemas.test_reader import read
+from tests.client.addons.schemas.reading import read
 from tests.client.addons.schemas.written import (
     ADDRESS,
     ORDER,

@@ -28,8 +28,8 @@ from pegel_controller.metadata.records import FeatureRecord, MissingAddOnError
 from pegel_controller.node.node import ControllerNode
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.rpc.feature_messages import FeatureUpdate, UpdateFeaturesRequest
-from tests.controller.addons.locks.test_requests import FEATURES, PUT, offered
-from tests.controller.node.test_node import Cluster, running_cluster
+from tests.controller.addons.locks.shared_state import FEATURES, PUT, offered
+from tests.controller.node.cluster import Cluster, running_cluster
 
 # Written by the release 7e0b35a9: the feature, two sessions, three keys, the end of one session.
 ENTRIES = [

@@ -15,8 +15,8 @@ from pegel_controller.addons.locks.messages import ConfirmStateRequest, RenewSta
 from pegel_controller.addons.locks.pacing import ELECTION_PAUSE, WAIT_MAX, StatePacing
 from pegel_controller.addons.locks.shared_state import state_of
 from pegel_controller.node import broker_probes
-from tests.controller.addons.locks.test_requests import PUT, offered
-from tests.controller.node.test_node import running_cluster
+from tests.controller.addons.locks.shared_state import PUT, offered
+from tests.controller.node.cluster import running_cluster
 
 
 class Paced:

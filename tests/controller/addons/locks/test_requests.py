@@ -11,7 +11,7 @@ from unittest.mock import patch
 from dev.support.node import free_port
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.shared_state import LOCKS, OperationKind, queue_key
+from pegel.protocol.shared_state import OperationKind
 from pegel_controller.addons.locks import requests as state_requests
 from pegel_controller.addons.locks.messages import (
     ChangeStateRequest,
@@ -24,7 +24,6 @@ from pegel_controller.addons.locks.shared_state import state_of
 from pegel_controller.addons.locks.transaction import StateOperation
 from pegel_controller.control.options import ControllerResult
 from pegel_controller.metadata.extension import SHARED_STATE
-from pegel_controller.metadata.features import level_of
 from pegel_controller.metadata.image import RESOURCE_TOPIC
 from pegel_controller.metadata.records import (
     ConfigRecord,
@@ -35,19 +34,8 @@ from pegel_controller.node.node import ControllerNode
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.feature_messages import FeatureUpdate, UpdateFeaturesRequest
 from pegel_controller.rpc.hello import ROLE_CONTROLLER, HelloRequest
-from tests.controller.node.test_node import Cluster, FakeBroker, running_cluster
-
-KEY = queue_key(LOCKS, "a", 1)
-PUT = ChangeStateRequest((), (StateOperation(OperationKind.PUT, KEY, value=b"v"),), ())
-FEATURES = ((SHARED_STATE, 1),)
-
-
-async def offered(cluster: Cluster) -> tuple[ControllerNode, FakeBroker]:
-    """The active controller, when a broker uses shared state."""
-    broker = await cluster.broker(7, features=FEATURES)
-    node = await cluster.active()
-    await until(lambda: level_of(node.image, SHARED_STATE) > 0, "every controller was heard of")
-    return node, broker
+from tests.controller.addons.locks.shared_state import FEATURES, KEY, PUT, offered
+from tests.controller.node.cluster import running_cluster
 
 
 async def test_what_a_controller_supports_is_known_from_before_it_joined(tmp_path: Path) -> None:

@@ -17,8 +17,7 @@ from pegel_tools.addons.backups.format import ValueBackup
 from pegel_tools.addons.backups.restore import restore
 from pegel_tools.addons.backups.shared_state import restore_values, values_of
 from pegel_tools.addons.backups.stores import DirectoryStore
-from tests.tools.addons.backups.cluster import new_cluster
-from tests.tools.addons.backups.test_restore import TIMEOUT, back_up
+from tests.tools.addons.backups.cluster import TIMEOUT, back_up, new_cluster
 
 
 async def put(client: pegel.AsyncClient, values: dict[str, bytes], session_id: int = 0) -> None:

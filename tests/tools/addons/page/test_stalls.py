@@ -9,7 +9,7 @@ from pegel.types import CommittedOffset
 from pegel_tools.addons.page.stalls import Majority, Rebalances, Replication
 from pegel_tools.addons.page.view import BrokerSeen, Row, View
 from pegel_tools.health.health import GroupState
-from tests.tools.health.test_losses import NOW, quorum, voter
+from tests.tools.health.descriptions import NOW, quorum, voter
 
 
 def _view(high_watermark: int, *ends: int, isr: tuple[int, ...] = (1, 2, 3)) -> View:

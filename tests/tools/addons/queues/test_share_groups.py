@@ -11,7 +11,7 @@ import pytest
 import pegel
 from dev.support.node import running_node
 from pegel.admin.types import ConfigResourceType
-from tests.broker.handlers.test_share_offsets import beat, coordinator
+from tests.broker.handlers.share_group_requests import beat, coordinator
 from tests.client.addons.queues.real_queue import real_queue
 from tests.tools.cli.harness import pegel as command
 

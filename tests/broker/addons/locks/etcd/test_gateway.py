@@ -23,7 +23,7 @@ from pegel_broker.addons.locks.etcd import queue
 from pegel_broker.addons.locks.etcd.caller import Caller
 from pegel_broker.addons.locks.etcd.errors import Code, EtcdError
 from pegel_broker.addons.locks.etcd.writing import written
-from tests.broker.network.test_quotas import limit
+from tests.broker.network.quota_requests import limit
 
 
 def b64(text: str) -> str:

@@ -15,7 +15,7 @@ from dev.campaigns.schema_changes import avro_changes, json_changes
 from pegel_tools.addons.registry.formats import protoc
 from pegel_tools.addons.registry.formats.limits import InvalidSchemaError
 from pegel_tools.addons.registry.formats.schemas import incompatibilities, parse
-from tests.tools.addons.registry.formats.test_protobuf import EVERYTHING
+from tests.tools.addons.registry.formats.protobuf_files import EVERYTHING
 
 SEEDS = 200
 JUNK = (None, True, -1, 1.5, 1e308, "", "#", "a.", "int", "http://[", [], [[]], [1], {}, {"a": []})
