@@ -2,25 +2,24 @@
 
 from __future__ import annotations
 
+import importlib
 import re
+from pathlib import Path
 
 import pytest
 
 from pegel_deploy import plan
-from tests.grafana.runbook import (  # noqa: F401 (they say what they try)
-    test_backups,
-    test_brokers,
-    test_certificates,
-    test_clients,
-    test_controllers,
-    test_damage,
-    test_disks,
-    test_mirror,
-    test_replicas,
-)
 from tests.grafana.runbook.text import RUNBOOK, head, panel_queries, sections
 from tests.grafana.runbook.trial import untried
 from tests.grafana.tools import ROOT
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _all_trials() -> None:
+    """Trials are registered when their file is imported, and pytest may have collected only this
+    one."""
+    for path in sorted(Path(__file__).parent.glob("test_*.py")):
+        importlib.import_module(f"tests.grafana.runbook.{path.stem}")
 
 
 def test_every_alert_has_a_trial_that_runs_its_whole_section() -> None:
