@@ -152,7 +152,7 @@ def test_a_partition_without_acknowledgements_is_one_gap() -> None:
     assert gaps(load, 6.0) == [Gap(0, 2.0, 10.0)]
 
 
-def test_elections_are_found_after_any_number_of_broker_events() -> None:
+async def test_elections_are_found_after_any_number_of_broker_events() -> None:
     """The controller's history after a long campaign."""
     partition = {"topic": "t", "partition": 0, "kind": PARTITION_CHANGED, "old_leader": 1}
     events = [
@@ -169,9 +169,9 @@ def test_elections_are_found_after_any_number_of_broker_events() -> None:
         return SimpleNamespace(events=found, last=last)
 
     admin: Any = SimpleNamespace(events=page)
-    assert asyncio.run(elections(admin, "t", 0)) == ([Election(4.0, 0, 1, 2, "killed")], 1_503)
+    assert await elections(admin, "t", 0) == ([Election(4.0, 0, 1, 2, "killed")], 1_503)
     asked.clear()
-    assert asyncio.run(elections(admin, "t", 1_503)) == ([], 1_503)
+    assert await elections(admin, "t", 1_503) == ([], 1_503)
     assert asked == [1_503], "the next round does not begin with the first event"
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from itertools import chain, repeat
 from typing import Any
 
@@ -17,9 +16,9 @@ class _Network:
         raise next(self._errors)
 
 
-def test_only_a_refused_connection_proves_that_a_process_is_dead() -> None:
+async def test_only_a_refused_connection_proves_that_a_process_is_dead() -> None:
     for error in (ConnectionRefusedError(), ConnectionResetError(), TimeoutError(), OSError()):
-        gone = asyncio.run(process_is_gone(_Network(error), "h", 1))  # type: ignore[arg-type]
+        gone = await process_is_gone(_Network(error), "h", 1)  # type: ignore[arg-type]
         assert gone is isinstance(error, ConnectionRefusedError), error
 
 

@@ -31,19 +31,16 @@ async def test_the_shortest_load_goes_first_and_alone():
 
 
 @pytest.mark.parametrize("has_its_turn", [False, True])
-def test_a_coordinator_that_is_unloaded_does_not_hold_up_the_others(has_its_turn):
-    async def main():
-        order, log = LoadOrder(), []
-        async with order.turn(5):
-            unloaded, other = await waiting_behind_a_turn(order, [1, 2], log)
-            if not has_its_turn:
-                unloaded.cancel()
-        unloaded.cancel()
-        await other
-        async with order.turn(7):
-            return log
-
-    assert asyncio.run(main()) == [("begins", 2), ("ends", 2)]
+async def test_a_coordinator_that_is_unloaded_does_not_hold_up_the_others(has_its_turn):
+    order, log = LoadOrder(), []
+    async with order.turn(5):
+        unloaded, other = await waiting_behind_a_turn(order, [1, 2], log)
+        if not has_its_turn:
+            unloaded.cancel()
+    unloaded.cancel()
+    await other
+    async with order.turn(7):
+        assert log == [("begins", 2), ("ends", 2)]
 
 
 async def test_other_work_gets_a_turn_even_if_a_chunk_has_less_than_a_slice():

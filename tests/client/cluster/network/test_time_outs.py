@@ -90,17 +90,14 @@ async def test_a_call_times_out_while_the_broker_it_needs_is_unreachable(call: C
                     await call(client, 0.5)
 
 
-def test_a_call_times_out_if_brokers_do_not_respond() -> None:
-    async def body(call: Call) -> None:
+async def test_a_call_times_out_if_brokers_do_not_respond() -> None:
+    for name in ("send", "send_many", "wait_for_assignment", "committed"):
         async with FakeCluster() as fake:
             fake.script(ApiKey.METADATA, *[Fault.SILENCE] * 20)
             async with AsyncClient(fake.bootstrap, options=_OPTIONS) as client:
                 async with asyncio.timeout(_PATIENCE):
                     with pytest.raises(ConnectionFailedError, match=r"answered within 0\.2 s"):
-                        await call(client, 0.2)
-
-    for name in ("send", "send_many", "wait_for_assignment", "committed"):
-        asyncio.run(body(CALLS[name]))
+                        await CALLS[name](client, 0.2)
 
 
 async def test_a_batch_that_takes_longer_than_the_timeout_is_no_error() -> None:

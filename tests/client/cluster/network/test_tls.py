@@ -46,11 +46,11 @@ async def _send(cluster: FakeCluster, tls: Chosen) -> None:
     assert cluster.topics["t"].partitions[0].values() == [b"a value"]
 
 
-def test_records_are_produced_over_tls() -> None:
-    asyncio.run(_send(_cluster(), AUTHORITY))
+async def test_records_are_produced_over_tls() -> None:
+    await _send(_cluster(), AUTHORITY)
     who = pegel.Tls(ca=Path(AUTHORITY).read_text(), certificate=ALICE)
-    asyncio.run(_send(_cluster(clients=AUTHORITY), who))
-    asyncio.run(_send(_cluster(STRANGER), pegel.Tls(ca=STRANGER)))  # itself, not a CA
+    await _send(_cluster(clients=AUTHORITY), who)
+    await _send(_cluster(STRANGER), pegel.Tls(ca=STRANGER))  # itself, not a CA
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from types import SimpleNamespace
 from typing import Any
 
@@ -33,8 +32,8 @@ def cluster(*able: bool) -> Any:
     )
 
 
-def test_offsets_are_kept_only_if_every_broker_supports_it() -> None:
-    assert asyncio.run(keep_offsets(cluster(True, True), 1))
-    assert not asyncio.run(keep_offsets(cluster(False, False), 1))
+async def test_offsets_are_kept_only_if_every_broker_supports_it() -> None:
+    assert await keep_offsets(cluster(True, True), 1)
+    assert not await keep_offsets(cluster(False, False), 1)
     with pytest.raises(BackupError, match="1 runs an older release"):
-        asyncio.run(keep_offsets(cluster(True, False), 1))
+        await keep_offsets(cluster(True, False), 1)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from types import SimpleNamespace
 from typing import Any, cast
 from uuid import UUID
@@ -65,10 +64,10 @@ async def test_what_it_tells_is_shown_from_the_first_look_on() -> None:
     assert (lost.log_start, lost.high_watermark, lost.ends) == (-1, -1, (-1, -1))
 
 
-def test_the_controller_is_whom_brokers_name_only_where_that_is_right() -> None:
+async def test_the_controller_is_whom_brokers_name_only_where_that_is_right() -> None:
     for answer, shown in ((UnsupportedVersionError("ZooKeeper"), 3), (PegelError("denied"), -1)):
         look = ClusterPoller(cast(AsyncClient, _Kafka(answer)))
-        asyncio.run(look.at_cluster())
+        await look.at_cluster()
         assert look.view.controller == shown
 
 
