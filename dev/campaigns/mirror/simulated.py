@@ -12,6 +12,7 @@ import pegel
 from dev.simulation.cluster.kernel import Scheduler, SimLoop, Trace, bury
 from dev.simulation.cluster.machine import Machine, NodeMachine
 from dev.simulation.cluster.network import Network
+from dev.support.waiting import until
 from pegel.batches import BatchProducer
 from pegel.types import TopicPartition
 from pegel_broker.config.node_config import NodeConfig
@@ -37,13 +38,13 @@ _SETTINGS = {
 }
 
 
-async def until(condition: Callable[[], Awaitable[object]], within: float = 60.0) -> None:
-    async with asyncio.timeout(within):
-        while True:
-            with suppress(pegel.ConnectionFailedError):  # a node is starting
-                if await condition():
-                    return
-            await asyncio.sleep(0.25)
+async def _ask_until(condition: Callable[[], Awaitable[bool]]) -> None:
+    async def holds() -> bool:
+        with suppress(pegel.ConnectionFailedError):  # a node is starting
+            return await condition()
+        return False
+
+    await until(holds, condition.__name__, within=60.0, pause=0.25)
 
 
 class Site:
@@ -82,7 +83,7 @@ class Site:
         async def is_ready() -> bool:
             return (node := self.nodes[1].node) is not None and node.ready.is_set()
 
-        await until(is_ready)
+        await _ask_until(is_ready)
         async with self.client() as client:
 
             async def is_led() -> bool:
@@ -91,7 +92,7 @@ class Site:
                 count = len((await client._cluster.metadata.fetch([], timeout=60)).brokers)
                 return count == brokers and all(p.leader >= 0 for t in topics for p in t.partitions)
 
-            await until(is_led)
+            await _ask_until(is_led)
             await asyncio.sleep(1)
 
     async def elect_uncleanly(self, topic: str, meanwhile: Callable[[], Awaitable[None]]) -> None:
@@ -109,7 +110,7 @@ class Site:
                     return not await client.admin.list_reassignments()
 
                 await client.admin.alter_reassignments({tp: replicas})
-                await until(is_done)
+                await _ask_until(is_done)
 
             await place([2, 3])
             follower.kill()
@@ -123,7 +124,7 @@ class Site:
                 await client.admin.elect_leaders([tp], unclean=True)
                 return (await client.admin.describe_topic(topic)).partitions[0].leader == 3
 
-            await until(is_elected)
+            await _ask_until(is_elected)
             await place([1])
         follower.kill()
         await self.until_led()
