@@ -1,8 +1,8 @@
 """Every replica on this broker: produce, fetch, metadata updates and the leader lease.
 
 ``ReplicaManager`` creates the components and passes each one its collaborators through the
-constructor. What they share comes first: the hosted replicas (``LocalReplicas``), the lease, the
-metadata cache and the purgatory.
+constructor. The shared components are created first: the hosted replicas (``LocalReplicas``), the
+lease, the metadata cache and the purgatory.
 """
 
 from __future__ import annotations
@@ -193,7 +193,7 @@ class ReplicaManager:
         return self._partitions.sorted()
 
     def unsorted(self) -> list[LocalReplica]:
-        """An atomic snapshot of the hosted replicas, for readers on other threads."""
+        """Return an atomic snapshot of the hosted replicas, which other threads may read."""
         return self._partitions.unsorted()
 
     def missing_replica_error(self, topic: str, partition: int) -> ErrorCode:
@@ -220,7 +220,7 @@ class ReplicaManager:
         self._without_lease.begin_asking()
 
     def resign(self) -> None:
-        """Accept no writes until the next lease: this broker was fenced."""
+        """Accept no writes until the next lease, because this broker was fenced."""
         self._lease.resign()
         self._without_lease.stop_asking(has_lease=False)
 
@@ -277,7 +277,10 @@ class ReplicaManager:
         return self._appender.accepts_writes(replica, self.clock.monotonic())
 
     def may_serve(self, replica: LocalReplica) -> bool:
-        """Whether this leader may serve requests; without a lease they need a ``confirmation``."""
+        """Whether this leader may serve requests.
+
+        If the lease has expired, each response also needs a successful ``confirmation``.
+        """
         has_lease = self._lease.may_write(replica.core.state, self.clock.monotonic())
         return has_lease or self._without_lease.may_go_on(replica)
 
@@ -317,11 +320,11 @@ class ReplicaManager:
 
     @property
     def held_up_by(self) -> Mapping[int, float]:
-        """Seconds for which each slow broker has recently held up writes here; for any thread."""
+        """Seconds by which each slow broker has recently delayed writes. Safe on any thread."""
         return self._pace.held_up_by
 
     def on_slow_brokers(self, slow: Iterable[SlowBroker]) -> None:
-        """Take note of the brokers that are slow for any leader, as the controller reports them."""
+        """Record the controller's list of the brokers that any leader has found slow."""
         self._pace.on_reported(dict(slow))
 
     def _on_found_slow(self) -> None:
@@ -356,7 +359,7 @@ class ReplicaManager:
             self._fetchers.close_idle()
 
     def apply_extension(self, image: MetadataImage) -> None:
-        """Like ``apply``, if only an add-on's state has changed: ``append_check`` may need it."""
+        """Apply metadata in which only an add-on's state has changed, for ``append_check``."""
         self._metadata.image = image
 
     # -- requests
@@ -416,9 +419,7 @@ class ReplicaManager:
     def fetch(
         self, plan: FetchPlan, respond: Callable[[list[PartitionFetchResult]], T]
     ) -> T | asyncio.Future[T]:
-        """Read the plan's items and return ``respond(results)``; a future if the fetch
-        has to wait.
-        """
+        """Read the plan's items and return ``respond(results)``, or a future if the fetch waits."""
         if plan.replica_id >= 0 and self.follower_fetches.knows(plan.replica_id):
             self.follower_fetches.on_heard(plan.replica_id)
         return consumer_fetch.fetch(self._source, self.purgatory, plan, respond)

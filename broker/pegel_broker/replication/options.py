@@ -25,5 +25,6 @@ class ReplicationOptions:
     fetch_wait_max_ms: int = 2000
     fetch_max_bytes: int = 4 * 1024 * 1024
     fetch_response_max_bytes: int = 10 * 1024 * 1024
-    answer_max_bytes: int = 55 * 1024 * 1024  # per fetch response of this broker
+    # The most bytes in one fetch response of this broker.
+    answer_max_bytes: int = 55 * 1024 * 1024
     static_configs: Mapping[str, str] = field(default_factory=dict)

@@ -57,9 +57,9 @@ class PromptFuture(asyncio.Future[Any]):
         return super().cancel(msg)
 
     def set_from(self, build: Callable[[T], object], found: T | asyncio.Future[T]) -> None:
-        """Complete with ``build(found)``; if ``found`` is a future, once that has its result.
+        """Complete this future with ``build(found)``, waiting first if ``found`` is a future.
 
-        An error fails this request, not the code that happened to complete it.
+        An error in ``build`` is set on this future instead of being raised to the caller.
         """
         if isinstance(found, asyncio.Future) and not found.done():
             found.add_done_callback(partial(self.set_from, build))
@@ -91,7 +91,9 @@ class Purgatory:
         self._sequence = 0
         self._finished = 0
         self._timer: asyncio.TimerHandle | None = None
-        self._timer_at = float("inf")  # not every uvloop handle can tell its time
+        # The time at which ``_timer`` fires. It is kept here because some uvloop handles cannot
+        # report their time.
+        self._timer_at = float("inf")
 
     def __len__(self) -> int:
         return len(self._heap) - self._finished
@@ -107,7 +109,7 @@ class Purgatory:
             self._arm(operation.deadline)
 
     def finished(self) -> None:
-        """Call when an added operation is done.
+        """Note that an operation is done. Call this whenever one completes before its deadline.
 
         Its entry is removed at its deadline or in a sweep.
         """

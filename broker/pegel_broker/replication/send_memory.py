@@ -1,10 +1,12 @@
 """Limits the memory held by responses to clients that read more slowly than they fetch.
 
-Records in log files stay there until the socket can take them, one piece at a time. Only the newest
-batches, which the log has in memory anyway, and one such piece are sent from memory. Both are
-limited per connection and for the whole node. Beyond the node's limit every response continues with
-the smallest pieces, so clients that do read make progress whatever the others do. Slow consumers do
-not hold up in-sync followers, which always get the newest batches from memory.
+Records in log files stay there until the socket can take them, and are then read one piece at a
+time. A response therefore holds in memory only one such piece and the newest batches, which the log
+has in memory anyway. Both are limited per connection and for the whole node.
+
+Beyond the node's limit, every response continues with pieces of the smallest size. So clients that
+do read make progress even if other clients stall. Slow consumers do not hold up in-sync followers,
+which always get the newest batches from memory.
 """
 
 from __future__ import annotations
@@ -33,10 +35,10 @@ class SendMemory:
         self._spare: memoryview | None = None
 
     def take_piece(self, size: int) -> memoryview:
-        """A buffer of ``size`` bytes, reused if possible.
+        """Return a buffer of ``size`` bytes, reused if possible.
 
-        The kernel usually accepts a piece at once, so the next one can have the same buffer: fresh
-        memory would cost as much as a copy.
+        The kernel usually accepts a whole piece at once, so the next piece can use the same buffer.
+        Allocating fresh memory would take as long as copying the data.
         """
         if self.is_full:
             return memoryview(bytearray(size))

@@ -49,7 +49,7 @@ from pegel_controller.metadata.quorum_recovery import predates_recovery
 _log = logging.getLogger("pegel.broker")
 
 # Seconds to wait for a connection. The kernel sends a SYN at once and repeats it after a second.
-# Together with the back-off below, the fetcher thus reconnects within 1.3 seconds after a leader
+# With this timeout and the back-off below, the fetcher reconnects within 1.3 seconds after a leader
 # has become reachable again.
 CONNECT_TIMEOUT = 2.0
 # Seconds to wait for a response, in addition to the requested wait; see ``AnswerTimeout``.
@@ -66,7 +66,8 @@ PARTITION_BACK_OFF_MAX = 0.500
 # Seconds to delay a partition if the local disk is full.
 NO_ROOM_BACK_OFF = 1.0
 # Minimum seconds between fetches that return nothing while this follower's disk is full. The
-# follower has to pause by itself, because leaders running release 0.2.0 answer them at once.
+# follower has to pause by itself, because leaders running release 0.2.0 answer such fetches at
+# once.
 NO_ROOM_FETCH_INTERVAL = 0.5
 # Seconds to wait before a request is interrupted, so that partitions which are added together (a
 # new topic, a failover) are sent in one request.
@@ -82,10 +83,12 @@ REST_MIN = 0.001
 # The most batches of a response that are appended in one turn of the event loop. This takes about 5
 # ms if the batches are small.
 TAKEN_AT_ONCE = 200
-# A throttled fetcher appends fewer batches per turn, because nobody is waiting for them.
+# A throttled fetcher appends fewer batches per turn of the event loop, because no producer is
+# waiting for those batches.
 THROTTLED_AT_ONCE = 50
-# Partitions processed per turn. This limit matters when each has only a batch or two: switching
-# logs costs more than appending further batches to the same one.
+# The most partitions that are processed in one turn of the event loop. This limit matters when each
+# partition has only a batch or two, because switching to another log takes longer than appending
+# further batches to the same log.
 PARTITIONS_AT_ONCE = 20
 
 
@@ -95,11 +98,11 @@ _Answer = Message | ConnectionFailedError | None
 
 @dataclass(frozen=True, slots=True)
 class ThrottledFetchers:
-    """What all throttled fetchers of a broker share: the KIP-73 quota, and whose turn it is.
+    """The state that all throttled fetchers of a broker share, such as the KIP-73 quota.
 
-    One fetcher works at a time, and its pause is part of its turn: a broker that receives replicas
-    from many leaders must not keep all of them busy. ``on_caught_up`` is called when a replica has
-    reached the high watermark.
+    Only the fetcher that holds the lock ``turn`` may fetch, and it keeps the lock during the pause
+    that follows. Otherwise a broker that receives replicas from many leaders would keep all of
+    those leaders busy. ``on_caught_up`` is called when a replica has reached the high watermark.
     """
 
     limit: RateLimit
@@ -115,8 +118,9 @@ class ThrottledFetchers:
 class ReplicaFetcher:
     """Replicates partitions led by ``leader_id`` until ``close``.
 
-    ``throttled``: for replicas that a reassignment adds or that KIP-73 throttles. ``has_room``
-    says whether this broker's disk takes records; if not, the fetcher asks for ``NO_ROOM_BYTES``.
+    ``throttled`` is given if this fetcher is for replicas that a reassignment adds or that KIP-73
+    throttles. ``has_room`` returns whether this broker's disk can take more records. While the disk
+    is full, the fetcher reports that by asking for ``NO_ROOM_BYTES``.
     """
 
     def __init__(
@@ -149,7 +153,8 @@ class ReplicaFetcher:
         self._connection: Connection | None = None
         self._secret = b""  # the secret with which the connection was authenticated
         self._taken = 0
-        self._has_stored = False  # whether this round has brought records or a log start offset
+        # Whether the current response has brought records or a higher log start offset.
+        self._has_stored = False
         self._round_began = 0.0
         self._asks_since: float | None = None  # when the first unanswered fetch was sent
         self._answered_at = 0.0
@@ -264,7 +269,9 @@ class ReplicaFetcher:
                     back_off = BACK_OFF_MIN
                     continue
                 if await self._connect():
-                    continue  # a partition may have been added meanwhile
+                    # Check again before fetching, because a partition may have been added while
+                    # connecting.
+                    continue
             except (PegelError, OSError) as error:
                 _log.debug("fetching from broker %d: %s", self.leader_id, in_words(error))
             except Exception:
@@ -309,7 +316,8 @@ class ReplicaFetcher:
             request = self._request(FINAL_EPOCH, 0)
             request.session_id = NO_SESSION
             connection.send_to(lambda _answer: None, request)
-            self._changed.set()  # check again
+            # Wake the fetch loop, so that it checks again and schedules the next keep-alive.
+            self._changed.set()
 
     def _unwritten(self) -> list[Key]:
         """Return the partitions whose appended records are not written yet.
@@ -332,9 +340,9 @@ class ReplicaFetcher:
         return waiting
 
     async def _pause_for_clients(self, throttled: ThrottledFetchers) -> None:
-        """Pause after a round of a throttled reassignment, to leave time for clients.
+        """Pause after a fetch for a throttled reassignment, to leave time for clients.
 
-        Replication quotas (KIP-73) are separate.
+        This pause is independent of the replication quotas (KIP-73).
         """
         now = self._clock.monotonic()
         taken, self._taken = self._taken, 0
@@ -349,8 +357,8 @@ class ReplicaFetcher:
             rest = pace.rest(took, appending, busy=busy, clients=clients)
             if rest > 0:
                 await asyncio.sleep(rest)
-        # A round that returned less than the maximum means that the fetcher has caught up. It must
-        # not pause then, because it has to stay close to the log end to join the ISR.
+        # If the response was much smaller than requested, the fetcher has caught up. It must not
+        # pause then, because it has to stay close to the log end to join the ISR.
 
     async def _wait_for_quota(self, limit: RateLimit) -> None:
         """Wait until the KIP-73 quota allows another fetch, even if another fetcher used it up.
@@ -364,15 +372,13 @@ class ReplicaFetcher:
             await asyncio.sleep(min(max(rest, REST_MIN), REST_MAX))
 
     def copy_progress(self) -> tuple[int, int]:
-        """Return the sum of the log end offsets of this fetcher's partitions, and their
-        total lag.
-        """
+        """Return the summed log end offsets and the total lag of this fetcher's partitions."""
         logs = [(f.replica.log.log_end_offset, f) for f in self._followed.partitions.values()]
         lag = sum(max(0, f.leader_high_watermark - end) for end, f in logs)
         return sum(end for end, _ in logs), lag
 
     async def _connect(self) -> bool:
-        """Replace the connection. False if the leader's address is not known."""
+        """Replace the connection. Return False if the leader's address is not known."""
         self._secret = self._metadata.image.inter_broker_secret
         self._disconnect()
         broker = self._metadata.image.brokers.get(self.leader_id)
@@ -494,9 +500,10 @@ class ReplicaFetcher:
         followed = self._followed
         begins = followed.begins_session
         topics, forgotten = followed.next_request()
-        # The leader may delay its response only after all changed partitions have been sent to it;
-        # until then, each request follows the last at once. The first request of a session must not
-        # wait either, because it cannot be interrupted without a session id.
+        # The leader may delay its response only after it has been sent all changed partitions.
+        # Until then, requests follow each other without waiting. The response to the first request
+        # of a session must not be delayed either, because interrupting a request takes a session
+        # id.
         self._may_wait = not followed.dirty and not begins
         wait = self._options.fetch_wait_max_ms if self._throttled is None else THROTTLED_WAIT_MS
         wait = wait if self._may_wait else 0
@@ -529,7 +536,7 @@ class ReplicaFetcher:
     def _process_partition(
         self, key: Key, following: FetchedPartition, data: PartitionData, end: int
     ) -> bool:
-        """Process one partition of a response. Returns whether more of it is left for a later turn.
+        """Process one partition of a response. Return True if records remain for another call.
 
         Args:
             end: the log end offset when the request was sent, or after the part that was already
@@ -544,10 +551,12 @@ class ReplicaFetcher:
             or following.truncating
             or following.asked is None
         ):
-            return False  # something changed since the request: fetch again
+            # The partition's state has changed since the request, so ignore this response and fetch
+            # again.
+            return False
         if end != replica.log.state.log_end_offset:
-            # These records were already appended from this leader: the response to an interrupting
-            # request repeats them. The high watermark in this response may still be new, and the
+            # The response to an interrupting request repeats records that were already appended
+            # from this leader. Skip the records but apply the high watermark, which may be new: the
             # leader sends each value only once.
             if end < replica.log.log_end_offset and not _is_refusal(data):
                 self._take_offsets(key, following, data)
@@ -559,7 +568,8 @@ class ReplicaFetcher:
                 self._on_diverged(key, following, data)
             else:
                 return self._append(key, following, data)
-        except NoRoomError:  # the directory has already logged it
+        # The log directory has already logged this error.
+        except NoRoomError:
             self._on_records_refused(key, following, data)
         except LogError as error:
             _log.warning("following %s-%d: %s", *replica.key, error)
@@ -648,7 +658,7 @@ class ReplicaFetcher:
         following.back_off = min(doubled, PARTITION_BACK_OFF_MAX)
 
     def _delay(self, key: Key, following: FetchedPartition, pause: float) -> None:
-        """Fetch this partition again a little later; until then the metadata may change."""
+        """Skip this partition for ``pause`` seconds, so that the metadata can catch up."""
         following.delayed = True
         self._followed.leave_out(key)
         self._touch(key)
@@ -726,7 +736,7 @@ class ReplicaFetcher:
         self._fetch_again(key, following)
 
     def _fetch_again(self, key: Key, following: FetchedPartition) -> None:
-        """Name the partition in the next request, and send that request now."""
+        """Include the partition in the next request, and send that request now."""
         if self._followed.partitions.get(key) is following:
             self._touch(key)
             self._interrupt_if_unsent()

@@ -21,7 +21,8 @@ if TYPE_CHECKING:
 
 # Topic id and partition. The id is a number here, which is quicker to hash than a UUID.
 Key = tuple[int, int]
-NAMED_MAX = 500  # the leader reads all named partitions in one turn of its event loop
+# The most partitions in one request. The leader reads all of them in one turn of its event loop.
+NAMED_MAX = 500
 FORGOTTEN_MAX = FORGOTTEN_AT_ONCE
 _LAST_EPOCH = 0x7FFFFFFF
 _MAY_FETCH = attrgetter("may_fetch")
@@ -57,7 +58,7 @@ class FetcherSession:
 
     Attributes:
         partitions: all partitions that are being replicated.
-        dirty: those that the next request may have to include.
+        dirty: the partitions that may have changed since they were last included in a request.
         session_id: 0 until the leader has created a session.
     """
 
@@ -78,7 +79,8 @@ class FetcherSession:
         self.dirty: dict[Key, None] = {}
         self.session_id = 0
         self.session_epoch = 0
-        self._refused = False  # the leader has no room for another session
+        # Whether the leader declined to create a session, because it has no room for another one.
+        self._refused = False
 
     @property
     def begins_session(self) -> bool:
@@ -101,7 +103,9 @@ class FetcherSession:
     def add(self, key: Key, following: FetchedPartition) -> None:
         before = self.partitions.get(key)
         if before is not None and before.asked is not None:
-            self._forgotten[key] = None  # unless the next request includes it again
+            # Remove the partition from the leader's session, unless the next request includes the
+            # partition again.
+            self._forgotten[key] = None
         self.partitions[key] = following
         self.dirty[key] = None
 
@@ -126,7 +130,7 @@ class FetcherSession:
             self._forgotten[key] = None
 
     def reset(self) -> None:
-        """The session has ended: the next request creates a new one."""
+        """Forget a session that has ended, so that the next request creates a new one."""
         self.session_id = self.session_epoch = 0
 
     def on_answered(self, session_id: int) -> None:
@@ -163,7 +167,8 @@ class FetcherSession:
             if following is None:
                 continue
             if not following.may_fetch:
-                self.leave_out(key)  # until the partition is ready again
+                # The partition stays out of the session until it can be fetched again.
+                self.leave_out(key)
                 continue
             log, epoch = following.replica.log.state, following.epoch
             offset, log_start = log.log_end_offset, log.log_start_offset
@@ -173,7 +178,9 @@ class FetcherSession:
             if asked == following.asked:
                 continue
             following.asked = asked
-            self._forgotten.pop(key, None)  # otherwise a later request would remove it again
+            # Cancel any pending removal, or a later request would take the partition out of the
+            # session again.
+            self._forgotten.pop(key, None)
             if key[0] not in named:
                 named[key[0]] = FetchTopic(topic_id=following.replica.topic_id)
             named[key[0]].partitions.append(

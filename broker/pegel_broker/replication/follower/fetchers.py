@@ -59,7 +59,7 @@ class ReplicaFetchers:
         self._closing: dict[asyncio.Task[None], None] = {}
 
     def unanswered(self, now: float) -> set[int]:
-        """Return the leaders that do not respond. An idle leader still responds in time."""
+        """Return the leaders that do not respond, not even with an empty response."""
         silence_max = self._options.fetch_wait_max_ms / 1000 + SILENCE_MARGIN
         return {
             leader
@@ -106,7 +106,7 @@ class ReplicaFetchers:
             fetcher.on_no_room()
 
     def _copy_progress(self) -> tuple[int, int, int]:
-        """Totals of all throttled fetchers; see ``ThrottledFetchers``."""
+        """Return the totals over all throttled fetchers; see ``ThrottledFetchers``."""
         found = [f.copy_progress() for (_, throttled), f in self._fetchers.items() if throttled]
         receivers = {
             broker

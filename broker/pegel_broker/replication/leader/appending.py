@@ -63,8 +63,8 @@ class Appender:
     def acks_instead_of_one(self, now: float) -> int:
         """Return the acks to use for a write with acks=1: acks=all if this broker has no lease.
 
-        A leader that has been replaced then cannot acknowledge anything. Its successor is one of
-        the in-sync replicas that it waits for, and no longer fetches from it.
+        With acks=all, a leader that has been replaced cannot acknowledge anything. It would have to
+        wait for all in-sync replicas, but one of them is the new leader and has stopped fetching.
         """
         return ACKS_LEADER if self._lease.holds(now) else ACKS_ALL
 
@@ -175,7 +175,8 @@ class Appender:
         state = replica.core.state
         if not self._lease.may_write(state, now) and not self._may_append_without_lease(replica):
             leader_id, leader_epoch = replica.leader_hint
-            if leader_id == replica.core.node_id:  # another broker may lead by now
+            # This broker cannot name the leader, because another broker may have taken over by now.
+            if leader_id == replica.core.node_id:
                 leader_id = leader_epoch = -1
             return PartitionProduceResult(
                 ErrorCode.NOT_LEADER_OR_FOLLOWER, leader_id=leader_id, leader_epoch=leader_epoch

@@ -11,8 +11,8 @@ import asyncio
 # Seconds that one turn of the event loop may spend on checks. The limit is far above what ordinary
 # requests need, so that their batches stay off the worker thread, where a check costs more.
 TURN_SECONDS = 0.02
-# The budget schedules its reset only after this many seconds of checking, so that a small request
-# schedules no callback.
+# The budget is reset in the next turn of the event loop, but only if checks have taken at least
+# this many seconds. A small request therefore does not have to schedule a callback.
 _NOTICEABLE_SECONDS = 0.002
 
 

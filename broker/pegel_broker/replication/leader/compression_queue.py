@@ -36,8 +36,8 @@ from pegel_broker.replication.results import (
 
 _log = logging.getLogger("pegel.broker")
 
-# The limit for the batches of all partitions together. Beyond it, producers get a retriable error,
-# as when the disk falls behind.
+# The most bytes that may be queued for all partitions together. Beyond this limit, producers get a
+# retriable error, as they do when the disk falls behind.
 WAITING_BYTES_MAX = 64 << 20
 # When this many bytes are queued, the broker stops reading from producers until the queue has
 # shrunk by half. Rejecting batches would not slow down producers with acks=0, which never see the
@@ -50,7 +50,9 @@ _NOT_APPENDED = 2**63 - 1
 
 
 class _Waiting(NamedTuple):
-    """A batch in the queue. ``checked``: what to append; None if the thread has to check it.
+    """A batch in the queue.
+
+    ``checked`` is the data to append, or None if the worker thread has yet to check the batch.
 
     ``sender`` identifies the connection. If the connection is unknown, as for a transactional
     batch, it is the producer id.
@@ -102,7 +104,8 @@ class CompressionQueue:
     ) -> DelayedProduce | PartitionProduceResult:
         """Queue a batch. The operation completes when the batch is acknowledged.
 
-        ``checked``: the result of ``check_if_quick``.
+        ``checked`` is the result of ``check_if_quick``. None means that the worker thread has to
+        check the batch.
         """
         if self._bytes and self._bytes + len(records) > WAITING_BYTES_MAX:
             full = PartitionProduceResult(
@@ -124,9 +127,9 @@ class CompressionQueue:
         return operation
 
     def await_room(self, resume: Callable[[], None]) -> bool:
-        """Whether so much is waiting that the caller should stop reading from clients.
+        """Return True if the queue is so long that the caller should stop reading from clients.
 
-        If so, ``resume`` is called once, when the thread has caught up.
+        In that case, ``resume`` is called once, when the worker thread has caught up.
         """
         if self._bytes <= CROWDED_BYTES:
             return False
@@ -134,7 +137,7 @@ class CompressionQueue:
         return True
 
     async def check_restored(self, records: memoryview) -> None:
-        """Check the records of batches from a backup. Raises as ``check_restored_records``."""
+        """Check batches from a backup by running ``check_restored_records`` on the thread."""
         await self._thread().submit(partial(check_restored_records, records))
 
     def _thread(self) -> DiskQueue:
@@ -143,7 +146,7 @@ class CompressionQueue:
         return self._queue
 
     def _append_checked(self, replica: LocalReplica) -> None:
-        """Append from the front of the queue, up to the next expensive batch."""
+        """Append the partition's queued batches, up to the first that the thread has to check."""
         line = self.lines[replica]
         while line:
             waiting = line[0]
@@ -202,9 +205,10 @@ class CompressionQueue:
         waiting = self._leave(replica)
         operation, acks = waiting.operation, waiting.acks
         if operation.done and not _is_idempotent(waiting.records):
-            # The request has timed out, so the client will retry: drop the batch. The batch of an
-            # idempotent producer is still appended. Its retry is recognized as a duplicate, and
-            # without it the next batch might be mistaken for the producer's first.
+            # The request has timed out and the client will retry, so drop the batch. An idempotent
+            # producer's batch is not dropped, because the log might then mistake the next batch for
+            # the producer's first. Appending it is harmless: the retry is recognized as a
+            # duplicate.
             return
         appended: AppendResult | PartitionProduceResult
         now = self._world.clock.monotonic()

@@ -39,8 +39,9 @@ def fetch(
 
     ``respond`` builds the response from the results, which are in the order of the items.
 
-    ``is_first``: this is the first attempt at the request. If acknowledged records were held back
-    from followers, a consumer's fetch then waits briefly for their replication, and reads again.
+    Acknowledged records may have been held back from followers, so that a consumer cannot see them
+    yet. If ``is_first`` is true, a consumer's fetch waits briefly until those records are
+    replicated, and then reads again with ``is_first`` false.
     """
     reader = (FollowerReader if plan.replica_id >= 0 else ConsumerReader)(source, plan)
     results: Results = []
@@ -78,7 +79,7 @@ async def _fetch_counted(
 class DelayedFetch(FetchWaiter):
     """A fetch in the purgatory.
 
-    Only items that changed are read again; the others keep their results.
+    Only the items that have changed are read again. Unchanged items keep their results.
     """
 
     __slots__ = (
@@ -116,12 +117,12 @@ class DelayedFetch(FetchWaiter):
         self._scheduled = False
         self._at_once = False
         self._replicas: list[LocalReplica] = []
-        # The response is dropped once it is complete, because the purgatory keeps this object until
-        # the deadline.
+        # This reference is cleared as soon as the response is complete. Otherwise the response
+        # would stay in memory until the deadline, when the purgatory releases this object.
         self._response: PromptFuture | None = None
 
     def watch(self, replicas: list[LocalReplica | None]) -> asyncio.Future[Any]:
-        """Wait for changes of the replicas that the items name. Returns the response."""
+        """Start watching the replicas of the fetched items. Return the response's future."""
         response = self._response = PromptFuture(loop=self._purgatory.loop)
         response.on_cancel = self._leave  # the client may disconnect before there is data
         for number, replica in enumerate(replicas):

@@ -36,9 +36,10 @@ class RecordDeletion:
     ) -> DeleteRecordsResult | asyncio.Future[DeleteRecordsResult]:
         """Delete records below ``offset``; -1 means the high watermark.
 
-        Returns a future if some replicas have yet to delete them. Replicas on dead brokers are not
-        waited for: they adopt the leader's log start offset when they return. Whole segments are
-        deleted at once; the start of a segment is only hidden, as in Kafka.
+        Returns a future if some replicas have yet to delete the records. Replicas on dead brokers
+        are not waited for: they adopt the leader's log start offset when they return. As in Kafka,
+        segments that lie wholly below the offset are deleted at once, and the deleted part of the
+        next segment is only hidden.
         """
         replica = self._partitions.get(topic, partition)
         if replica is None:

@@ -21,7 +21,8 @@ INITIAL_EPOCH = 0
 MAX_SESSION_ID = 0x7FFFFFFF
 STALE_AFTER = 120.0  # Kafka's min.incremental.fetch.session.eviction.ms
 
-# A partition: topic name, topic id and number. The id is a number too, which is quicker to hash.
+# Identifies a partition by topic name, topic id and partition number. The topic id is stored as an
+# integer, which is quicker to hash than a UUID.
 Key = tuple[str, int, int]
 
 
@@ -47,7 +48,7 @@ class SessionPartition:
     log_start_offset: int = -2
 
     def note(self, result: PartitionFetchResult) -> bool:
-        """Remember the result. Returns whether it has anything that the last response did not."""
+        """Remember the result, and return whether it has anything that the last response lacked."""
         is_news = bool(
             result.size
             or result.error
@@ -57,7 +58,8 @@ class SessionPartition:
             or result.log_start_offset != self.log_start_offset
         )
         if result.error:
-            self.high_watermark = -2  # send it again once the error is gone
+            # Make the first response after the error include the high watermark again.
+            self.high_watermark = -2
         else:
             self.high_watermark = result.high_watermark
             self.log_start_offset = result.log_start_offset
@@ -110,8 +112,9 @@ class FetchSession:
 class SessionRequest(NamedTuple):
     """A request with its session resolved; ``session`` is None for a sessionless fetch.
 
-    ``named`` are the partitions in the request itself; in an incremental one, those that changed.
-    ``named_numbers`` are their numbers in the session, ``forgotten_numbers`` those that it removed.
+    ``named`` holds the partitions that the request itself lists. An incremental request lists only
+    the partitions that changed. ``named_numbers`` holds their numbers in the session, and
+    ``forgotten_numbers`` holds the numbers of the partitions that the request removed.
     """
 
     named: Sequence[FetchItem]
@@ -136,9 +139,7 @@ class SessionRequest(NamedTuple):
         return self.session.session_id if self.session is not None else NO_SESSION
 
     def visible(self, items: Iterable[FetchItem], results: Iterable[PartitionFetchResult]) -> Found:
-        """Return the results for the response: all, or only the changed ones if it is
-        incremental.
-        """
+        """Return the results to send. An incremental response has only the changed results."""
         pairs = zip(items, results, strict=True)
         if self.session is None:
             return list(pairs)
@@ -160,9 +161,10 @@ class SessionRequest(NamedTuple):
 class FetchSessionCache:
     """The fetch sessions of a broker, at most ``max_sessions``.
 
-    A new session evicts one that was unused for ``STALE_AFTER`` seconds.
+    If the cache is full, a new session evicts one that was unused for ``STALE_AFTER`` seconds.
 
-    If there is none, a follower may evict the least recently used session of a client.
+    If no session is that old, a follower's new session may evict the least recently used session of
+    a client.
     """
 
     def __init__(self, random: Random, max_sessions: int = 1_000) -> None:
@@ -184,7 +186,9 @@ class FetchSessionCache:
         now: float,
         by_id: bool = False,
     ) -> SessionRequest:
-        """Find or create the session of a request; ``by_id``: it identifies topics by id (KIP-516).
+        """Find or create the session of a request.
+
+        ``by_id`` is true if the request identifies topics by id (KIP-516).
 
         Raises:
             SessionError: unknown session, or a request with the wrong epoch.

@@ -1,9 +1,9 @@
 """Serves followers: each fetch session watches its partitions and reads only those that changed.
 
 A follower with a thousand partitions fetches all of them again and again, and almost none has
-anything new. So a session keeps watching its partitions between requests. Partitions that change
-are marked, and the next request reads only those that are marked or that it names. An idle
-partition costs nothing, and a busy one does not pay for its idle neighbours.
+anything new. So a session keeps watching its partitions between requests, and marks each partition
+that changes. The next request reads only the marked partitions and those that the request lists.
+Idle partitions therefore take no time, and do not slow down busy ones.
 
 If a partition changed without being marked, the wake-up would be lost: a producer could keep
 waiting for records that this follower has already acknowledged, or that it is never sent. As a
@@ -12,8 +12,9 @@ finds is counted and logged, and every test campaign asserts that this never hap
 
 An idle follower's fetch waits for the requested time, or a little less, so that the wait ends at a
 moment when the leader wakes up anyway. After a response that was not empty, the high watermark will
-probably advance as the other replicas fetch the same records. That does not wake a waiting fetch,
-so the next fetch waits for at most ``NEWS_WAIT_SECONDS``.
+probably advance as the other replicas fetch the same records. A new high watermark does not wake a
+waiting fetch. So that the follower still learns of it soon, the next fetch waits for at most
+``NEWS_WAIT_SECONDS``.
 """
 
 from __future__ import annotations
@@ -51,14 +52,17 @@ NEWS_WAIT_SECONDS = 0.5
 # The most sessions that a follower can have: one for each of its fetchers, and one from before it
 # reconnected.
 MAX_PER_FOLLOWER = 4
-# Partitions read in one turn of the event loop, which takes about ten milliseconds.
+# The most partitions that are read in one turn of the event loop. Reading this many takes about ten
+# milliseconds.
 READ_AT_ONCE = 1_000
 
 T = TypeVar("T")
 
 
 class FollowerFetches:
-    """The watched sessions of all followers. A follower's new session replaces its oldest.
+    """The fetch sessions of all followers.
+
+    If a follower already has ``MAX_PER_FOLLOWER`` sessions, a new session replaces its oldest one.
 
     Only brokers of the cluster get such a session. Anybody else who claims to be a follower is
     served without one, so a client cannot use up memory by inventing replica ids.
@@ -88,7 +92,7 @@ class FollowerFetches:
         self._heard_at[follower] = self._source.clock.monotonic()
 
     def heard_at(self) -> dict[int, float]:
-        """Return when each broker last fetched; infinity if one of its fetches is waiting here.
+        """Return when each broker last fetched, or infinity if one of its fetches is waiting here.
 
         For a broker that has not fetched yet, the time is when this broker started.
         """
@@ -110,9 +114,10 @@ class FollowerFetches:
     def fetch(
         self, plan: FetchPlan, request: SessionRequest, respond: Callable[[Found], T]
     ) -> T | asyncio.Future[T]:
-        """Serve an incremental fetch of a broker that this one ``knows``.
+        """Serve an incremental fetch from a follower for which ``knows`` is true.
 
-        ``respond`` builds the response from what is new, now or once there is enough data.
+        ``respond`` is called with the new results to build the response, either now or once there
+        is enough data.
         """
         follower, session = plan.replica_id, request.session
         assert session is not None
@@ -135,7 +140,11 @@ class FollowerFetches:
 
 @dataclass(slots=True, eq=False)
 class _Wait(DelayedOperation):
-    """A waiting request. The purgatory keeps it until its deadline, so it holds no response."""
+    """A fetch request that waits for data.
+
+    The purgatory keeps this object until the deadline. The response is stored elsewhere, so that
+    its memory can be freed earlier.
+    """
 
     follower_fetch: FollowerFetch
     plan: FetchPlan
@@ -147,9 +156,7 @@ class _Wait(DelayedOperation):
 
 
 class FollowerFetch(FetchWaiter):
-    """Watches the partitions of one session, and identifies them by their numbers in
-    that session.
-    """
+    """Watches the partitions of one session, identified by their numbers in that session."""
 
     __slots__ = (
         "_at_once",
@@ -202,7 +209,8 @@ class FollowerFetch(FetchWaiter):
         # follower can work on it while the leader reads for the next.
         self._response: PromptFuture | None = None
         self.heard_at = float("-inf")  # time of the last response; infinity while a request waits
-        self.round_trip = float("inf")  # the shortest one so far, in seconds
+        # The shortest time so far from a response to the follower's next fetch, in seconds.
+        self.round_trip = float("inf")
         self._scheduled = False
         self._at_once = False
         self._woken = False  # whether something changed while no request was waiting
@@ -255,7 +263,7 @@ class FollowerFetch(FetchWaiter):
     def request(
         self, plan: FetchPlan, request: SessionRequest, respond: Callable[[Found], T]
     ) -> T | asyncio.Future[T]:
-        """Read partitions that are named or marked.
+        """Serve a fetch: read the partitions that it lists and those marked as changed.
 
         Wait if there is too little data and no error.
         """
@@ -290,7 +298,8 @@ class FollowerFetch(FetchWaiter):
             longest = min(longest, NEWS_WAIT_SECONDS)
         self._wait, self._response = _Wait(last_tick(now, longest), self, plan, respond), response
         self._purgatory.add(self._wait)
-        if self._woken:  # this fetch itself has caused a change
+        # Handling this fetch has itself changed a watched partition.
+        if self._woken:
             self._wake()
         return response
 
@@ -330,8 +339,8 @@ class FollowerFetch(FetchWaiter):
         """Return the content of the response, if there is enough data or the time is up."""
         reader = FollowerReader(self._source, plan)
         at_once, results = self._at_once, self._results
-        # Start a new set of changed partitions, because reading can itself change some: a fetch
-        # that acknowledges records may make a coordinator append more.
+        # Start a new set of changed partitions, because reading can itself change partitions. For
+        # example, a fetch that acknowledges records may make a coordinator append more.
         marked, self._changed = self._changed, {}
         if len(marked) > READ_AT_ONCE:
             rest = iter(marked)
@@ -359,7 +368,8 @@ class FollowerFetch(FetchWaiter):
         if not goes:
             # Records are read again for the response; results without records are kept.
             self._changed = dict.fromkeys(with_records) | self._changed
-            # The rest is read for the same response, in the next turn of the event loop.
+            # Any marked partitions beyond ``READ_AT_ONCE`` are read for the same response, in the
+            # next turn of the event loop.
             if has_rest:
                 self._wake()
             return None
@@ -396,7 +406,7 @@ class FollowerFetch(FetchWaiter):
         )
 
     def _hold(self, size: int, results: dict[int, PartitionFetchResult]) -> bool:
-        """Try to delay these records, to send them together with later ones; True if delayed.
+        """Try to delay these records, to send them with later ones. Return True if delayed.
 
         They are delayed only if they are small, reach the log end, and nobody is waiting for them.
         """
@@ -446,7 +456,8 @@ class FollowerFetch(FetchWaiter):
                 self._sent[number] = None
                 sent = True
             elif self._has_more(number, result):
-                self._changed[number] = None  # queue it behind those already waiting
+                # Read the partition again, after the partitions that are already marked.
+                self._changed[number] = None
         if sent:
             self._batching.on_sent()
         self.heard_at = self._source.clock.monotonic()

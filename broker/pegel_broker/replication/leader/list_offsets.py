@@ -31,8 +31,9 @@ def list_offset(
 ) -> OffsetResult | asyncio.Future[OffsetResult]:
     """Return the offset for ``timestamp``, among the records that the client may read.
 
-    ``debugging``: any replica responds, up to its log end. ``read_committed``: up to the last
-    stable offset.
+    If ``debugging`` is true, a follower may respond too, and the search extends to the log end.
+    Otherwise the search ends at the high watermark, or at the last stable offset if
+    ``read_committed`` is true.
     """
     replica = partitions.get(topic, partition)
     if replica is None:
@@ -52,8 +53,9 @@ def list_offset(
         limit = log.log_end_offset
     elif read_committed:
         limit = log.last_stable_offset(limit)
-    # A new leader does not know yet how far its predecessor's high watermark had advanced. Its own
-    # may be lower than offsets that consumers have already read (KIP-207).
+    # A new leader does not know yet how far its predecessor's high watermark had advanced. The new
+    # leader's high watermark may therefore be below offsets that consumers have already read
+    # (KIP-207).
     settled = debugging or core.is_settled
     if timestamp == LATEST:
         if not settled:

@@ -29,7 +29,8 @@ from pegel_broker.replication.results import (
     acknowledged,
 )
 
-# Checking a smaller, uncompressed batch costs about as much as appending it, so it is not timed.
+# Checks of uncompressed batches below this size are not charged to the ``CheckBudget``, because
+# such a check takes only about as long as the append.
 _TIMED_BYTES = 512
 
 
@@ -134,9 +135,7 @@ class ProduceRequests:
     def _check_if_quick(
         self, replica: LocalReplica, records: memoryview
     ) -> CheckedBatch | memoryview | None:
-        """Run ``check_if_quick``, or return None if this turn of the event loop has used up its
-        budget.
-        """
+        """Run ``check_if_quick``. Return None if this event loop turn has no time left for it."""
         if self._budget.is_spent:
             return None
         clock, config = self._clock, replica.log.config

@@ -64,7 +64,7 @@ class FetchReader:
     )
 
     def __init__(self, source: ReadContext, plan: FetchPlan, size: int = 0) -> None:
-        """``size``: bytes that the response already has."""
+        """Create a reader for a response that already holds ``size`` bytes of records."""
         self._source = source
         self.plan = plan
         self.size = size
@@ -81,7 +81,7 @@ class FetchReader:
     def read(
         self, number: int, item: FetchItem, replica: LocalReplica | None
     ) -> PartitionFetchResult:
-        """Read one item. ``replica`` is the one that it names, or None if this broker lacks it."""
+        """Read one item from ``replica``, which is None if this broker lacks the partition."""
         raise NotImplementedError
 
     def _refuse(
@@ -95,7 +95,10 @@ class FetchReader:
         return PartitionFetchResult(error, leader_id=leader_id, leader_epoch=leader_epoch)
 
     def _diverges(self, item: FetchItem, log: LogState, result: PartitionFetchResult) -> bool:
-        """Whether the fetcher's log diverges from this one; the result says where (KIP-595)."""
+        """Return whether the fetcher's log diverges from this log (KIP-595).
+
+        If the logs diverge, ``result`` gets the point of divergence or an error.
+        """
         if item.last_fetched_epoch < 0:
             return False
         epoch, end_offset = log.epochs.end_offset_for(item.last_fetched_epoch, log.log_end_offset)
@@ -118,7 +121,7 @@ class FetchReader:
         limit: int,
         all_in_memory: bool = False,
     ) -> None:
-        """Add the records below ``limit`` to the result, or the log's error."""
+        """Add the records below ``limit`` to ``result``, or set its error if the read fails."""
         room = min(item.max_bytes, self.plan.max_bytes - self.size)
         if room <= 0 and self.size:
             result.next_offset = item.fetch_offset
@@ -146,7 +149,8 @@ class FetchReader:
         if read.stored is None:
             self._in_memory += read.size
         if read.size and read.next_offset < limit and room < item.max_bytes:
-            self.urgent = True  # there is more, but not in this response: do not wait for min_bytes
+            # More records are available than fit into this response, so do not wait for min_bytes.
+            self.urgent = True
 
 
 class ConsumerReader(FetchReader):
@@ -214,11 +218,13 @@ class FollowerReader(FetchReader):
         in_sync = follower in core.state.isr
         if item.fetch_offset != log.log_end_offset:
             if item.max_bytes == NO_ROOM_BYTES == self.plan.max_bytes:
-                # The follower could not store records, but has to learn if its offset was deleted.
+                # The follower's disk is full, so send no records. The empty read still returns an
+                # error if the follower's fetch offset has been deleted here.
                 self._add_records(number, item, replica.log, result, limit=item.fetch_offset)
             elif in_sync or not replica.throttled_as_leader:
-                # Producers wait for in-sync followers, so those always get the newest batches from
-                # memory, however much of the memory for responses slow consumers are using.
+                # Producers wait for in-sync followers. These followers therefore always get the
+                # newest batches from memory, even if slow consumers have used up the memory that is
+                # allowed for responses.
                 self._add_records(
                     number,
                     item,
@@ -251,9 +257,7 @@ class FollowerReader(FetchReader):
                 quota.take(now, self.size - before)
 
     def _acknowledge(self, item: FetchItem, replica: LocalReplica, *, in_sync: bool) -> None:
-        """Record that the follower has everything from its log start offset up to its
-        fetch offset.
-        """
+        """Record that the follower has all records from its log start to its fetch offset."""
         source, plan, core = self._source, self.plan, replica.core
         if core.on_fetch(
             source.clock.monotonic(),

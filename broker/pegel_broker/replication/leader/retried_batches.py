@@ -1,16 +1,17 @@
 """Keeps the batches of an idempotent producer in order while it retries one of them.
 
-A producer has up to five batches in flight to a partition. This broker may reject the first for a
-temporary reason, such as an expired lease, and be able to accept the second, which would leave a
-gap. OUT_OF_ORDER_SEQUENCE_NUMBER would be correct, but harmful: librdkafka then starts a new
-producer epoch for all its partitions, and duplicates the batches that other partitions have stored
-but not yet acknowledged. It is worse if the producer has not written anything yet: the log would
-accept the second batch as the producer's first. So batches that follow a rejected one are rejected
-for the same reason.
+A producer has up to five batches in flight to a partition. This broker may reject the first batch
+for a temporary reason, such as an expired lease, and then be able to accept the second, which would
+leave a gap. Rejecting the second batch with OUT_OF_ORDER_SEQUENCE_NUMBER would be correct, but
+harmful. librdkafka then starts a new producer epoch for all its partitions, and duplicates the
+batches that other partitions have stored but not yet acknowledged. And if the producer has not
+written anything yet, the log would even accept the second batch as the producer's first. So batches
+that follow a rejected one are rejected with the same error.
 
 The first batch of a new producer may also have gone to a previous leader that hangs. The client
-sends it here after that request has timed out. Until then, batches that follow it are rejected too,
-unless records were lost or deleted: then the missing batch may not exist any more.
+sends the batch here after that request has timed out. Until then, the batches that follow it are
+rejected too. This rule does not apply if the log has lost or deleted records, because the missing
+batch may have been among them.
 """
 
 from __future__ import annotations
@@ -27,7 +28,8 @@ from pegel.protocol.record_batch.batch import (
 from pegel_broker.log.validation import CheckedBatch
 from pegel_broker.replication.results import PartitionProduceResult
 
-# Clients have at most five batches in flight. If more follow, the gap has another cause.
+# The most batches that are rejected because they follow a rejected one. Clients have at most five
+# batches in flight, so if more arrive, the gap in sequence numbers has another cause.
 BEHIND_MAX = 4
 # The most rejected batches that are remembered for all partitions together. The oldest is forgotten
 # first, because producers that moved to another leader do not come back.
@@ -84,8 +86,9 @@ class RetriedBatches:
         return result
 
     def refusal(self, place: Place, header: BatchHeader) -> PartitionProduceResult | None:
-        """Return the response to a batch that would leave a gap; None if the gap has
-        another cause.
+        """Return the error for a batch that would leave a gap in the sequence numbers.
+
+        Returns None if the gap was not caused by an earlier rejection.
         """
         key = place, header.producer_id
         first = self._first.get(key)

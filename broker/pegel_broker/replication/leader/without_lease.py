@@ -44,7 +44,10 @@ async def ask_nobody(broker: int, _request: Message, _timeout: float) -> Message
 
 
 class _Confirmation(NamedTuple):
-    """A request that waits until ``brokers`` have confirmed ``question``."""
+    """A request that waits until all ``brokers`` have confirmed that this broker is live.
+
+    ``question`` is the number of the earliest query whose answers count (see ``Witnesses``).
+    """
 
     question: int
     brokers: frozenset[int]
@@ -135,7 +138,11 @@ class WithoutLease:
             self._rounds = self._spawn(self._run_rounds(), "witnesses")
 
     def stop_asking(self, *, has_lease: bool) -> None:
-        """Stop asking, because the lease was revoked, or its renewal rules out a successor."""
+        """Stop asking other brokers, because the lease was revoked or renewed.
+
+        A renewal (``has_lease``) proves that no other broker has taken over, so all waiting
+        confirmations succeed. After a revocation they fail.
+        """
         if self._rounds is None:
             return
         for task in self._tasks:
@@ -149,7 +156,8 @@ class WithoutLease:
     def on_brokers_changed(self) -> None:
         """Stop asking if this broker was fenced.
 
-        A lease that is granted after a fence does not prove that this broker led before it.
+        The waiting confirmations must fail now. This broker may get a new lease later, but that
+        lease would not prove that the broker was still the leader when they were requested.
         """
         if self._is_replaced():
             self.stop_asking(has_lease=False)

@@ -66,7 +66,9 @@ class MetadataApplier:
         self._clock = clock
         self._on_offline = on_offline
         self._closed = False
-        self._made = self._changed = 0  # for the log message about this batch of changes
+        # The numbers of replicas created and changed, for the log message after the last pending
+        # change.
+        self._made = self._changed = 0
         self._strays: deque[PartitionLog] | None = None  # logs that are still to be deleted
         self._next_slice: asyncio.Handle | None = None
         self._next_strays: asyncio.Handle | None = None
@@ -74,10 +76,13 @@ class MetadataApplier:
     def apply(self, delta: MetadataDelta) -> None:
         """Apply a metadata delta to the replicas here; ``MetadataCache`` already has the new image.
 
-        A few changes are applied at once, as are all changes to internal topics, because their
-        coordinators look for them. Many changes are spread over several turns. If configs change
-        too, existing replicas are updated at once: a lower ``min.insync.replicas`` combined with an
-        older ISR would let the high watermark pass replicas that may be elected.
+        A few changes are applied at once. So are all changes to internal topics, because the
+        coordinators look up those replicas. A large number of changes is spread over several turns
+        of the event loop.
+
+        If configs change too, existing replicas are updated at once. Otherwise a lower
+        ``min.insync.replicas`` could be combined with an older ISR, and the high watermark could
+        pass replicas that may still be elected.
         """
         if self._closed:  # the logs are about to close
             return
@@ -126,7 +131,7 @@ class MetadataApplier:
             self._take(key)
 
     def _open_pending(self, rest: float = 0.0) -> None:
-        """Apply pending changes, one slice per turn of the event loop, from the next turn on."""
+        """Schedule the next slice of pending changes, to be applied after ``rest`` seconds."""
         if self._next_slice is None and self._pending_replicas:
             self._next_slice = asyncio.get_running_loop().call_later(rest, self._make_slice)
 
@@ -258,7 +263,7 @@ class MetadataApplier:
             self._drop_strays()
 
     def _drop_strays(self) -> None:
-        """Delete stray logs, one slice per turn of the event loop."""
+        """Delete logs that belong to no replica, ``SLICE`` of them per turn of the event loop."""
         assert self._strays is not None
         for _ in range(min(SLICE, len(self._strays))):
             log = self._strays.popleft()

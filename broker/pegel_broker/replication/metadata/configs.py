@@ -32,10 +32,12 @@ class TopicConfigs:
     def apply_minimums(self, delta: MetadataDelta) -> None:
         """Apply only ``min.insync.replicas``, before the new partition states.
 
-        One delta may raise the minimum and then remove replicas from the ISR. With the old minimum
-        the high watermark would pass the removed replicas, although the new minimum makes them
-        eligible leaders. The high watermark is not advanced here, because a lower minimum must not
-        be combined with the old ISR.
+        One delta may raise the minimum and then remove replicas from the ISR. Under the new
+        minimum, the removed replicas remain eligible leaders, so the high watermark must not pass
+        them. Under the old minimum it would pass them.
+
+        This method does not advance the high watermark, because a lower minimum must not be
+        combined with the old ISR.
         """
         for replica in self._concerned(delta):
             replica.min_insync_replicas = self._metadata.min_insync_replicas(replica.core.topic)
@@ -60,9 +62,9 @@ class TopicConfigs:
         return [each for each in local_replicas if each is not None]
 
     def _set_limits(self) -> None:
-        """Apply the KIP-73 throttles and the one for reassignments.
+        """Apply the KIP-73 throttle rates and the throttle rate for reassignments.
 
-        The controller removes the latter when no reassignment is left.
+        The controller removes the rate for reassignments when no reassignment is left.
         """
         leader, follower, moves = (
             self._metadata.number_now(key)

@@ -29,8 +29,8 @@ class ReplicaRoles:
     ) -> None:
         """Apply the committed state of the partition.
 
-        ``one_of_many`` lowers the log level: logging a line for each of thousands of replicas would
-        take longer than the changes themselves.
+        If ``one_of_many`` is true, a role change is logged only at DEBUG level. Logging a line for
+        each of thousands of replicas would take longer than the changes themselves.
         """
         core, log = replica.core, replica.log
         before, throttled = core.state, replica.throttled

@@ -1,4 +1,4 @@
-"""Reports the log ends of leaderless partitions, which the controller needs to elect (KIP-966)."""
+"""Reports the log ends of leaderless partitions, for the controller's elections (KIP-966)."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ def log_ends(partitions: LocalReplicas, wanted: Iterable[Wanted]) -> tuple[LogEn
     """Return the ends of those requested logs that can no longer change.
 
     A log can no longer change if there is no leader in the requested epoch, and everything appended
-    or truncated in earlier epochs is written. The controller asks again for the others. A failed
-    log is not reported, because what it still holds cannot be served.
+    or truncated in earlier epochs is written. The controller asks again later for logs that are
+    left out. A failed log is not reported, because its records cannot be served.
     """
     found = []
     for topic_id, number, epoch in wanted:

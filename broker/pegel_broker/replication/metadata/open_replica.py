@@ -20,7 +20,8 @@ from pegel_controller.metadata.quorum_recovery import predates_recovery
 
 _log = logging.getLogger("pegel.broker")
 
-_TORN = UUID(int=0)  # ``partition.metadata`` was torn when it was written
+# The topic id of a log whose ``partition.metadata`` file was only partly written.
+_TORN = UUID(int=0)
 
 
 def drop_log(
@@ -28,8 +29,8 @@ def drop_log(
 ) -> None:
     """Remove a log that the metadata does not assign to this broker.
 
-    ``was_in_sync``: the replica was in the ISR until now, so the other replicas have all of its
-    records.
+    ``was_in_sync`` means that the replica was in the ISR until now, so the other replicas have all
+    of its records.
     """
     topic = image.topics_by_id.get(log.topic_id)
     if topic is None or log.partition >= len(topic.partitions):
@@ -64,9 +65,9 @@ def open_log(
     """Open the existing log of this replica, or create one.
 
     No checksum covers the topic id or a batch's leader epoch. So a log counts as damaged if its
-    topic id or its epochs contradict the metadata. It goes offline unchanged, so that data which
-    other replicas may lack is not deleted, and other replicas do not truncate by epochs that never
-    existed.
+    topic id or its epochs contradict the metadata. A damaged log is taken offline and left
+    unchanged. This preserves records that other replicas may lack, and keeps those replicas from
+    truncating their logs to match epochs that never existed.
     """
     topic, number = key
     found = logs.get(topic, number)

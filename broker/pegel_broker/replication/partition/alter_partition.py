@@ -49,10 +49,10 @@ Alter = Callable[[AlterPartitionRequest], Awaitable[AlterPartitionResponse]]
 class AlterPartitionManager:
     """Proposes ISR changes for the partitions that this broker leads.
 
-    After an unexpected error, the manager logs it, pauses, and skips that partition for one round.
-    That is safe: a proposed replica counts as in sync until it is certain that it is not, so a
-    proposal may be repeated or get lost. If this task died instead, no ISR would change for as long
-    as the node runs, and acks=all would wait for a follower that is gone.
+    After an unexpected error, the manager logs the error, pauses, and skips the affected partition
+    this time. A proposal may safely be repeated or lost, because a proposed replica counts as in
+    sync until the proposal has certainly failed. Letting the error end the task would be worse: no
+    ISR would change until the node restarts, and acks=all would wait for a follower that is gone.
     """
 
     def __init__(
@@ -66,9 +66,10 @@ class AlterPartitionManager:
         pace: ReplicaPace,
         heard_at: Callable[[], Mapping[int, float]],
     ) -> None:
-        """``heard_at()`` returns the time of each follower's last fetch (``FollowerLinks.look``).
+        """Start the task that sends ISR changes.
 
-        ``alter`` sends to the active controller; ``lag_time_max`` is in seconds.
+        ``alter`` sends a request to the active controller. ``lag_time_max`` is in seconds.
+        ``heard_at()`` returns the time of each follower's last fetch, for ``FollowerLinks.look``.
         """
         self._links = links
         self._pace = pace
@@ -86,9 +87,9 @@ class AlterPartitionManager:
         # The partitions with a follower that is behind. Only these are checked for lag.
         self._lagging: dict[LocalReplica, None] = {}
         self._timer: asyncio.TimerHandle | None = None
-        # The partitions with a live follower that may not rejoin yet, because it is silent, slow,
-        # or has been back for too short a time. They are checked regularly: if nobody writes, no
-        # fetch prompts a check.
+        # The partitions with a live follower that may not rejoin the ISR yet, because it is silent,
+        # is slow, or has only just reconnected. A timer checks these partitions, because no fetch
+        # triggers a check while a partition is idle.
         self._unsteady: dict[LocalReplica, None] = {}
         self._rejoin_timer: asyncio.TimerHandle | None = None
         self._failed = False  # whether an error occurred in this round
@@ -123,7 +124,7 @@ class AlterPartitionManager:
             self.consider(replica)
 
     def on_room(self, follower: int, *, has_room: bool) -> None:
-        """Note whether a follower's disk has room. If not, producers must not wait for it."""
+        """Note whether a follower's disk has room. Producers must not wait for a full follower."""
         full = self._links.full
         if has_room:
             full.discard(follower)
@@ -143,7 +144,7 @@ class AlterPartitionManager:
             self.consider(replica)
 
     def watch_lag(self, replica: LocalReplica) -> None:
-        """Remove followers of this partition that do not catch up in time."""
+        """Start watching this partition, to remove followers from its ISR if they lag too long."""
         if self._gone:
             self._consider_gone(replica)
         if self._links.full:
@@ -162,9 +163,7 @@ class AlterPartitionManager:
             self._look_soon()
 
     def on_broker_eligible(self, broker_id: int) -> None:
-        """Add a broker that is back to the ISRs of the partitions where it has already
-        caught up.
-        """
+        """Let a returning broker rejoin the ISRs of the partitions where it has caught up."""
         for replica in self._partitions.sorted():
             state = replica.core.state
             if isinstance(state, Leader) and broker_id in state.followers:

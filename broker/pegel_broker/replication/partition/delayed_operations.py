@@ -16,7 +16,8 @@ class WakeUrgency(IntEnum):
     """How urgently a waiting fetch should respond to a change in one of its partitions."""
 
     NO = 0  # the change can wait for the next response
-    SOON = 1  # small records: they may wait for more, unless a client is waiting for them
+    # The new records are small and may be delayed, unless a client is waiting for them.
+    SOON = 1
     NOW = 2  # there may be enough data to respond
     ANYWAY = 3  # respond even without records
 
@@ -51,8 +52,8 @@ class DelayedProduce(DelayedOperation):
 class DelayedListOffsets(DelayedOperation):
     """A request for the log end that waits until followers have everything below ``end``.
 
-    ``future`` completes then or at the deadline. Until then the operation is in the list
-    ``waiting``.
+    ``future`` completes when the followers have those records, or at the deadline. Until then the
+    operation stays in the list ``waiting``.
     """
 
     __slots__ = ("_waiting", "end", "future")

@@ -1,10 +1,11 @@
 """Tracks followers that are cut off, full or slow: they leave the ISR early.
 
-A broker may reach the controller but not the leader that it follows. It is not fenced then, and
-acks=all would wait for it until ``replica.lag.time.max.ms``. So a silent follower is removed sooner
-than one that lags. If this process itself was paused, the silence of its followers means nothing. A
-follower that reports a full disk is removed without any grace period. So is a slow follower: one
-that has delayed writes again and again (``HoldUps``).
+A broker may reach the controller but not the leader that it follows. Such a broker is not fenced,
+and acks=all would wait for it until ``replica.lag.time.max.ms``. So a silent follower is removed
+sooner than one that lags. Silence does not count if this process itself was paused.
+
+A follower that reports a full disk is removed without any grace period. So is a slow follower,
+meaning one that has delayed writes again and again (``HoldUps``).
 
 This module is pure. Times are in seconds of the leader's monotonic clock.
 """
@@ -40,20 +41,25 @@ class FollowerLinks:
     """The links between one leader and the brokers that follow it."""
 
     def __init__(self, silence_max: float, pause_max: float) -> None:
-        """A follower is silent after ``silence_max`` seconds without a fetch."""
+        """Create the links. A follower is silent after ``silence_max`` seconds without a fetch."""
         self.silence_max = silence_max
         self._pause_max = pause_max
         self._links: dict[int, _Link] = {}
         self._awake_since = float("-inf")
         self.full: set[int] = set()  # followers that had no room at their last fetch
-        self.slow: dict[int, str] = {}  # the slow followers, each with the evidence in words
+        # The slow followers, each with a description of the delays that it caused.
+        self.slow: dict[int, str] = {}
 
     def on_standstill(self, now: float) -> None:
-        """Forget the silence so far: this process was paused, and fetches have yet to be read."""
+        """Restart the silence timeouts, because this process was paused and could read no fetch."""
         self._awake_since = now
 
     def look(self, now: float, heard_at: Mapping[int, float]) -> None:
-        """Update from the time of each follower's last fetch; infinity if one is waiting here."""
+        """Update which followers are silent.
+
+        ``heard_at`` has the time of each follower's last fetch, or infinity if one of its fetches
+        is waiting here.
+        """
         for follower, heard in heard_at.items():
             link = self._links.setdefault(follower, _Link())
             was_silent = link.silent
@@ -74,9 +80,7 @@ class FollowerLinks:
         return link is not None and link.silent
 
     def is_unsteady(self, follower: int, now: float) -> bool:
-        """Whether the follower has failed repeatedly, and has to stay connected before it may
-        rejoin.
-        """
+        """Whether the follower is silent, or has to stay connected longer before it may rejoin."""
         link = self._links.get(follower)
         return link is not None and (link.silent or now < link.rejoins_at)
 

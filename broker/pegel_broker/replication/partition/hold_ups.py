@@ -20,11 +20,12 @@ WINDOW = 30.0
 # A slow broker has caused at least this many hold-ups, spread over at least this many seconds.
 HOLD_UPS_MIN = 6
 SPAN_MIN = 2.0
-# A slow broker's hold-ups make up at least this share of the time in which there were writes.
+# A broker is slow only if its hold-ups make up at least this share of the time in which there were
+# writes.
 SHARE_MIN = 0.25
-# A leader reports itself as slow only at this larger share. It cannot see whether its followers
-# stalled at the same time, so the controller has to confirm the finding, and the controller has
-# less evidence to go on.
+# A leader reports itself as slow only if its own hold-ups reach this larger share. A stalled leader
+# cannot see whether its followers stalled too, so the controller has to confirm the report. The
+# share is larger because the controller has less evidence than a leader has about a follower.
 OWN_SHARE_MIN = 0.5
 # A slow broker's hold-ups last this many times as long as those of a typical other replica.
 CONTRAST = 4.0
@@ -38,7 +39,10 @@ FORGIVEN_AFTER = 600.0
 
 @dataclass(slots=True)
 class _HoldUp:
-    """One hold-up. ``busy_before``: total seconds with writes (``on_busy``) before it began."""
+    """A wait for one replica that lasted longer than the threshold.
+
+    ``busy_before`` is the total of the seconds passed to ``on_busy`` before the wait began.
+    """
 
     began: float
     busy_before: float
@@ -83,9 +87,7 @@ class HoldUps:
         self._forget_old(now)
 
     def on_overdue(self, now: float, broker: int, since: float) -> None:
-        """Note that the broker still lacks records for which producers have waited
-        since ``since``.
-        """
+        """Note that producers have been waiting for this broker from ``since`` until now."""
         record = self._records[broker]
         hold_ups, seconds = record.hold_ups, now - since
         if hold_ups and hold_ups[-1].began == since:
@@ -108,7 +110,7 @@ class HoldUps:
             record.slow_until = min(record.slow_until, now)
 
     def slow(self, now: float) -> dict[int, str]:
-        """The slow brokers, each with the evidence in words."""
+        """Return the slow brokers, each with a description of the delays that it caused."""
         return {
             broker: record.evidence
             for broker, record in sorted(self._records.items())

@@ -31,9 +31,10 @@ class ReplicaProgress:
     ) -> None:
         """Update from a fetch at ``offset``.
 
-        If ``offset`` has reached the log end that the leader had at the follower's previous fetch,
-        the follower counts as caught up at the time of that fetch, even if the log has grown since.
-        This keeps the followers of busy partitions in the ISR, as in Kafka.
+        Suppose that ``offset`` has reached the log end that the leader had at the follower's
+        previous fetch. The follower then counts as caught up at the time of that previous fetch,
+        even if the log has grown since. As in Kafka, this keeps the followers of busy partitions in
+        the ISR.
         """
         if offset >= leader_end:
             self.caught_up_at = max(self.caught_up_at, now)
@@ -50,9 +51,7 @@ class ReplicaProgress:
         return self.log_end_offset < leader_end and now - self.caught_up_at > lag_max
 
     def may_join(self, high_watermark: int, epoch_start_offset: int) -> bool:
-        """Whether the follower has reached the high watermark and the start of this
-        leader epoch.
-        """
+        """Whether the follower has reached the high watermark and this leader epoch's start."""
         return self.log_end_offset >= max(high_watermark, epoch_start_offset)
 
 

@@ -11,7 +11,8 @@ from pegel_broker.replication.partition.partition import Leader, Partition, Stat
 class Lease:
     """This broker's permission to acknowledge writes without asking anybody.
 
-    Times are monotonic, in seconds. After the lease has expired, ``WithoutLease`` decides.
+    Times are monotonic, in seconds. After the lease has expired, ``WithoutLease`` decides whether a
+    leader may still accept writes.
 
     Invariant: while ``may_write`` returns True, no other broker has been elected leader of the
     partition. The controller elects another one only after the lease has expired, or once this
@@ -34,7 +35,7 @@ class Lease:
             self._until = max(self._until, valid_until)
 
     def resign(self) -> None:
-        """Accept no writes until the next lease: this broker was fenced."""
+        """Accept no writes until the next lease, because this broker was fenced."""
         self._until = float("-inf")
 
     def retire(self) -> None:
@@ -58,7 +59,8 @@ class Lease:
     def lapsed_for(self, now: float) -> float:
         """Seconds since the last lease expired.
 
-        Returns 0 if this broker has resigned instead, and so knows that others lead.
+        Returns 0 if the lease is still valid, or if this broker has given it up and therefore knows
+        that other brokers lead.
         """
         return 0.0 if self.is_revoked else max(0.0, now - self._until)
 

@@ -36,9 +36,7 @@ class MetadataCache:
         self._found: dict[frozenset[tuple[str, str]], tuple[Mapping[str, Value], LogConfig]] = {}
 
     def topic_config(self, topic: str) -> tuple[Mapping[str, Value], LogConfig]:
-        """Return the topic's effective config: as typed values by Kafka's names, and as a log's
-        config.
-        """
+        """Return the topic's effective config, as values by Kafka name and as a ``LogConfig``."""
         image = self.image
         if image.configs is not self._known:  # images share this dict until a config changes
             self._known = image.configs
@@ -61,7 +59,7 @@ class MetadataCache:
         return value_now(self.image, self._static, name, broker_id=self.node_id)
 
     def number_now(self, name: str) -> int:
-        """``value_now`` of a setting that is an integer."""
+        """Return this node's current value of an integer broker config."""
         value = self.value_now(name)
         assert isinstance(value, int)
         return value

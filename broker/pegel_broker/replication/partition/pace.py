@@ -1,8 +1,8 @@
 """Measures how long producers wait for each replica, and reports the hold-ups to ``HoldUps``.
 
-Timing each write would lengthen the path of every record. So a timer takes samples while producers
-are waiting: it notes a log end that a broker has yet to reach, and looks again until the broker has
-reached it.
+Timing each write would slow down every record. So a timer takes samples while producers are
+waiting. The timer notes a log end offset that a broker has yet to reach, and checks again until the
+broker has reached that offset.
 """
 
 from __future__ import annotations
@@ -42,13 +42,13 @@ class ReplicaPace:
 
     Args:
         process_time: returns the processor time that this process has used, in seconds.
-        links: is told which brokers are slow.
+        links: this class keeps ``links.slow`` up to date.
         round_trip: returns the shortest round trip to a follower so far, in seconds.
         on_found: called when a broker has become slow.
 
     Attributes:
-        written: the partitions with appends since the last sample. Add to it, and call ``begin``
-            unless ``is_sampling``.
+        written: the partitions with appends since the last sample. After an append, the caller adds
+            the partition and calls ``begin`` unless ``is_sampling`` is true.
         held_up_by: for how many seconds each slow broker has recently held up writes here. The
             dictionary is replaced and never changed, so other threads may read it.
     """
@@ -92,7 +92,7 @@ class ReplicaPace:
             self._timer.cancel()
 
     def slow_brokers(self) -> dict[int, str]:
-        """The brokers that this leader finds slow, each with the evidence in words."""
+        """Return the brokers that this leader finds slow, each with a description of its delays."""
         self._update()
         return self._found
 
@@ -106,7 +106,7 @@ class ReplicaPace:
         self._update()
 
     def on_gone(self, broker: int) -> None:
-        """Forget a broker that is fenced or shutting down, which explains any delay."""
+        """Forget the delays of a broker that is fenced or shutting down, as they are expected."""
         self._samples.pop(broker, None)
         self._hold_ups.on_gone(self._clock.monotonic(), broker)
 

@@ -42,11 +42,12 @@ class Leader:
     proposed: tuple[int, ...] | None = None
     # The regular number of replicas: a reassignment temporarily adds some (KIP-455).
     replication_factor: int = 0
-    # The partition epoch in the latest metadata. An AlterPartition response may be ahead of it.
-    # Until the metadata catches up, this leader may not know about earlier changes, such as another
-    # min.insync.replicas or replication factor.
+    # The partition epoch in the latest metadata. An AlterPartition response may have a higher
+    # epoch. Until the metadata catches up, this leader may be missing earlier changes, such as a
+    # new min.insync.replicas or replication factor.
     reported_partition_epoch: int = -1
-    # Another replica is to lead: accept no more writes in this epoch, whatever the lease says.
+    # True if another replica is about to take over. This leader then accepts no more writes in this
+    # epoch, even if the lease is valid.
     resigned: bool = False
     # When each replica last left the ISR. This shows which replica a slow request had been waiting
     # for.
@@ -181,9 +182,10 @@ class Partition:
     def check_leader(
         self, current_leader_epoch: int = -1, *, or_follower: bool = False
     ) -> ErrorCode:
-        """Whether this replica leads, in the epoch that the client expects (KIP-320).
+        """Return an error unless this replica leads in the epoch that the client expects.
 
-        ``or_follower``: for reads that a follower may serve (KIP-392).
+        The epoch check follows KIP-320. If ``or_follower`` is true, a follower passes too, for
+        reads that a follower may serve (KIP-392).
         """
         state = self.state
         if 0 <= current_leader_epoch != state.epoch:
@@ -217,12 +219,11 @@ class Partition:
         log_start_offset: int,
         leader_end: int,
     ) -> ErrorCode:
-        """Record a follower's fetch from ``offset``, which says that it has written everything
-        before.
+        """Record a follower's fetch, which confirms that it has written all below ``offset``.
 
         Returns UNKNOWN_LEADER_EPOCH if the partition has no such replica, because the metadata of
-        one side is stale. Returns NOT_LEADER_OR_FOLLOWER if the network delayed a request from
-        before the follower's broker restarted: its log may have been lost since (as in Kafka).
+        one side is stale. As in Kafka, returns NOT_LEADER_OR_FOLLOWER for a delayed request from
+        before the follower restarted, because the follower may have lost its log since.
         """
         state = self.state
         if not isinstance(state, Leader):
@@ -292,8 +293,9 @@ class Partition:
         return True
 
     def on_truncated(self, log_end_offset: int, *, restarted: bool) -> None:
-        """Note a truncation that an earlier leader caused; this replica may have been elected
-        since.
+        """Note that the log was truncated to match a leader's log.
+
+        This replica may have become the leader itself while the truncation was running.
         """
         end = log_end_offset
         self.high_watermark = end if restarted else min(self.high_watermark, end)
@@ -322,18 +324,18 @@ class Partition:
         """Return the ISR to request from the controller.
 
         The result never includes replicas on ineligible brokers, because the controller would
-        reject it. If removing them is the only change, it is requested only with ``without_gone``:
-        the controller removes them itself, though perhaps later.
+        reject such an ISR. If removing those replicas is the only change, it is requested only if
+        ``without_gone`` is true. The controller removes them anyway, though perhaps later.
 
-        ``links`` adds three rules, each of which applies only if ``min_insync_replicas`` remain in
+        ``links`` adds four rules, each of which applies only if ``min_insync_replicas`` remain in
         sync. A silent follower leaves earlier than one that lags. A follower whose disk is full
         leaves as soon as it lacks a record. A follower with an unstable connection joins later. A
         slow follower leaves when a producer waits for it (``is_awaited``) and stays out, provided
-        that this minimum and at least one other follower remain.
+        that at least one other follower remains.
 
-        Returns None if the ISR is correct, a request is in flight, or the metadata is older than
-        the last response: the replicas that leave might be eligible under a ``min.insync.replicas``
-        that this leader does not know yet.
+        Returns None if the ISR is correct or a request is in flight. Also returns None while the
+        metadata is older than the controller's last response. This leader may then be missing a new
+        ``min.insync.replicas``, under which the replicas that leave would remain eligible leaders.
         """
         state = self.state
         if not isinstance(state, Leader) or state.proposed is not None:
@@ -384,7 +386,7 @@ class Partition:
     def lag_of(
         self, now: float, leader_end: int, isr: tuple[int, ...], links: FollowerLinks = _ALL_HEARD
     ) -> str:
-        """Describe how far behind the replicas are that ``isr`` removes, for the history."""
+        """Describe the lag of the replicas that ``isr`` removes, for the partition's history."""
         state = self.state
         assert isinstance(state, Leader)
         reported = []
@@ -448,7 +450,8 @@ class Partition:
     ) -> None:
         """Apply the controller's response, which has the current ISR.
 
-        The metadata may already have said the same, and another change may be in flight since.
+        The metadata may already have delivered the same ISR, and this leader may have proposed
+        another change since.
         """
         state = self.state
         if not isinstance(state, Leader) or state.epoch != leader_epoch:
@@ -460,9 +463,9 @@ class Partition:
     def on_isr_refused(self, leader_epoch: int, *, definite: bool) -> None:
         """Note that the request for a new ISR has failed.
 
-        ``definite``: the change was certainly not made. Otherwise the proposal has to count until
-        the metadata shows the outcome: without it the high watermark could pass a replica that has
-        just been added.
+        If ``definite`` is true, the change was certainly not made, and the proposal is dropped.
+        Otherwise the proposal counts until the metadata shows the outcome, so that the high
+        watermark cannot pass a replica that has just been added.
         """
         state = self.state
         if isinstance(state, Leader) and state.epoch == leader_epoch and definite:

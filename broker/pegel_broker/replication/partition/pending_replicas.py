@@ -13,12 +13,13 @@ from uuid import UUID
 
 # Up to this many changes are applied immediately.
 FEW = 32
-# If there are more, this many replicas are created or removed per turn of the event loop, which
-# takes about a millisecond. (A heartbeat needs several turns at both ends.)
+# If there are more changes, this many replicas are created or removed per turn of the event loop,
+# which takes about a millisecond. Turns have to be short, because a heartbeat needs several of them
+# on both the broker and the controller.
 SLICE = 8
 # Changing the role or ISR of an existing replica is this many times cheaper than creating a
-# replica. Thousands of roles change when a broker fails, just when all clients need the event loop,
-# so the broker pauses after each slice.
+# replica. Thousands of roles change when a broker fails, just when all clients need the event loop.
+# So the broker pauses for ``REST`` seconds after each slice of such changes.
 ROLES_FOR_ONE = 8
 REST = 0.005
 
@@ -30,8 +31,8 @@ def _raise(error: Exception) -> None:
 class PendingReplicas:
     """Pending replicas by topic id and partition.
 
-    Until a replica's turn comes, the broker responds as if it had not heard of the change: it does
-    not know a new topic, and follows a leader that is gone.
+    Until a pending replica is updated, the broker behaves as if it had not heard of the change. For
+    example, it does not know a new topic, or still follows a leader that is gone.
 
     Args:
         on_all_here: called when nothing is pending any more; CreateTopics waits for that.
@@ -76,11 +77,11 @@ class PendingReplicas:
         return found
 
     def afterwards(self, call: Callable[[], None]) -> None:
-        """Call ``call`` once when nothing is pending any more, however often it was passed."""
+        """Run ``call`` when nothing is pending any more. Adding it twice still runs it once."""
         self._afterwards[call] = None
 
     def all_here(self) -> None:
-        """Notify those who wait until no replica is pending any more."""
+        """Run the callbacks that were waiting for all pending replicas to be updated."""
         self._on_all_here()
         calls, self._afterwards = self._afterwards, {}
         for call in calls:

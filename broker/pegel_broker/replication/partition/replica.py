@@ -92,17 +92,18 @@ class LocalReplica:
         # Whether a reassignment is adding this replica, and whether it is in the ISR, according to
         # the metadata.
         self.adding = False
-        self.caught_up = False  # a throttled follower that has reached the leader's high watermark
+        # Whether this replica is a throttled follower that has reached the leader's high watermark.
+        self.caught_up = False
         self.in_sync = False
         self.throttled_as_leader = False
         self.throttled_as_follower = False
-        # Produce requests waiting for the high watermark, and for the leader's own disk; in offset
-        # order.
+        # Produce requests in offset order. Those in ``acks_all`` wait for the high watermark, and
+        # those in ``acks_leader`` wait until the leader has written their records.
         self.acks_all: deque[DelayedProduce] = deque()
         self.acks_leader: deque[DelayedProduce] = deque()
-        # Set by a coordinator, which replays committed records.
+        # Called when the high watermark moves. A coordinator sets this to replay committed records.
         self.on_committed: Callable[[], None] | None = None
-        # Set by the fetcher of a follower, which waits until all that it appended is written.
+        # Called when a follower has written all appended records. Its fetcher sets this.
         self.on_copied: Callable[[], None] | None = None
         # Called for each transaction marker that this leader appends, with the offset after it.
         self.on_marker: Callable[[EndMarker, int], None] | None = None
@@ -132,10 +133,10 @@ class LocalReplica:
         return f"{self.core.topic}-{self.core.partition}"
 
     def is_in_use(self, now_ms: int) -> bool:
-        """Whether clients write to this partition: its changes go before those of idle ones.
+        """Whether clients write to this partition. Metadata changes for such partitions go first.
 
-        A producer that waits for replicas that are gone does not write more, so waiting requests
-        count as well.
+        Waiting produce requests count as use too, because a producer that is waiting for a dead
+        replica sends nothing new.
         """
         return bool(self.acks_all) or self.log.changed_ms > now_ms - IN_USE_MS
 
@@ -183,9 +184,13 @@ class LocalReplica:
         self.expedite_followers(READ_ELSEWHERE_TIME)
 
     def await_offset(self, operation: DelayedProduce, *, all_replicas: bool) -> bool:
-        """Complete the operation once this replica, or all in sync, have written its records.
+        """Make the operation wait until its records are written.
 
-        Returns False if they have written them already. Then the operation is left to the caller.
+        If ``all_replicas`` is true, all in-sync replicas must write them, otherwise only this
+        replica.
+
+        Returns False if the records are written already. The caller then has to complete the
+        operation.
         """
         reached = self.core.high_watermark if all_replicas else self.log.state.stable_offset
         if reached >= operation.required_offset:
@@ -218,18 +223,20 @@ class LocalReplica:
         now, high_watermark = self.purgatory.loop.time(), self.core.high_watermark
         is_first = now >= self._awaited_until
         if is_first and high_watermark < self.log.state.log_end_offset:
-            self._tell_followers(WakeUrgency.NOW)  # some records may be held back
+            # Some records may have been held back, so send them now.
+            self._tell_followers(WakeUrgency.NOW)
         self._awaited_until = max(self._awaited_until, now + seconds + LOOKS_AGAIN_SECONDS)
         return is_first and high_watermark < self.alone_until
 
     def catch_up(self, deadline: float, end: int) -> asyncio.Future[None] | None:
-        """Return a future that completes when all in-sync replicas have everything below ``end``,
-        or at the deadline.
+        """Return a future for when all in-sync replicas have the records below ``end``.
 
-        Returns None if they have those records already, or cannot get them.
+        The future completes at the deadline at the latest. Returns None if the replicas have those
+        records already, or cannot get them.
         """
         log = self.log.state
-        end = min(end, log.log_end_offset)  # the log may have been truncated since
+        # The log may have been truncated since the caller chose ``end``.
+        end = min(end, log.log_end_offset)
         if not isinstance(self.core.state, Leader) or self.core.high_watermark >= end:
             return None
         if log.offline is not None or log.truncation is not None:
@@ -253,7 +260,7 @@ class LocalReplica:
 
         Followers may read the new records before the leader has written them.
 
-        ``awaited``: the producer waits until followers have them.
+        ``awaited`` is true if the producer waits until the followers have the records.
         """
         if not awaited:
             self.alone_until = self.log.state.log_end_offset
@@ -262,8 +269,9 @@ class LocalReplica:
         )
 
     def on_stable(self, _log: PartitionLog) -> None:
-        """React to newly written records: a leader completes acks=1, and a follower may fetch
-        again.
+        """React to newly written records.
+
+        A leader completes the requests with acks=1, and a follower may fetch again.
         """
         log = self.log.state
         if isinstance(self.core.state, Leader):
@@ -274,9 +282,10 @@ class LocalReplica:
             self.on_copied()
 
     def on_truncated(self, before: int, *, restarted: bool) -> None:
-        """React to a truncation where the log diverged from its leader's; ``before`` was its end.
+        """React to a truncation of the log where it diverged from the leader's log.
 
-        ``restarted``: it was emptied and starts again at its current end.
+        ``before`` is the log end offset before the truncation. ``restarted`` is true if the log was
+        emptied and starts again at its current end offset.
         """
         core, log = self.core, self.log
         if log.log_end_offset < before:
@@ -297,7 +306,7 @@ class LocalReplica:
             self.on_high_watermark()
 
     def check_follower(self, follower: int, current_leader_epoch: int) -> ErrorCode:
-        """Whether this replica can serve that follower now."""
+        """Return an error if this replica cannot serve the follower now, else ``NONE``."""
         if error := self.core.check_leader(current_leader_epoch):
             return error
         state, log = self.core.state, self.log.state
@@ -306,11 +315,12 @@ class LocalReplica:
             # A failed log may look shorter than it is, and a follower would truncate to match.
             return ErrorCode.KAFKA_STORAGE_ERROR
         if log.truncation is not None or log.epochs.latest < state.epoch:
-            return ErrorCode.NOT_LEADER_OR_FOLLOWER  # still truncating for an earlier leader
+            # This replica is still truncating its log to match an earlier leader.
+            return ErrorCode.NOT_LEADER_OR_FOLLOWER
         if follower not in state.followers:
             # The metadata of one side is stale, so this leader cannot record the follower's offset.
-            # A session sends each offset only once, so the error makes the follower send it again
-            # (as in Kafka).
+            # In a fetch session, a follower normally sends each offset only once. As in Kafka, the
+            # error makes it send the offset again.
             return ErrorCode.UNKNOWN_LEADER_EPOCH
         return ErrorCode.NONE
 
@@ -323,9 +333,7 @@ class LocalReplica:
             self.on_high_watermark()
 
     def on_high_watermark(self) -> None:
-        """Update the log, complete acks=all and wake consumers, after the high
-        watermark has moved.
-        """
+        """Pass a new high watermark to the log, complete acks=all requests and wake consumers."""
         high_watermark = self.core.high_watermark
         self.log.high_watermark = high_watermark
         if self.acks_all and self.acks_all[0].required_offset <= high_watermark:
@@ -392,15 +400,11 @@ class LocalReplica:
         self._tell_followers(WakeUrgency.NO)
 
     def announce_log_start(self) -> None:
-        """Tell followers of the log start offset at once, because a client waits for them to
-        delete.
-        """
+        """Send followers the log start offset at once, because a DeleteRecords request waits."""
         self._tell_followers(WakeUrgency.ANYWAY)
 
     def on_low_watermark(self, low_watermark: int) -> None:
-        """Complete the waiting requests, now that no live replica has records below
-        ``low_watermark``.
-        """
+        """Complete the DeleteRecords requests whose offset ``low_watermark`` has reached."""
         waiting, self.delayed_delete_records = self.delayed_delete_records, []
         for trim in waiting:
             if trim.done:

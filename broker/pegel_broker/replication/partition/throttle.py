@@ -39,8 +39,8 @@ REVIEW_SECONDS = 2.0
 class RateLimit:
     """A limit in bytes per second.
 
-    ``take`` may use more than is available. ``wait`` then returns the time until the excess is made
-    up for.
+    ``take`` may use more bytes than the limit allows. ``wait`` then returns how long the caller has
+    to pause to get back under the limit.
     """
 
     __slots__ = ("_balance", "_updated_at", "rate")
@@ -133,11 +133,11 @@ class ReassignmentPace:
         self._reviewed = None
 
     def rest(self, took: float, appending: float, *, busy: bool, clients: bool) -> float:
-        """Seconds to pause after a full round.
+        """Adapt the pace after a fetch that returned plenty of data. Return the seconds to pause.
 
         Args:
-            took: duration of the round in seconds, ``appending`` of which this broker spent on
-                appending the records.
+            took: the seconds that the fetch took, including the ``appending`` seconds that this
+                broker spent on appending the records.
             busy: whether the leader took long to respond.
             clients: whether there are clients to make room for.
         """
@@ -189,7 +189,7 @@ class ResponseDelays:
         self._slow = 0  # slow responses in a row
 
     def is_busy(self, now: float, took: float, size: int) -> bool:
-        """Whether this response, of ``size`` bytes, completes a series of slow ones."""
+        """Record a response of ``size`` bytes. Return whether it completes a run of slow ones."""
         if now - self._began_at >= QUICKEST_WINDOW_SECONDS:
             self._began_at = now
             self._last, self._this = self._this, {}

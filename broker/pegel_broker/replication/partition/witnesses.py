@@ -1,7 +1,8 @@
 """What the other brokers say about a leader whose lease has expired.
 
-A live leader is replaced only by fencing its broker, and its successor is in its maximal ISR. So
-if each member of that ISR still lists the broker as live, no successor has begun to lead.
+A live leader is replaced only by fencing its broker, and the new leader comes from the old leader's
+maximal ISR. So if each member of that ISR still lists the broker as live, none of them has begun to
+lead.
 
 This module is pure. Times are in seconds of the leader's monotonic clock.
 """
@@ -10,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-# Seconds between two questions to the same broker.
+# Seconds between two queries to the same broker. One such interval is a round.
 ROUND_SECONDS = 0.2
 # A broker is silent after this many rounds without an answer. Rounds are counted instead of
 # seconds, so that a pause of this process is not blamed on others.
@@ -20,9 +21,10 @@ RECENT_SECONDS = 1.0
 
 
 class Witnesses:
-    """The answers since the controllers fell silent.
+    """The other brokers' answers to whether this broker is live, while no controller responds.
 
-    Questions are numbered. An answer confirms whatever happened before its question was sent.
+    Each query to a broker has a number, ``question``. A positive answer confirms that this broker
+    was still the leader at all times before that query was sent.
 
     Attributes:
         silent: brokers that do not answer.
@@ -34,7 +36,8 @@ class Witnesses:
         self.silent: set[int] = set()
         self.objecting: set[int] = set()
         self._missed_rounds: dict[int, int] = {}
-        # By broker: the number of the last question that it confirmed, and when that was sent.
+        # For each broker, the number of the last query that it answered positively, and the time at
+        # which that query was sent.
         self._confirmed: dict[int, int] = {}
         self._confirmed_at: dict[int, float] = {}
         self._last_round_at = float("-inf")
@@ -44,14 +47,16 @@ class Witnesses:
         self._missed_rounds = {b: self._missed_rounds.get(b, -1) + 1 for b in brokers}
         self.silent = {b for b, missed in self._missed_rounds.items() if missed >= SILENT_ROUNDS}
         self.objecting &= self._missed_rounds.keys()
-        # This broker counts as confirmed by itself only as of the previous round. After a pause of
-        # the process, it thus has a round in which to read the requests that have been waiting.
+        # This broker's confirmation of itself is dated to the previous round. After a pause of the
+        # process, that confirmation is too old for one more round, which leaves time to read the
+        # requests that arrived during the pause.
         self._confirmed_at[self._node_id], self._last_round_at = self._last_round_at, now
 
     def on_answer(self, broker: int, question: int, asked_at: float, *, is_live: bool) -> None:
         """Record an answer.
 
-        ``is_live``: that broker's metadata lists this one as registered and unfenced.
+        ``is_live`` is true if the metadata of ``broker`` lists this broker as registered and
+        unfenced.
         """
         self._missed_rounds[broker] = -1
         self.silent.discard(broker)
@@ -62,7 +67,7 @@ class Witnesses:
             self.objecting.add(broker)
 
     def doubt(self, brokers: Collection[int]) -> bool:
-        """Whether one of these brokers is silent, or any broker objects."""
+        """Whether one of these brokers is silent, or any broker says that this one is fenced."""
         return bool(self.objecting) or not self.silent.isdisjoint(brokers)
 
     def have_confirmed(self, brokers: Iterable[int], question: int) -> bool:
