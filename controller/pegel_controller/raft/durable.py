@@ -11,15 +11,16 @@ from pegel_controller.raft.ready import HardState, Ready
 class Durable:
     """Tracks each ``Ready`` of one node from when it is handed out until it is synced.
 
-    Up to ``index``, the synced log is the same as the log in memory. Entries that are being
-    replaced do not count, even if the disk had the same ones before: after a crash, the pending
-    truncation might have been written, but not the entries that follow it.
+    Up to ``index``, the synced log is the same as the log in memory. ``index`` stays below entries
+    that are being replaced, even if the disk already had identical ones. After a crash, the pending
+    truncation might have been written but not the entries that follow it.
     """
 
     def __init__(self, hard: HardState, last_index: int) -> None:
         self.term, self.vote, self.directory = hard.term, hard.vote, hard.directory
         self.index = last_index
-        self._end = last_index  # where the synced log ends
+        # The index at which the synced log ends.
+        self._end = last_index
         self._cut: int | None = None  # lowest index that was replaced since the last Ready
         # For each Ready that is not durable yet: when it was handed out, and the lowest index that
         # it replaces.

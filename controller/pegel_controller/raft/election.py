@@ -1,12 +1,13 @@
 """Elections: campaigns and votes.
 
 The right to vote belongs to a server together with the id of its data directory (KIP-853). Each
-response has that id, so the candidate can check it against the voter set. A server with an empty
-log belongs to a cluster that is still being formed, or has lost its disk. It cannot tell which, and
-neither can a majority of such servers: the one voter that is down may have the whole log. So such a
-server starts a new log only when *every* voter has answered, and none knows of an older one. The
-configured voters may be outdated, so a connection from any node of an existing cluster prevents a
-new log too.
+response has that id, so the candidate can check it against the voter set.
+
+A server with an empty log either belongs to a cluster that is still being formed, or has lost its
+disk. The server cannot tell which. Even a majority of empty servers cannot tell, because the one
+voter that is down may have the whole log. So an empty server starts a new log only when *every*
+voter has answered, and none knows of an older log. The configured voters may be outdated, so a
+connection from any node of an existing cluster prevents a new log too.
 """
 
 from __future__ import annotations
@@ -30,8 +31,8 @@ class Election:
         """Campaign, because the election timeout has passed without a leader or a won election."""
         server = self._server
         if (server.disk.term, server.disk.vote) != (server.term, server.vote):
-            # This server's own vote is still being synced, and a vote in the next term would have
-            # to wait for that.
+            # This server's vote is still being synced. Do not start another election yet, because
+            # the vote in the next term would have to wait for that sync.
             state.deadline = self._timeouts.deadline(server.term, now, votes=True)
             return
         if isinstance(state, Candidate):
@@ -39,9 +40,10 @@ class Election:
         self.campaign(now, pre_vote=True)
 
     def on_vote_saved(self, took: float, now: float) -> None:
-        """Restart the election timeout, because messages that depend on the vote are only sent now.
+        """Restart the election timeout after this node's vote has been synced.
 
-        ``took``: the seconds that this node needed to sync its vote.
+        Messages that depend on the vote could not be sent until now. ``took`` is the number of
+        seconds that the sync took.
         """
         if took > 0 and self._role.leader_id is None:
             self._timeouts.on_vote_saved(took)
@@ -94,7 +96,7 @@ class Election:
     def _has_heard_all(self, state: PreCandidate) -> bool:
         """Whether every voter has answered.
 
-        Forming a cluster needs that: any voter might know of an existing one.
+        A new cluster may be formed only then, because any voter might know of an existing cluster.
         """
         return all(voter in state.votes for voter in self._server.memberships.newest.voters)
 
@@ -109,7 +111,8 @@ class Election:
     def on_vote_request(self, sender: int, request: VoteRequest, now: float) -> None:
         server, role = self._server, self._role
         if request.is_formed and request.last_index:
-            server.may_form = False  # from now on, requests to form a cluster are outdated
+            # The cluster exists, so any request to form one is outdated from now on.
+            server.may_form = False
 
         def answer(term: int, *, granted: bool = False) -> VoteResponse:
             committed = server.log.commit_index
@@ -137,9 +140,9 @@ class Election:
         if request.directory == ANY_DIRECTORY:
             up_to_date &= forms or server.may_vote_for_any()
         elif request.directory != server.directory:
-            # The candidate knows another directory for this server, so it does not count this vote
-            # as proof that its log is complete. It only relies on the server voting once per term,
-            # and the logs need not be compared.
+            # The candidate's voter set has another directory id for this server. The candidate
+            # therefore does not take this vote as proof that its own log is complete, so the logs
+            # need not be compared. It relies only on this server voting once per term.
             up_to_date = True
         if request.last_index == 0 and not server.may_form:
             up_to_date = False  # the candidate would form a cluster that exists already
@@ -171,8 +174,8 @@ class Election:
         if response.term > term and not (response.pre_vote and response.granted):
             self._role.follow_term(response.term, now)
             return
-        # Learn the voter's commit index: which memberships need a quorum (``deciding``) depends on
-        # whether a change of the voters is committed.
+        # Adopt the voter's commit index. It shows whether a change of the voters is committed,
+        # which determines the memberships that need a quorum (``deciding``).
         if self._is_of_this_cluster(response):
             if server.log.term_at(response.commit_index) == response.commit_term:
                 server.log.commit_to(response.commit_index)

@@ -23,14 +23,15 @@ SNAPSHOT_BYTES_MAX = 1 << 30
 class Following:
     """Appends the leader's entries, and installs its snapshots once all chunks have arrived.
 
-    The leader's messages may show that this directory has lost something that it had acknowledged,
-    because it was restored from an old copy or its end is missing. Then the directory gets another
-    id, and has no vote until it has caught up, like an empty directory.
+    The leader's messages may show that this server has lost entries that it had acknowledged,
+    because its data directory was restored from an old copy or the end of its log is missing. The
+    directory then gets a new id. Like an empty directory, it has no vote until it has caught up.
     """
 
     def __init__(self, server: ServerState, role: Role, random: Random) -> None:
         self._server, self._role, self._random = server, role, random
-        # The snapshot that is arriving: the leader's term, its index, and that entry's term.
+        # Identifies the snapshot that is being received: the leader's term, the snapshot's index,
+        # and the term of the entry at that index.
         self._incoming_key: tuple[int, int, int] | None = None
         self._incoming = bytearray()
 

@@ -28,8 +28,9 @@ class RaftStateMachine(Protocol):
         ...
 
     def snapshot_pieces(self) -> Iterable[bytes]:
-        """Return the whole state as it is now, even if more is applied while the pieces
-        are taken.
+        """Return the current state in pieces.
+
+        Entries that are applied while the caller iterates must not affect the pieces.
         """
         ...
 

@@ -38,7 +38,8 @@ class LogView:
         self.snapshot_index = snapshot_index
         self.snapshot_term = snapshot_term
         self.commit_index = snapshot_index  # never decreases; >= snapshot_index
-        # ``snapshot_index`` plus the number of entries; stored, as it is needed all the time.
+        # Always ``snapshot_index`` plus the number of entries. It is stored rather than computed
+        # because it is read very often.
         self.last_index = snapshot_index
 
     @property
@@ -71,8 +72,9 @@ class LogView:
     def merge(self, entries: Sequence[Entry]) -> tuple[int | None, Sequence[Entry]]:
         """Add a leader's entries, whose predecessor matches; truncate only at a mismatch.
 
-        If it always truncated, a delayed, shorter message could undo what this node has
-        acknowledged. Returns the index truncated from, if any, and the entries appended.
+        Truncating unconditionally would let a delayed, shorter message remove entries that this
+        node has acknowledged. Returns the first truncated index, or None, and the entries that were
+        appended.
 
         Raises:
             RaftError: the leader contradicts a committed entry.
@@ -97,9 +99,10 @@ class LogView:
         self.last_index = min(self.last_index, index - 1)
 
     def conflict_hint(self, previous_index: int) -> tuple[int, int]:
-        """Term and index that the leader should back off to, one term per round trip (section 5.3).
+        """Return the term and index that the leader should back off to after a mismatch.
 
-        If the log is too short, the term is 0 and the index is the one after its end.
+        The hint lets the leader skip a whole term per round trip (Raft paper, section 5.3). If this
+        log is too short, the term is 0 and the index is the one after its end.
         """
         term = self.term_at(previous_index)
         if term is None:

@@ -24,13 +24,16 @@ class Memberships:
     def deciding(self, commit_index: int) -> tuple[Membership, ...]:
         """Return the memberships that each need a quorum for a decision.
 
-        These are ``newest`` and, while a change between two and three voters or from two to one may
-        be uncommitted, the previous one (see ``quorum.py``).
+        The result always includes ``newest``. It also includes the previous membership while
+        certain changes may be uncommitted: from two voters to three, from three to two, and from
+        two to one (see ``quorum.py``).
         """
         if self.newest_index > commit_index:
             before = self.at(self.newest_index - 1)
             sizes = len(before.voters), len(self.newest.voters)
-            if sizes in {(2, 3), (3, 2), (2, 1)}:  # not (1, 2): a single voter has all commits
+            # A change from one voter to two needs no second quorum, because the single voter has
+            # all committed entries.
+            if sizes in {(2, 3), (3, 2), (2, 1)}:
                 return self.newest, before
         return (self.newest,)
 

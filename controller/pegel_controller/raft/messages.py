@@ -29,7 +29,7 @@ class VoteRequest:
 
     ``transfer`` is set by a candidate whose leader told it to take over. Only then may a voter that
     still hears a leader grant its vote. ``directory`` is the directory id that the candidate's
-    voter set has for this voter; it is empty if any directory may vote. ``is_formed``: the
+    voter set has for this voter, or empty if any directory may vote. ``is_formed`` is true if the
     candidate knows of committed entries.
     """
 
@@ -63,7 +63,7 @@ class VoteResponse:
 
 @immutable
 class AppendRequest:
-    """Entries after ``previous_index``; without any, it is a heartbeat.
+    """A request to append entries after ``previous_index``, or a heartbeat if there are none.
 
     ``directory`` is the directory id in the follower's last response, and ``confirmed_index`` is
     the last entry that this directory has acknowledged to this leader.
@@ -98,7 +98,10 @@ class AppendResponse:
 
 @immutable
 class SnapshotChunk:
-    """``data`` of the snapshot at ``index`` from byte ``offset`` on; ``done`` in the last chunk."""
+    """The bytes of the snapshot at ``index``, from ``offset`` on.
+
+    ``done`` is true in the last chunk.
+    """
 
     term: int
     index: int
@@ -110,9 +113,10 @@ class SnapshotChunk:
 
 @immutable
 class SnapshotResponse:
-    """The follower has ``offset`` bytes of the snapshot; ``installed`` once it is durable.
+    """A follower's answer to a ``SnapshotChunk``.
 
-    ``directory`` is the id of the follower's directory.
+    ``offset`` is the number of bytes that the follower has received. ``installed`` is true once the
+    whole snapshot is durable. ``directory`` is the id of the follower's directory.
     """
 
     term: int
@@ -162,7 +166,8 @@ def _numbers_of(message_type: type[Message]) -> Callable[[list[Any]], tuple[Any,
     """Return a function that selects a message's numeric fields, to check them together."""
     declared = enumerate(_FIELDS[message_type], start=1)
     places = [place for place, (_, annotation) in declared if annotation == "int"]
-    return itemgetter(*places, places[0])  # with a single place, itemgetter would return no tuple
+    # Repeat the first position, because itemgetter returns a tuple only if it gets at least two.
+    return itemgetter(*places, places[0])
 
 
 _INTS = {t: _numbers_of(t) for t in _TYPES}
@@ -203,7 +208,8 @@ def decode(payload: bytes) -> Message:
     numbers = _INTS[kind](raw)
     if {*map(type, numbers)} != {int} or min(numbers) < 0 or max(numbers) >= 1 << 63:
         for (name, annotation), value in zip(declared, values, strict=True):
-            _check(value, annotation, f"{kind.__name__}.{name}")  # raises, and names the field
+            # This raises an error that names the first invalid field.
+            _check(value, annotation, f"{kind.__name__}.{name}")
     for place, where, annotation in _OTHERS[kind]:
         values[place] = _check(values[place], annotation, where)
     message = kind(*values)

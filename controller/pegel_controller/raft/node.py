@@ -37,11 +37,14 @@ from pegel_controller.raft.voters import ANY_DIRECTORY, Membership, new_director
 class RaftNode:
     """One server's consensus state (Ongaro, 2014). Times are seconds of a monotonic clock.
 
-    ``voters`` is the membership of a new cluster; one from a snapshot or the log takes precedence.
-    ``hard_state``, ``snapshot`` and ``entries`` were recovered from the disk, so they are durable.
-    ``may_form``: if the disk is empty, this server may help to form a new cluster. If it is known
-    to have belonged to a cluster, it waits to hear from that cluster instead. ``new_log_id``: the
-    id that this server gives to a log without one; random if it is empty.
+    ``voters`` is the membership of a new cluster. A membership from a snapshot or the log takes
+    precedence. ``hard_state``, ``snapshot`` and ``entries`` were recovered from the disk, so they
+    are durable.
+
+    If ``may_form`` is true and the disk is empty, this server may help to form a new cluster. A
+    server that is known to have belonged to a cluster waits to hear from that cluster instead.
+    ``new_log_id`` is the id that this server gives to a log that has none. If it is empty, a random
+    id is used.
     """
 
     def __init__(
@@ -121,9 +124,7 @@ class RaftNode:
 
     @property
     def membership(self) -> Membership:
-        """The newest membership in the log, which applies as soon as it is appended
-        (section 4.1).
-        """
+        """The newest membership in the log, in force even before it is committed (section 4.1)."""
         return self._server.memberships.newest
 
     def membership_at(self, index: int) -> Membership:
@@ -144,8 +145,9 @@ class RaftNode:
 
     @property
     def is_leader(self) -> bool:
-        """Whether this node leads and has applied an entry of its term, and so knows
-        all commits.
+        """Whether this node leads and has applied an entry of its own term.
+
+        Only then does it know every entry that earlier leaders committed.
         """
         state = self._role.state
         return isinstance(state, Leader) and self._server.applied_index >= state.first_index
@@ -175,9 +177,10 @@ class RaftNode:
     def _on_leader_tick(self, leader: Leader, now: float) -> None:
         if now >= leader.transfer_deadline:
             if leader.transfer_sent:
-                # The target of the transfer may still campaign, and voters grant such a request
-                # even while this leader's lease is valid. The target can only campaign in the next
-                # term, so this leader enters that term itself before it relies on a lease again.
+                # The transfer has timed out, but its target may still campaign, and voters would
+                # elect the target even during this leader's lease. The target can only campaign in
+                # the next term. So this leader starts an election in that term itself before it
+                # relies on a lease again.
                 self._role.follow(self.term, None, now)
                 self._election.campaign(now, pre_vote=False, transfer=True)
                 return
@@ -273,7 +276,8 @@ class RaftNode:
 
         Raises:
             NotLeaderError: also during a transfer.
-            RaftError: the change is not allowed; ``ChangeUnderWayError``: not yet.
+            RaftError: the change is not allowed. The subclass ``ChangeUnderWayError`` means that it
+                may be allowed later.
         """
         self._now = now
         leader = self._free_leader()
@@ -290,7 +294,7 @@ class RaftNode:
         return index
 
     def _why_not(self, leader: Leader, new: Membership) -> RaftError | None:
-        """Why this change is not possible now; None if it is."""
+        """Return an error if this membership change is not possible now, else None."""
         commit_index = self.log.commit_index
         if self._server.memberships.newest_index > commit_index:
             return ChangeUnderWayError("a membership change is still in progress")
@@ -312,8 +316,8 @@ class RaftNode:
         if set(new.voters) & set(new.learners):
             return RaftError("a node cannot be both a voter and a learner")
         for peer in sorted(set(new.voters) - set(self.membership.voters)):
-            # Until the new voter has caught up, its vote would only make quorums larger (section
-            # 4.2.1).
+            # A voter that has not caught up would enlarge the quorum without being able to help
+            # commit entries (section 4.2.1).
             known = leader.progress.get(peer)
             if known is None or known.match_index < commit_index:
                 return RaftError(f"node {peer} is not a learner that has caught up")
@@ -325,9 +329,9 @@ class RaftNode:
         return self._rounds.read(self._leader())
 
     def transfer_leadership(self, to: int | None, now: float) -> int:
-        """Hand over to ``to`` or the most advanced voter, and return its id.
+        """Start a transfer to ``to``, or else to the most advanced voter. Return the target.
 
-        Gives up after a while.
+        The transfer is abandoned after the minimum election timeout.
         """
         self._now = now
         return self._replication.begin_transfer(self._leader(), to, now)
@@ -374,8 +378,9 @@ class RaftNode:
         self._replication.advance_commit()
 
     def on_applied(self, index: int) -> None:
-        """Note that the state machine has applied ``index``; ignored if a newer snapshot was
-        installed.
+        """Note that the state machine has applied ``index``.
+
+        This has no effect if a newer snapshot was installed meanwhile.
         """
         server = self._server
         assert index <= server.log.commit_index

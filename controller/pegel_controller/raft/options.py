@@ -18,7 +18,8 @@ class RaftOptions:
     election_timeout_min: float = 0.600
     election_timeout_max: float = 0.900
     # If a leader was silent for a while but came back, followers add that time to their election
-    # timeout. They add at most ``lull_max``, and keep it for ``lull_remembered`` seconds.
+    # timeout. They add at most ``lull_max`` seconds, and do so for the next ``lull_remembered``
+    # seconds.
     lull_max: float = 1.0
     lull_remembered: float = 60.0
     peer_lost_delay_min: float = 0.005
@@ -26,8 +27,8 @@ class RaftOptions:
     peer_lost_stagger: float = 0.060
     hurry_retry_min: float = 0.030
     hurry_retry_max: float = 0.090
-    # After a voter's directory was replaced, the server has to report the new directory id for this
-    # long before the vote moves to it.
+    # After a voter's data directory was replaced, the server has to report the new directory id for
+    # this long before the new directory gets the vote.
     replacement_wait: float = 1.0
     # A sole voter with an empty log waits this long before it forms a cluster, in case a node of an
     # existing cluster connects.

@@ -5,8 +5,8 @@ from __future__ import annotations
 from pegel_controller.raft.log_view import Entry, EntryKind, LogView
 from pegel_controller.raft.ready import Envelope, HardState, ReadResult, Ready, Snapshot
 
-# Entries to apply in one Ready. A server that restarts or catches up has thousands, and has to
-# answer heartbeats between them.
+# The most entries to apply in one Ready. A server that restarts or catches up has thousands to
+# apply, and has to answer heartbeats in between.
 COMMITTED_MAX = 200
 
 
@@ -22,7 +22,8 @@ class Outbox:
         self.reads: list[ReadResult] = []
         self._snapshot: Snapshot | None = None
         self._truncate_from: int | None = None
-        # What was handed out: the last entry to persist, the last one to apply, the hard state.
+        # What earlier Readys have covered: the last entry to persist, the last entry to apply, and
+        # the hard state.
         self._entries_to = last_index
         self._applied_to = applied_index
         self._hard = hard
@@ -38,7 +39,7 @@ class Outbox:
             self._entries_to = index - 1
 
     def on_installed(self, snapshot: Snapshot, *, keeps_suffix: bool) -> None:
-        """``snapshot`` replaces the log up to its index, or all of it."""
+        """Note that ``snapshot`` replaces the whole log, or only its start if ``keeps_suffix``."""
         if not keeps_suffix:
             self._truncate_from = snapshot.index + 1
         self._snapshot = snapshot

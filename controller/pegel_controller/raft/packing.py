@@ -12,9 +12,10 @@ _packer = msgpack.Packer()
 
 
 def pack(value: object) -> bytes:
-    """Like ``msgpack.packb``, which allocates a new packer of a quarter of a megabyte each time.
+    """Encode ``value`` like ``msgpack.packb``, but reuse the packer.
 
-    Use it only on the event loop's thread: msgpack's fallback in pure Python is not thread-safe.
+    ``packb`` allocates a new packer of a quarter of a megabyte each time. Call this function only
+    on the event loop's thread, because msgpack's pure Python fallback is not thread-safe.
 
     Raises:
         TypeError, ValueError, OverflowError: msgpack cannot represent the value.
@@ -29,7 +30,7 @@ def pack(value: object) -> bytes:
 def bytes_header(size: int) -> bytes:
     """Return msgpack's header for ``size`` bytes.
 
-    A packer would only write it with a copy of the bytes.
+    msgpack's packer cannot produce the header without also copying the bytes.
     """
     code, width = (0xC4, 1) if size < 1 << 8 else (0xC5, 2) if size < 1 << 16 else (0xC6, 4)
     return bytes([code]) + size.to_bytes(width, "big")

@@ -26,17 +26,24 @@ class Progress:
     next_index: int
     match_index: int = 0
     state: ProgressState = ProgressState.PROBE
-    waiting: bool = False  # a probe or a chunk has no response yet; heartbeats retry it
-    heard_at: float = float("-inf")  # when its last message arrived
-    caught_up_at: float = float("-inf")  # when it last had everything that its leader has
-    acknowledged_sequence: int = 0  # newest round (read_sequence) that it has answered
+    # True while a probe or a snapshot chunk is unanswered. Heartbeats retry it.
+    waiting: bool = False
+    # When the follower's last message arrived.
+    heard_at: float = float("-inf")
+    # When the follower last had all of the leader's entries.
+    caught_up_at: float = float("-inf")
+    # The newest heartbeat round (``read_sequence``) that the follower has answered.
+    acknowledged_sequence: int = 0
     commit_sent: int = 0
     snapshot_index: int = 0
     snapshot_offset: int = 0
-    inflight: deque[tuple[int, int]] = field(default_factory=deque)  # last index and size of each
+    # The last index and the size of each unacknowledged append.
+    inflight: deque[tuple[int, int]] = field(default_factory=deque)
     inflight_bytes: int = 0
-    directory: bytes | None = None  # None: the server has not answered yet
-    directory_since: float = float("-inf")  # when it first answered from that directory
+    # The directory id in the follower's last response, or None if it has not answered yet.
+    directory: bytes | None = None
+    # When the follower first reported this directory id.
+    directory_since: float = float("-inf")
 
     def sent(self, last_index: int, size: int) -> None:
         self.inflight.append((last_index, size))

@@ -10,11 +10,12 @@ count: a quorum consists of voters that still have their directory, which the co
 cluster forever. But each of the two has everything that was committed, so one remembering voter is
 enough, provided that the other voter agrees.
 
-With this special case, quorums of consecutive configurations may no longer overlap: the remembering
-voter need not be in a quorum of the next configuration, or of the previous one. With the vote of an
-empty directory, a candidate could win although it missed that a third voter was added, or that it
-was removed itself. The only server that knows of a removal could win in the same way. Until such a
-change is committed, each decision needs a quorum of both configurations (``Memberships.deciding``).
+With this special case, quorums of consecutive configurations may no longer overlap, because the
+remembering voter need not be in a quorum of the next or the previous configuration. With the vote
+of an empty directory, a candidate could then win without knowing that a third voter was added, or
+that the candidate itself was removed. A server that alone knows of a removal could win in the same
+way. So until such a change is committed, each decision needs a quorum of both configurations
+(``Memberships.deciding``).
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ def quorum_size(voter_count: int) -> int:
 
 
 def remembering_size(voter_count: int) -> int:
-    """Return how many voters of a quorum must still have the directory in the voter set."""
+    """Return how many voters in a quorum must report the directory id that the voter set has."""
     return 1 if voter_count == 2 else quorum_size(voter_count)
 
 
@@ -45,9 +46,10 @@ def quorum_index(
     match_index: Mapping[int, int],
     remembering: Collection[int] | None = None,
 ) -> int:
-    """Highest index that a quorum of ``voters`` has; 0 for voters without a ``match_index``.
+    """Return the highest index that a quorum of ``voters`` has reached.
 
-    ``remembering``: the voters whose directory id matches the voter set; None means all.
+    A voter that is missing from ``match_index`` counts as 0. ``remembering`` lists the voters whose
+    directory id matches the voter set. If it is None, all of them match.
     """
     return int(_reached(voters, match_index, remembering, 0))
 

@@ -19,15 +19,16 @@ from pegel_controller.raft.voters import Membership
 class HardState:
     """What must survive a crash besides the log.
 
-    ``directory`` is the id of the directory that contains the log and this state. It is created
-    when the directory is first used, and again if it turns out to have lost something that it had
-    acknowledged.
+    ``directory`` is the id of the directory that contains the log and this state. The id is created
+    when the directory is first used, and again if the directory turns out to have lost data that
+    this server had acknowledged.
 
-    ``is_new``: this directory may have replaced an earlier one of the same server, and may lack
-    entries that the earlier one acknowledged. It is None only while reading a log that does not
-    contain this value.
+    ``is_new`` is true if this directory may have replaced an earlier directory of the same server.
+    It may then lack entries that the server had acknowledged. ``is_new`` is None only while reading
+    a log that does not contain this value.
 
-    ``knows_cluster``: while its log was empty, this server learned that a cluster already exists.
+    ``knows_cluster`` is true if this server learned of an existing cluster while its own log was
+    empty.
     """
 
     term: int = 0
@@ -48,12 +49,15 @@ class Snapshot:
     data: bytes = field(repr=False)
 
     def head(self) -> bytes:
-        """What comes before ``data`` in the encoded form: an array of membership and data."""
+        """Return the bytes that precede ``data`` in the encoded array of membership and data."""
         membership: bytes = msgpack.packb(self.membership.encode())
         return b"\x92" + membership + bytes_header(len(self.data))
 
     def encode(self, start: int = 0, size: int = sys.maxsize) -> bytes:
-        """The form that is sent in chunks, or a part of it; index and term are sent separately."""
+        """Return the encoded snapshot, or ``size`` bytes of it from ``start`` on.
+
+        The index and the term are not included, because each chunk carries them.
+        """
         head, end = self.head(), start + size
         return head[start:end] + self.data[max(0, start - len(head)) : max(0, end - len(head))]
 
@@ -77,9 +81,10 @@ class Envelope:
 
 @immutable
 class ReadResult:
-    """The answer to the read ``token``: apply up to ``index`` first.
+    """The answer to the read request with this ``token``.
 
-    None means that leadership was lost.
+    The read may be served once the log is applied up to ``index``. If ``index`` is None, this node
+    has lost its leadership.
     """
 
     token: int
@@ -90,18 +95,24 @@ class ReadResult:
 class Ready:
     """One batch of effects. Handle each Ready completely, strictly in the order taken.
 
-    1. Send ``messages``, which need no sync. They are a leader's appends and snapshot chunks (its
-    term is already durable, and it counts itself only up to ``on_persisted``), and messages that
-    only show that a server is alive, such as responses to heartbeats. 2. Restore ``snapshot``;
-    apply ``committed`` in order; call ``on_applied(index)``. A quorum has synced these entries.
-    This node's disk may still lack them, because a crash also loses the applied state. Resolve
-    ``reads`` once their index is applied. If more is committed than one Ready holds, take the next
-    one soon. 3. Make durable, in this order: ``snapshot`` (then drop log entries up to its index);
-    ``truncate_from`` (drop the entries from that index on); ``entries``; ``hard_state``. One sync
-    may cover them all. Without ``must_sync``, only the commit index changed: no sync is needed. 4.
-    Only then send ``messages_after_sync`` (votes, vote requests, acknowledgements of entries), and
-    call ``on_persisted`` with this Ready. They also wait for the syncs of all earlier Readys. After
-    a failed sync, nothing may be sent: the node must stop.
+    1. Send ``messages``, which need no sync. Some only show that a server is alive, such as
+    responses to heartbeats. The rest are a leader's appends and snapshot chunks. These are safe to
+    send because the leader's term is already durable, and the leader counts its own copy of an
+    entry only after ``on_persisted``.
+
+    2. Restore ``snapshot``, apply ``committed`` in order, and call ``on_applied(index)``. A quorum
+    has synced these entries. It does not matter if this node's disk still lacks them, because a
+    crash also loses the applied state. Resolve ``reads`` once their index is applied. If more is
+    committed than one Ready holds, take the next Ready soon.
+
+    3. Make the following durable, in this order: ``snapshot`` (then drop log entries up to its
+    index), ``truncate_from`` (drop the entries from that index on), ``entries``, and
+    ``hard_state``. One sync may cover them all. If ``must_sync`` is false, only the commit index
+    has changed, and no sync is needed.
+
+    4. Only then send ``messages_after_sync`` (votes, vote requests, acknowledgements of entries),
+    and call ``on_persisted`` with this Ready. These messages must also wait for the syncs of all
+    earlier Readys. After a failed sync, the node must stop and send nothing.
     """
 
     hard_state: HardState | None = None

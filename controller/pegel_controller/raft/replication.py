@@ -31,14 +31,15 @@ class Replication:
     # -- requests
 
     def on_heartbeat_due(self, leader: Leader, now: float) -> None:
-        """Begin the next round, or step down if a quorum has been silent for too long."""
+        """Send the next round of heartbeats, or step down if a quorum was silent for too long."""
         server, options = self._server, self._options
         heard = {peer: progress.heard_at for peer, progress in leader.progress.items()}
         heard[server.node_id] = now
-        # After this process was paused, the followers' silence means nothing until the next round.
+        # If this process was paused, it could not hear its followers. In that case, ignore their
+        # silence until the next heartbeat.
         stood_still = now > leader.heartbeat_at + options.heartbeat_interval
-        # Only this method moves the deadline, so that rounds for reads cannot delay the check for
-        # silence.
+        # Only this method moves the deadline. Otherwise the extra heartbeats that confirm reads
+        # could keep postponing the check for silent followers.
         leader.heartbeat_at = next_tick(now, options.heartbeat_interval)
         heard_at = quorum_time(
             server.memberships.newest.voters, heard, self._rounds.remembering(leader)
@@ -99,7 +100,8 @@ class Replication:
         previous = progress.match_index if snapshotting else progress.next_index - 1
         previous_term = log.term_at(previous)
         if previous_term is None:
-            previous, previous_term = 0, 0  # this matches every log, and claims nothing
+            # Index 0 matches every log, and says nothing about the follower's entries.
+            previous, previous_term = 0, 0
             empty = True
         entries = (
             () if empty else log.slice(previous + 1, log.last_index, self._options.append_bytes_max)
@@ -134,7 +136,8 @@ class Replication:
     def _send_chunk(self, peer: int, progress: Progress) -> None:
         server, snapshot = self._server, self._server.snapshot
         assert snapshot is not None
-        if progress.snapshot_index != snapshot.index:  # a newer snapshot has replaced it
+        # If a newer snapshot has replaced the one being sent, start again with the newer one.
+        if progress.snapshot_index != snapshot.index:
             progress.snapshot_index, progress.snapshot_offset = snapshot.index, 0
         size = len(snapshot.head()) + len(snapshot.data)
         start = min(progress.snapshot_offset, size)
@@ -149,7 +152,11 @@ class Replication:
     def _progress(
         self, sender: int, response: AppendResponse | SnapshotResponse, now: float
     ) -> tuple[Leader | None, Progress | None]:
-        """The sender's progress, if this node leads in that term. A newer term ends leadership."""
+        """Record a response, and return the leader state and the sender's progress.
+
+        Both are None unless this node leads in the response's term. A response with a newer term
+        makes this node step down.
+        """
         if response.term > self._server.term:
             self._role.follow_term(response.term, now)
         leader = self._role.state
@@ -158,7 +165,8 @@ class Replication:
         progress = leader.progress.get(sender)
         if progress is not None:
             if progress.directory != response.directory:
-                # A new directory: the old one's progress does not apply.
+                # The follower reports another directory id, so any progress recorded for its
+                # previous directory is void.
                 if progress.directory is not None:
                     progress = Progress(self._server.log.last_index + 1)
                     leader.progress[sender] = progress
@@ -217,7 +225,9 @@ class Replication:
         held[server.node_id] = server.disk.index  # the leader counts only what it has synced
         ahead = [index for index in held.values() if index > commit]
         if len(ahead) < quorum_size(len(server.memberships.newest.voters)):
-            return  # the usual case, in which it does not matter which voters count
+            # This is the usual case. Too few servers are ahead to form a quorum, so there is no
+            # need to check whose directory ids are valid.
+            return
         index = self._rounds.reached(leader, held)
         # Entries of older terms are only committed along with one of the current term (5.4.2).
         if index > commit and server.log.term_at(index) == server.term:

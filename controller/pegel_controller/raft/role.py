@@ -42,7 +42,7 @@ class Role:
         return self.state.leader_id if isinstance(self.state, Follower) else None
 
     def hears_leader(self, now: float) -> bool:
-        """Whether a leader may still rely on this server's last response.
+        """Whether a leader's lease may still rely on this server's last response.
 
         If so, this server votes for nobody else.
         """
@@ -87,7 +87,7 @@ class Role:
         self._become(Follower(self._timeouts.on_leader_lost(rank, now)))
 
     def stand(self, now: float, *, pre_vote: bool) -> PreCandidate | Candidate:
-        """Ask for pre-votes; or enter the next term, and vote for itself."""
+        """Become a pre-candidate, or else enter the next term as a candidate with its own vote."""
         server = self._server
         if not pre_vote:
             server.enter_term(server.term + 1)

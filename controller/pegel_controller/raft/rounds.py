@@ -11,13 +11,15 @@ from pegel_controller.raft.ready import ReadResult
 from pegel_controller.raft.server_state import ServerState
 from pegel_controller.raft.states import Leader, PendingRead
 
-ROUNDS_MAX = 64  # number of rounds whose start is remembered
+# The number of recent heartbeat rounds whose send time is remembered.
+ROUNDS_MAX = 64
 
 
 class Rounds:
     """A leader's rounds of heartbeats.
 
-    If a quorum answers a round, nobody else led when it was sent.
+    A round is one numbered heartbeat to every follower. If a quorum answers a round, no other
+    server was leader when the round was sent.
     """
 
     def __init__(self, server: ServerState, options: RaftOptions) -> None:
@@ -69,7 +71,9 @@ class Rounds:
 
     def read(self, leader: Leader) -> int:
         """Request a read; ``release_reads`` answers it with the token that this returns."""
-        token = leader.sequence + 1  # only a round that begins after the request proves anything
+        # Only a round that begins after the request proves that this node was still the leader when
+        # the request arrived.
+        token = leader.sequence + 1
         leader.reads.append(PendingRead(token, self._server.log.commit_index))
         leader.round_pending = True
         return token

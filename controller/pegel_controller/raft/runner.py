@@ -32,11 +32,13 @@ ANSWER_REMEMBERED = 5.0
 class RaftRunner:
     """Runs one Raft node: its timer, its write-ahead log and its messages.
 
-    ``voters`` is the first configuration (node id to host and port); an existing log takes
-    precedence. All methods must be called on one event loop. ``on_fatal`` is called once if the
-    disk fails or the state machine raises: the node has stopped, and must not be trusted to have
-    stored anything since. A full disk has not failed (``RaftStorage``). ``may_form`` and
-    ``new_log_id``: see ``RaftNode``.
+    ``voters`` is the first configuration, which maps node ids to host and port. An existing log
+    takes precedence. For ``may_form`` and ``new_log_id``, see ``RaftNode``. All methods must be
+    called on one event loop.
+
+    ``on_fatal`` is called once if the disk fails or the state machine raises an exception. The node
+    has then stopped, and must not be trusted to have stored anything since the failure. A full disk
+    does not count as a failure (see ``RaftStorage``).
     """
 
     def __init__(
@@ -79,7 +81,7 @@ class RaftRunner:
         self._reported_leadership: tuple[int | None, int, bool] = (None, 0, False)
         self._awake_since = float("-inf")  # when this process last resumed after a pause
         self._applied_index = 0  # what the state machine has applied
-        # By peer: when it last answered a request for its vote, and from which directory.
+        # For each peer, when it last answered a vote request and which directory id it reported.
         self._answers: dict[int, tuple[float, bytes]] = {}
         self.stats = RaftStats()
 
@@ -103,7 +105,10 @@ class RaftRunner:
         return bool(self._node and not self._closed and self._node.lease_valid(now))
 
     def lull(self, now: float) -> float:
-        """For how many seconds live nodes have recently been silent, as on a busy machine."""
+        """Return the longest recent silence, in seconds, of a leader that then came back.
+
+        Such silences are typical of a busy machine.
+        """
         return self._node.timeouts.lull(now) if self._node else 0.0
 
     def awake_since(self, now: float) -> float:
@@ -153,7 +158,7 @@ class RaftRunner:
         return self._node is not None and not self._closed
 
     def follower_lag(self) -> dict[int, int]:
-        """Entries that each other server is not known to have; empty unless this one leads."""
+        """Return how many entries each other server may lack. Empty unless this node leads."""
         node = self._node
         last = node.log.last_index if node else 0
         return {peer: last - f.match_index for peer, f in self.followers().items()}
@@ -210,7 +215,7 @@ class RaftRunner:
         self._waiting.fail(error)
 
     def _die(self, error: Exception) -> None:
-        """Stop for good: it is unknown what the disk or the state machine contains now."""
+        """Stop for good, because the contents of the disk or the state machine are now unknown."""
         if self._closed:
             return
         closed = RaftClosedError(f"the Raft log failed: {error}")
@@ -247,8 +252,9 @@ class RaftRunner:
         return await self._appended(self.propose_nowait(data))
 
     async def change_membership(self, voters: Sequence[int], learners: Sequence[int]) -> int:
-        """Add or remove one voter, or change the learners; return the entry's index once it is
-        committed.
+        """Add or remove one voter, or change the learners.
+
+        Returns the index of the membership entry once it is committed.
 
         Raises:
             NotLeaderError, RaftClosedError: as ``propose``.
@@ -311,15 +317,16 @@ class RaftRunner:
         self._schedule_pump()
 
     def on_cluster_exists(self) -> None:
-        """See ``RaftNode``; may be called while the log is still being recovered."""
+        """Do not form a new cluster, because one exists. May be called during log recovery."""
         self._may_form = False
         if self._node is not None and not self._closed:
             self._node.on_cluster_exists(self._world.clock.monotonic())
             self._schedule_pump()
 
     def on_peer_connected(self, peer_id: int) -> None:
-        """Note that the transport can reach ``peer_id`` again; the next heartbeat continues
-        replication.
+        """Note that the transport can reach ``peer_id`` again.
+
+        Nothing has to be done, because the next heartbeat resumes replication.
         """
 
     def on_peer_lost(self, peer_id: int) -> None:
@@ -359,13 +366,14 @@ class RaftRunner:
     # -- effects
 
     def _schedule_pump(self) -> None:
-        """Handle the core's effects after this iteration of the event loop, with all its inputs."""
+        """Handle the core's effects after this event loop turn, so that its inputs are batched."""
         if self._scheduled_pump is None:
             self._scheduled_pump = self._loop.call_soon(self._pump)
 
     def _pump(self) -> None:
         if self._scheduled_pump is not None:
-            self._scheduled_pump.cancel()  # a timer or a sync may have come first
+            # A timer or a completed sync may have called this method before the scheduled call.
+            self._scheduled_pump.cancel()
             self._scheduled_pump = None
         if self._closed:
             return
@@ -380,7 +388,9 @@ class RaftRunner:
             try:
                 self._apply(ready)
             except Exception as error:
-                self._die(error)  # later entries would be applied to a state that lacks this one
+                # Stop the node, or later entries would be applied to a state that lacks the failed
+                # entry.
+                self._die(error)
                 raise
             # More entries are committed than fit into one Ready.
             if self._applied_index < self._node.log.commit_index:
@@ -442,7 +452,8 @@ class RaftRunner:
             self._applied_index = ready.committed[-1].index
             self.stats.on_applied(self._applied_index, self._world.clock.monotonic())
             self._node.on_applied(ready.committed[-1].index)
-        # This is not the core's applied index, which jumps ahead when the core installs a snapshot.
+        # Pass the runner's applied index, not the core's. The core's index jumps ahead when the
+        # core installs a snapshot, before the state machine has restored it.
         self._waiting.on_reads(ready.reads, self._applied_index, self.leader_id)
         self._snapshots.take_if_due(self._node)
 
@@ -454,9 +465,9 @@ class RaftRunner:
             return
         before, self._reported_leadership = self._reported_leadership, now
         self.stats.on_leader(before[0], now[0], now[1])
-        # Compare leader id and term, not ``is_leader``: this node may have accepted proposals
-        # before ``is_leader`` became true. If it now leads in a newer term, it has lost its
-        # leadership in between.
+        # Compare leader id and term, not ``is_leader``, because this node may have accepted
+        # proposals before ``is_leader`` became true. A node that now leads in a newer term must
+        # have lost its leadership in between.
         if before[0] == self.node_id and before[:2] != now[:2]:
             self._waiting.on_leadership_lost(now[1], now[0], leads_again=now[0] == self.node_id)
         if now[0] not in {None, self.node_id}:

@@ -17,8 +17,8 @@ from pegel_controller.raft.voters import Membership
 class ServerState:
     """What a server must not forget (Raft paper, figure 2), as it is in memory.
 
-    ``disk`` knows how much of it is durable. That determines when a message may be sent, so all
-    messages go through this class.
+    ``disk`` tracks how much of this state is durable. Many messages may be sent only once the state
+    is durable, so all messages go through this class.
     """
 
     def __init__(
@@ -36,11 +36,12 @@ class ServerState:
         # Whether an empty log may be the start of a new cluster, as far as this server knows.
         self.may_form = may_form and not hard.knows_cluster
         self._knows_cluster = hard.knows_cluster
-        # Whether this directory was created empty, perhaps in an old cluster. Its log and votes
-        # then do not count until the voter set names it.
+        # Whether this directory was created empty, perhaps in an existing cluster. Its log and
+        # votes then do not count until the voter set lists its id.
         self.is_new = bool(hard.is_new)
         self.term = hard.term  # never decreases
-        self.vote = hard.vote  # given in ``term``, and forgotten with it
+        # The candidate that this server voted for in ``term``. A new term resets it.
+        self.vote = hard.vote
         self.snapshot = snapshot
         base = snapshot.index if snapshot else 0
         self.log = LogView(base, snapshot.term if snapshot else 0)
@@ -77,9 +78,9 @@ class ServerState:
         membership = self.memberships.newest
         if self.is_empty and not self.may_form:
             return False
-        # A sole voter may vote whatever its directory, because no other voter can have more
-        # entries. The exception is a new directory that is still copying the log: it may only have
-        # reached an old membership in which this server was the sole voter.
+        # A sole voter may vote whatever its directory id, because no other voter can have more
+        # entries. The exception is a server that started empty and is still copying the log. Its
+        # copy may so far end at an old membership in which this server was the sole voter.
         has_joined_empty = self.is_new and self._knows_cluster
         is_alone = membership.voters == (self.node_id,) and not has_joined_empty
         return is_alone or self._has_vote(membership)
@@ -98,8 +99,8 @@ class ServerState:
     def is_leaving(self) -> bool:
         """Whether this server was a voter until a change that may be uncommitted.
 
-        If only this server has the change, nobody else can be elected (Ongaro, 2014, section
-        4.2.2).
+        Such a server still has to campaign. If it alone has the change in its log, no other server
+        can be elected (Ongaro, 2014, section 4.2.2).
         """
         members = self.memberships
         if self.node_id in members.newest.voters or members.newest_index <= self.log.commit_index:
@@ -109,9 +110,9 @@ class ServerState:
     def may_vote_for_any(self) -> bool:
         """Whether a candidate may count this server's vote without knowing its directory.
 
-        Candidates do so if their voter set has no directory ids yet. That is unsafe if this
-        directory has replaced a lost one, because it may lack entries that the lost one had
-        acknowledged.
+        Candidates count such votes if their voter set has no directory ids yet. That is unsafe if
+        this directory has replaced a lost one, because it may lack entries that the server had
+        acknowledged before the loss.
         """
         named = self.memberships.newest
         if self.is_new and self.directory:
@@ -153,7 +154,7 @@ class ServerState:
         return entry.index
 
     def merge(self, entries: Sequence[Entry]) -> None:
-        """Add a leader's entries, whose predecessor matches. Raises RaftError, see ``LogView``."""
+        """Add a leader's entries as ``LogView.merge`` does, which may raise ``RaftError``."""
         truncated, appended = self.log.merge(entries)
         if truncated is not None:
             self._on_truncated(truncated)
@@ -175,7 +176,7 @@ class ServerState:
     def install(self, snapshot: Snapshot) -> None:
         """Replace the log up to a leader's snapshot; keep the entries after it if they match.
 
-        Dropping them could lose entries that this node has acknowledged.
+        Dropping matching entries could lose some that this node has acknowledged.
         """
         matches = self.log.term_at(snapshot.index) == snapshot.term
         if matches:

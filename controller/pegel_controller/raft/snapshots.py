@@ -114,7 +114,8 @@ class Snapshots:
                 self._on_failed(error)
             return
         self._task = None
-        if node.log.snapshot_index < snapshot.index:  # a snapshot from a leader may be newer
+        # Skip the compaction if a newer snapshot from a leader was installed meanwhile.
+        if node.log.snapshot_index < snapshot.index:
             node.compact(snapshot)
             self._storage.compact(snapshot.index)
         self.take_if_due(node)

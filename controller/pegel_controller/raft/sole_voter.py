@@ -29,7 +29,8 @@ class LogEnd:
 def log_end(found: Recovered) -> LogEnd | None:
     """Return how far the log goes, or None if it is empty.
 
-    ``voters`` is empty if only the settings name them.
+    In the result, ``voters`` is empty if the log has no membership, so that the voters are known
+    only from the settings.
     """
     snapshot, entries = found.snapshot, found.entries
     if snapshot is None and not entries:
@@ -64,7 +65,8 @@ def continue_alone(
 
     Args:
         found: what ``log`` has just recovered; not empty.
-        commands: appended first, so that a crash cannot leave the new voter set without them.
+        commands: entries that are appended before the membership, so that a crash cannot leave the
+            new voter set in the log without them.
     """
     end, hard = log_end(found), found.hard_state
     assert end is not None

@@ -31,7 +31,8 @@ class Candidate:
 
 @dataclass(slots=True)
 class PendingRead:
-    token: int  # the round that a quorum must have answered
+    # The number of the heartbeat round that a quorum must answer before the read is served.
+    token: int
     index: int
 
 
@@ -40,8 +41,11 @@ class Leader:
     first_index: int  # the index of this leader's no-op entry
     elected_at: float
     heartbeat_at: float
-    progress: dict[int, Progress] = field(default_factory=dict)  # of all other servers
-    sequence: int = 0  # number of rounds; a round proves leadership once a quorum has answered it
+    # The progress of every other server, by node id.
+    progress: dict[int, Progress] = field(default_factory=dict)
+    # The number of the latest heartbeat round. A round proves leadership once a quorum has answered
+    # it.
+    sequence: int = 0
     round_sent_at: dict[int, float] = field(default_factory=dict)
     reads: list[PendingRead] = field(default_factory=list)
     round_pending: bool = False

@@ -31,7 +31,9 @@ class RaftStats:
 
     def on_leader(self, before: int | None, leader_id: int | None, term: int) -> None:
         if before != leader_id:
-            self._proposed.clear()  # these belong to a leadership that has begun or ended
+            # The pending proposals were made under an earlier leader, so do not measure their
+            # commit times.
+            self._proposed.clear()
         if leader_id is not None and self._led_by != (leader_id, term):
             self._led_by = (leader_id, term)
             self.leader_changes += 1

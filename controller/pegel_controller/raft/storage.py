@@ -34,8 +34,8 @@ SNAPSHOT_MARGIN = 1024 * 1024
 class RaftStorage:
     """Makes Readys durable, in order.
 
-    A full disk has not failed: writing continues once there is space. At first, the storage uses
-    the space that was reserved for this.
+    A full disk does not count as a failure: writing continues once there is space. When the disk
+    first fills up, the storage releases the space that it has reserved for this case.
     """
 
     def __init__(self, world: World, node_id: int, directory: str, segment_bytes: int) -> None:
@@ -105,7 +105,8 @@ class RaftStorage:
                 await self._queue.submit(finish)
         self._queue.close()
         if self._snapshot_queue is not None:
-            # Otherwise ``close`` would block the event loop.
+            # Wait for the queue to drain, because its ``close`` would otherwise block the event
+            # loop.
             await self._snapshot_queue.submit(lambda: None)
             self._snapshot_queue.close()
 
@@ -151,9 +152,7 @@ class RaftStorage:
     def save_snapshot(
         self, pieces: Sequence[bytes], snapshot_of: Callable[[bytes], Snapshot]
     ) -> asyncio.Future[Snapshot]:
-        """Join and save the pieces on a separate queue, so that entries do not wait for
-        megabytes.
-        """
+        """Join and save the pieces on a separate disk queue, so that log writes do not wait."""
 
         def save() -> Snapshot:
             size = sum(map(len, pieces))
@@ -176,9 +175,7 @@ class RaftStorage:
     # -- disk space
 
     def _on_shortage(self, error: OSError | None) -> None:
-        """Note that the log cannot be written for now because of ``error``; None means that it can
-        again.
-        """
+        """React to an ``error`` that blocks log writes for now, or to their recovery if None."""
         if error is None:
             _log.info("the metadata log can be written again")
         elif lacks_room(error) and self._holds_room:
@@ -203,7 +200,7 @@ class RaftStorage:
 
 
 def _take_all(steps: deque[Step]) -> None:
-    """Run each step once. If one fails, the next call continues with it."""
+    """Run each step once. If a step fails, the next call resumes with that step."""
     while steps:
         steps[0]()
         steps.popleft()

@@ -19,12 +19,14 @@ class ElectionTimeouts:
         self._hurry_until = float("-inf")  # until this time, elections are retried quickly
         # The longest recent silence of a leader that came back, and until when it counts.
         self._lull, self._lull_until = 0.0, float("-inf")
-        self._vote_wait = 0.0  # extra time for the disks of voters
+        # Extra seconds that elections allow for voters to sync their votes.
+        self._vote_wait = 0.0
 
     def deadline(self, term: int, now: float, *, votes: bool = False) -> float:
-        """When to campaign, or to do so again.
+        """Return the time at which to start the next campaign.
 
-        ``votes``: this server waits for votes, which voters sync before they send them.
+        If ``votes`` is true, this server is waiting for votes. It then allows extra time, because
+        voters sync their votes before they send them.
         """
         options = self._options
         if votes:
@@ -52,14 +54,14 @@ class ElectionTimeouts:
         return self.deadline(term, now) + self.lull(now)
 
     def lull(self, now: float) -> float:
-        """For how many seconds live nodes have recently been silent."""
+        """Return the longest recent silence, in seconds, of a leader that then came back."""
         return self._lull if now < self._lull_until else 0.0
 
     def on_leader_lost(self, rank: int, now: float) -> float:
-        """The deadline if the leader is known to be dead.
+        """Return the election deadline for when the leader is known to be dead.
 
-        It depends on ``rank`` among the voters, because simultaneous candidates would split the
-        votes.
+        ``rank`` is this server's position among the remaining voters. Each rank gets a later
+        deadline, because simultaneous candidates would split the votes.
         """
         options = self._options
         delay = self._random.uniform(options.peer_lost_delay_min, options.peer_lost_delay_max)
@@ -69,8 +71,9 @@ class ElectionTimeouts:
     def on_candidate_behind(self, deadline: float, now: float) -> float:
         """The deadline after refusing a candidate that lacks entries.
 
-        If the leader is known to be dead, the voters campaign one after another, in order of rank.
-        This candidate has had its turn, so each server that refuses it campaigns one turn earlier.
+        If the leader is known to be dead, the voters campaign one after another, in order of node
+        id. This candidate cannot get this server's vote, so this server moves its own campaign one
+        place forward.
         """
         if now >= self._hurry_until:
             return deadline
@@ -78,8 +81,9 @@ class ElectionTimeouts:
         return min(deadline, max(soon, deadline - self._options.peer_lost_stagger))
 
     def on_vote_saved(self, took: float) -> None:
-        """Note that this node needed ``took`` seconds to sync a vote; other disks may
-        be as slow.
+        """Note that this node needed ``took`` seconds to sync a vote.
+
+        The voters' disks may be just as slow, so elections allow for that time, up to a limit.
         """
         self._vote_wait = min(max(took, self._vote_wait), self._options.vote_wait_max)
 

@@ -23,7 +23,9 @@ class DeadlineTimer:
         self._monotonic = monotonic
         self._on_due = on_due
         self._handle: asyncio.TimerHandle | None = None
-        self._at = float("inf")  # not every uvloop handle can tell its time
+        # The deadline of ``_handle``. It is kept here because some uvloop handles cannot report
+        # their time.
+        self._at = float("inf")
         self._has_read = False
 
     def arm(self, deadline: float) -> None:

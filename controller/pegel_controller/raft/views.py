@@ -14,8 +14,8 @@ from pegel_controller.raft.states import Leader
 class FollowerView:
     """One other server as its leader knows it; times are the leader's monotonic seconds.
 
-    ``lacks_vote_since``: when a voter began to report a directory id that does not match the voter
-    set.
+    ``lacks_vote_since`` is the time at which a voter began to report a directory id that does not
+    match the voter set.
     """
 
     match_index: int

@@ -1,10 +1,11 @@
 """Decides, on the leader, which directory each voter votes with.
 
-If a directory is lost, so is everything that it had acknowledged. The empty directory that replaces
-it follows until it has everything that is committed, and then gets the vote in two steps: one
-membership entry takes the vote away from the old directory, and the next gives it to the new one.
-So in consecutive configurations, no server has two directories that vote, and any two of their
-quorums share a directory (compare Ongaro, 2014, section 4.1).
+If a voter's data directory is lost, so is everything that the voter had acknowledged. The server
+continues with an empty directory, and follows until it has all committed entries. The new directory
+then gets the vote in two steps: one membership entry takes the vote away from the old directory,
+and the next gives it to the new one. So in consecutive configurations, no server has two
+directories that vote, and any two of their quorums share a directory (compare Ongaro, 2014, section
+4.1).
 """
 
 from __future__ import annotations
@@ -19,12 +20,12 @@ _NOT_NAMED = frozenset({ANY_DIRECTORY, NO_DIRECTORY})
 def next_directories(
     membership: Membership, caught_up: Mapping[int, bytes], settled: Collection[int]
 ) -> Membership:
-    """Return ``membership`` with each voter's directory id moved one step on, where possible.
+    """Return ``membership`` with the next step of each pending change of a directory id.
 
     Args:
         caught_up: the directory id of each voter that has all committed entries.
-        settled: voters that have reported the same directory id for some time. The delay gives a
-            disk that was only mounted late the chance to keep its vote.
+        settled: voters that have reported the same directory id for some time. The old directory
+            loses its vote only after this delay, in case its disk was merely mounted late.
     """
     changed = {}
     for voter, directory in caught_up.items():

@@ -11,8 +11,11 @@ import msgpack
 from pegel_controller.raft.errors import RaftError
 
 # Special values in place of a voter's directory id.
-ANY_DIRECTORY = b""  # in logs of releases without ids: any directory of the server has the vote
-NO_DIRECTORY = bytes(16)  # the old directory no longer has the vote, and the new one not yet
+# Any directory of the server has the vote. This is the value in logs of releases without directory
+# ids.
+ANY_DIRECTORY = b""
+# The old directory has lost the vote, and the new directory does not have it yet.
+NO_DIRECTORY = bytes(16)
 
 
 def new_directory(random: Random) -> bytes:
@@ -24,9 +27,9 @@ def new_directory(random: Random) -> bytes:
 class Membership:
     """The servers of one configuration, sorted; learners follow, but do not vote.
 
-    ``directories`` are the ids of the voters' directories, in the order of ``voters``; () means
-    ``ANY_DIRECTORY`` for each. ``log_id`` identifies the metadata log: a cluster that was formed
-    again has another one. b"": unknown.
+    ``directories`` holds the ids of the voters' directories, in the order of ``voters``. If it is
+    empty, each voter has ``ANY_DIRECTORY``. ``log_id`` identifies the metadata log, so a cluster
+    that was formed again has a different id. An empty ``log_id`` means that the id is unknown.
     """
 
     voters: tuple[int, ...]

@@ -16,22 +16,22 @@ class Waiting:
 
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
-        self._proposals: dict[int, tuple[int, asyncio.Future[int]]] = {}  # by index, with the term
+        # Each pending proposal by its index, with the term in which it was proposed.
+        self._proposals: dict[int, tuple[int, asyncio.Future[int]]] = {}
         self._read_tokens: dict[int, asyncio.Future[None]] = {}
         self._reads_to_apply: list[tuple[int, asyncio.Future[None]]] = []
         self._for_leader: list[asyncio.Future[None]] = []
 
     def entry(self, index: int, term: int) -> asyncio.Future[int]:
-        """Return a future that completes when the entry that was proposed in ``term``
-        is applied.
-        """
+        """Return a future that completes when the entry proposed in ``term`` is applied."""
         future: asyncio.Future[int] = self._loop.create_future()
         self._proposals[index] = (term, future)
         return future
 
     def read(self, token: int) -> asyncio.Future[None]:
-        """Return a future that completes when the read is confirmed and applied; one for each
-        round.
+        """Return a future that completes when the read is confirmed and its index is applied.
+
+        Reads with the same ``token`` share one future.
         """
         future = self._read_tokens.get(token)
         if future is None:
@@ -44,9 +44,7 @@ class Waiting:
         return waiter
 
     def on_entry(self, entry: Entry, leader_id: int | None) -> None:
-        """Resolve the proposal at the index of an applied ``entry``, which may be
-        another leader's.
-        """
+        """Complete the proposal at this entry's index, or fail it if another entry replaced it."""
         waiting = self._proposals.pop(entry.index, None)
         if waiting is not None and not waiting[1].done():
             if waiting[0] == entry.term:
@@ -55,9 +53,7 @@ class Waiting:
                 waiting[1].set_exception(NotLeaderError(leader_id))
 
     def on_reads(self, reads: Sequence[ReadResult], applied: int, leader_id: int | None) -> None:
-        """Resolve the answered ``reads``, as far as the state machine has ``applied`` their
-        indexes.
-        """
+        """Record the answered ``reads``, and complete each read whose index has been applied."""
         for read in reads:
             future = self._read_tokens.pop(read.token, None)
             if future is None:
@@ -72,9 +68,10 @@ class Waiting:
         self._reads_to_apply = [(i, f) for i, f in self._reads_to_apply if not f.done()]
 
     def on_leadership_lost(self, term: int, leader_id: int | None, *, leads_again: bool) -> None:
-        """Fail the calls that a former leader cannot complete; the term is ``term`` now.
+        """Fail the proposals that this node cannot complete, because it has lost its leadership.
 
-        If this node leads again, it may still commit what it proposed in this term.
+        ``term`` is the current term. If this node is the leader again, its proposals from this term
+        are kept, because it may still commit them.
         """
         error = NotLeaderError(leader_id)
         for index, (proposed_in, future) in sorted(self._proposals.items()):

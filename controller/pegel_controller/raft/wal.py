@@ -4,8 +4,8 @@ One stream of checksummed records (``wal_format``) contains entries, truncations
 one sync covers them all, and they reach the disk in the order in which they were decided. Each
 segment starts with the hard state at that time, so that older segments can be deleted.
 
-A separate file contains the directory's id. It counts only if there is a log: if the log is lost,
-so is the id.
+A separate file contains the directory's id. The file is ignored if there is no log, so a directory
+that loses its log also loses its id.
 
 All methods block; the runner calls them on its disk queues.
 """
@@ -126,13 +126,16 @@ class WriteAheadLog:
         sync: bool,
         compacted: int | None = None,
     ) -> None:
-        """Write these in this order, and sync once.
+        """Write the truncation, the entries and the hard state, in this order.
 
-        After a temporary ``OSError`` (``pegel.runtime.disk_retry``), the log is unchanged, and you
-        can call this again; after any other, the log is unusable.
+        If ``sync`` is true, one sync covers them all.
 
-        ``compacted`` is the index of a leader's snapshot (already saved) that replaces all entries
-        up to it: the log on disk may be shorter or different there, and must not be read.
+        After a temporary ``OSError`` (``pegel.runtime.disk_retry``), the log is unchanged and the
+        call can be repeated. After any other error, the log is unusable.
+
+        ``compacted`` is the index of a leader's snapshot that is already saved and replaces all
+        entries up to that index. Recovery must ignore those entries, because the stored log may be
+        shorter than the snapshot or contradict it.
         """
         if self._size >= self._segment_bytes:
             self._roll()
@@ -162,7 +165,8 @@ class WriteAheadLog:
     def save_snapshot(self, snapshot: Snapshot) -> None:
         """Make ``snapshot`` durable, then drop older ones.
 
-        The log is not touched, so another thread may write it, or a snapshot of another index.
+        This does not touch the log. Another thread may therefore write to the log meanwhile, or
+        save a snapshot with another index.
         """
         crc = crc32c(struct.pack(">QQ", snapshot.index, snapshot.term))
         head = snapshot.head()
@@ -180,7 +184,8 @@ class WriteAheadLog:
         """Remove the segments whose entries are all covered by a durable snapshot at ``index``."""
         for number in sorted(self._last_indexes):
             if number == self._number or self._last_indexes[number] > index:
-                break  # keep the segments contiguous
+                # Stop at the first segment that is still needed, so that the rest have no gaps.
+                break
             self._disk.remove(self._segment_path(number))
             del self._last_indexes[number]
 
@@ -191,8 +196,9 @@ class WriteAheadLog:
             self._file = None
 
     def _read_directory(self) -> bytes:
-        """Return the directory's id; empty if a release without ids wrote the log, or the file is
-        damaged.
+        """Return the directory's id.
+
+        The id is empty if its file is damaged, or if a release without ids wrote the log.
         """
         path = self._path(DIRECTORY_FILE)
         if not self._disk.exists(path):
@@ -250,8 +256,9 @@ class WriteAheadLog:
                 top = max(self._last_indexes[number], entries[-1].index)
                 self._last_indexes[number] = top
         if last:
-            # What was read may only be in the page cache: either the process was killed before its
-            # sync, or the sync failed and Linux now regards the lost pages as clean.
+            # Write the segment again, because the data just read may exist only in the page cache.
+            # The process may have been killed before its sync, or the sync may have failed, after
+            # which Linux treats the unwritten pages as clean.
             self._rewrite(path, data[:size])
             self._file = self._disk.open(path)
             self._number, self._size = number, size
@@ -266,8 +273,8 @@ class WriteAheadLog:
         except OSError as error:
             if not lacks_room(error):
                 raise
-            # Write in place, as the same bytes need no more space. A crash during this leaves the
-            # same result as a crash before it.
+            # There is no room for a copy, so overwrite the file in place with the same bytes. A
+            # crash during this write leaves the same result as a crash before it.
             file = self._disk.open(path)
             try:
                 file.truncate(len(data))
@@ -286,8 +293,8 @@ class WriteAheadLog:
             raise RaftError(f"{path} is truncated at {len(data)} bytes")
         magic, crc, index, term = _SNAPSHOT_HEADER.unpack_from(data)
         body = data[_SNAPSHOT_HEADER.size :]
-        # The snapshot was written to another file and renamed, so this is no torn write. Never fall
-        # back to an older snapshot.
+        # Snapshots are written to a temporary file and then renamed, so a mismatch is damage and
+        # not a torn write. Never fall back to an older snapshot.
         if magic != _SNAPSHOT_MAGIC or crc32c(body, crc32c(data[8:24])) != crc:
             raise RaftError(f"{path} is damaged: its checksum does not match")
         return Snapshot.decode(index, term, body)

@@ -43,8 +43,8 @@ def _record_end(data: bytes, offset: int) -> int | None:
 def scan(data: bytes, name: str, *, last_segment: bool) -> tuple[list[bytes], int]:
     """Payloads of a segment, and the size of its valid part (the rest is a torn tail).
 
-    A torn tail is only legal at the end of the last segment, and if no complete record follows it.
-    Anything else could be data that was synced, and therefore acknowledged.
+    A torn tail is allowed only at the end of the last segment, and only if no complete record
+    follows it. Damage anywhere else could affect data that was synced, and therefore acknowledged.
 
     Raises:
         RaftError: damage in the middle; names the file and the offset.
