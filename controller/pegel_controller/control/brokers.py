@@ -35,13 +35,20 @@ LONG_AGO = 0.0  # a time on the monotonic clock
 class Session:
     """Soft state of one broker; a new active controller starts with a fresh one.
 
-    The three indexes are Raft indexes, and NEVER until the entry is committed. `serve_from_index`:
-    the broker's registration or its latest fence, whichever is later. A broker that has not applied
-    it may believe that it still leads partitions which have a new leader, so it gets no lease.
-    `shutdown_index`: its request for a controlled shutdown. `unfenced_index`: when it was last
-    unfenced. A request to be fenced from a broker that has not applied this index was sent before
-    it was unfenced, and is out of date: the broker has a lease by now. `features`: None until the
-    broker has reported them. `clock_ahead_ms` and `unreachable`: see `NodeStatus`.
+    The three indexes below are Raft indexes, and are ``NEVER`` until their entry is committed.
+
+    ``serve_from_index`` is the index of the broker's registration or its latest fence, whichever is
+    later. A broker gets no lease until it has applied this index, because it may believe that it
+    still leads partitions which have a new leader.
+
+    ``shutdown_index`` is the index of the broker's request for a controlled shutdown.
+
+    ``unfenced_index`` is the index at which the broker was last unfenced. If a broker asks to be
+    fenced but has not applied this index, its request predates the unfencing and is ignored,
+    because the broker has a lease by now.
+
+    ``features`` is None until the broker has reported its features. For ``clock_ahead_ms`` and
+    ``unreachable``, see ``NodeStatus``.
     """
 
     deadline: float
@@ -78,7 +85,8 @@ class BrokerControl:
     def take_over(self, now: float, proposed: ProposedState, lull: float) -> None:
         """Start a grace period for unfenced brokers that outlasts the previous controller's leases.
 
-        ``lull``: the brokers may need this many seconds longer to be heard.
+        The grace period is extended by ``lull`` seconds, because live nodes have recently been
+        silent for that long.
         """
         image = proposed.image
         self._gaps.clear()
@@ -257,7 +265,7 @@ class BrokerControl:
     def fence(
         self, now: float, proposed: ProposedState, broker_id: int, reason: str
     ) -> list[Record]:
-        """Fence a broker; returns the record and the first changes that follow, all applied."""
+        """Fence a broker. Return its record and the first partition changes, already applied."""
         fenced = BrokerFencedRecord(
             broker_id, proposed.image.brokers[broker_id].broker_epoch, reason
         )
@@ -295,11 +303,11 @@ class BrokerControl:
         return frozenset(broker for broker, s in self.sessions.items() if s.disk_full)
 
     def slow(self, image: MetadataImage) -> dict[int, str]:
-        """Live brokers that a live leader finds slow, each with the evidence in words.
+        """Return the live brokers that a live leader finds slow, each with a description.
 
-        A leader's finding about itself counts only if most other brokers have not stalled too. If
-        half of the brokers or more are found slow, the cause must lie elsewhere, and none of them
-        is returned.
+        A leader may report itself as slow. That counts only if most other brokers have been running
+        without stalls. If half of the brokers or more are found slow, the cause must lie elsewhere,
+        and the result is empty.
         """
         if not self._reporting_slow:
             return {}
@@ -318,7 +326,7 @@ class BrokerControl:
         return 2 * len(punctual) > len(brokers)
 
     def loading(self) -> frozenset[Replica]:
-        """Replicas whose standby coordinators are still replaying their logs."""
+        """Return the replicas for which a standby coordinator is still replaying the log."""
         return frozenset((key, broker) for broker, s in self.sessions.items() for key in s.loading)
 
     def replayed(self, record: Record, index: int) -> None:

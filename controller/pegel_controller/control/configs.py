@@ -45,7 +45,7 @@ _NOTHING_TO_SET = {
 def named_twice(resources: Sequence[ConfigResource]) -> frozenset[tuple[int, str]]:
     """Return the resources that a request names twice.
 
-    They are rejected, as the intent is unclear.
+    Such resources are rejected, because the intent is unclear.
     """
     counts = Counter((r.resource_type, r.resource_name) for r in resources)
     return frozenset(resource for resource, count in counts.items() if count > 1)
@@ -128,7 +128,7 @@ def _plan(
 def _changed(old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, str]:
     """Return the changed values.
 
-    Only these are validated, because existing ones may predate a rule.
+    Only changed values are validated, because an existing value may predate a validation rule.
     """
     return {key: value for key, value in new.items() if old.get(key) != value}
 

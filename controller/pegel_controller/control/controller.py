@@ -58,8 +58,9 @@ class NotActiveError(RuntimeError):
 
 
 def _atomic(handler: Handler[P]) -> Handler[P]:
-    """Restore the proposed state if the handler fails, because its records will never
-    be proposed.
+    """Wrap a handler so that the proposed state is rolled back if the handler raises.
+
+    The records of a failed handler are never proposed, so their effects must not remain.
     """
 
     @wraps(handler)
@@ -81,10 +82,11 @@ def _atomic(handler: Handler[P]) -> Handler[P]:
 class Controller:
     """Makes all decisions about the metadata.
 
-    It works on the proposed state, so each result must be proposed as one Raft entry, in order.
+    Each decision builds on the proposed state, which includes uncommitted records. So each result
+    must be proposed as one Raft entry, in order.
 
-    Inactive until `on_leadership`. `on_leadership_lost` drops the proposed state, since its
-    records may never be committed.
+    The controller is inactive until ``on_leadership`` is called. ``on_leadership_lost`` drops the
+    proposed state, since its records may never be committed.
     """
 
     def __init__(
@@ -143,7 +145,11 @@ class Controller:
         )
 
     def on_leadership(self, now: float, image: MetadataImage, *, lull: float = 0.0) -> None:
-        """Become active. ``lull``: for how many seconds live nodes have recently been silent."""
+        """Become the active controller.
+
+        ``lull`` is the number of seconds for which live nodes have recently been silent. It extends
+        the brokers' grace period.
+        """
         self.committed = image
         self._proposed = ProposedState(image, self.options.static_configs)
         self.brokers.take_over(now, self._proposed, lull)
@@ -229,7 +235,9 @@ class Controller:
         return ControllerResult(tuple(records), m.ResignResponse())
 
     def on_broker_connection_lost(self, now: float, broker_id: int) -> bool:
-        """Return whether the caller should probe the broker's listener, and call
+        """Note that the connection to a broker was lost.
+
+        If this returns True, the caller should probe the broker's listener and then call
         ``on_probe_result``.
         """
         session = self.brokers.sessions.get(broker_id)
@@ -240,9 +248,7 @@ class Controller:
 
     @_atomic
     def on_probe_result(self, now: float, broker_id: int, refused: bool) -> ControllerResult:
-        """Fence the broker at once if its port refuses connections too: then its
-        process is dead.
-        """
+        """Fence a disconnected broker at once if its port refuses connections, as it is dead."""
         session = self.brokers.sessions.get(broker_id)
         broker = self.proposed.image.brokers.get(broker_id)
         if not refused or session is None or not session.connection_lost or broker is None:
@@ -362,7 +368,8 @@ class Controller:
                 room -= count
                 result = m.CreateTopicResult(topic.name, topic_id, 0, None, count, factor)
                 if not request.validate_only:
-                    # Applied together at the end, as each call copies the map of all topics.
+                    # The records are applied together at the end, because each ``apply`` copies the
+                    # map of all topics.
                     records += made
                     taken[folded(topic.name)] = topic.name
             results.append(result)
@@ -496,8 +503,9 @@ class Controller:
 
     @_atomic
     def tick(self, now: float) -> ControllerResult:
-        """Run what is due: session expiry, recoveries, reassignments, replacements, preferred
-        elections.
+        """Run the periodic work that is due.
+
+        This covers session expiry, recoveries, reassignments, replacements and preferred elections.
         """
         records = self.brokers.expire(now, self.proposed)
         if self.extension is not None:
@@ -511,7 +519,8 @@ class Controller:
             records += self.move_limit.expire(now, self.proposed)
         if now >= self._next_balance:
             self._next_balance = now + self.options.balance_interval
-            # A controller that held the feature levels back may have left.
+            # Check the feature levels again, because a controller that did not support a higher
+            # level may have left.
             records += self._settle()
             self._relieve()
             if elections.balances(self.proposed):

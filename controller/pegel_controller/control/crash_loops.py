@@ -1,26 +1,28 @@
 """Keeps leadership from returning to a broker in a crash loop until the broker stays up.
 
-Otherwise each crash would take their preferred partitions down again. Clients would lose their
-leader every few seconds, and groups their coordinator: each new coordinator waits a whole session
-timeout for members that are dead.
+Otherwise each crash would interrupt the partitions for which that broker is the preferred leader.
+Clients would lose their leader every few seconds, and groups would lose their coordinator. That is
+costly, because each new coordinator waits a whole session timeout for members that are dead.
 """
 
 # After a broker has run for this many seconds, its next stop does not count as part of a loop.
 STABLE_AFTER = 60.0
-# The shortest wait. `pegel up`, systemd and Kubernetes restart a process within seconds.
+# The minimum number of seconds that a broker in a crash loop has to stay up. ``pegel up``, systemd
+# and Kubernetes restart a process within seconds.
 WAIT_MIN = 10.0
 
 
 class CrashLoops:
     """Tracks how long brokers stay up. This is not in the log, so a new controller starts afresh.
 
-    The first short run counts as an accident. After the next one, a broker has to stay up for twice
-    as long as that run lasted.
+    The first crash after a short uptime counts as an accident. After each further one, the broker
+    has to stay up for at least twice its last uptime before it is given leadership.
     """
 
     def __init__(self) -> None:
         self._up_since: dict[int, float] = {}
-        self._waits: dict[int, float] = {}  # 0 after the first short run
+        # The required uptime of each broker, in seconds. It is 0 after the first early crash.
+        self._waits: dict[int, float] = {}
 
     def on_unfenced(self, now: float, broker_id: int) -> None:
         self._up_since[broker_id] = now

@@ -34,7 +34,7 @@ TOO_MANY_CHANGES = f"More than {MAX_CHANGES} changes in a request: send several 
 def plan_credentials(
     proposed: ProposedState, request: AlterCredentialsRequest
 ) -> tuple[list[Record], list[CredentialResult]]:
-    """Records, and a result for each user: all of a user's changes are made, or none.
+    """Return the records and a result per user. All of a user's changes are made, or none.
 
     The first users of a cluster are created all together or not at all, so that after an error the
     file can be corrected and loaded again into a cluster that still has no users.
@@ -104,7 +104,8 @@ def _unacceptable(change: CredentialChange) -> str:
         return f"Too many iterations, at most {MAX_ITERATIONS}"
     if len(change.salt) > MAX_SALT_BYTES:
         return f"Salt is too long, at most {MAX_SALT_BYTES} bytes"
-    # Brokers compute the keys, but the keys in a backup come from a client.
+    # Brokers normally compute the keys themselves. Keys that are restored from a backup come from a
+    # client, so their size has to be checked.
     size = hashlib.new(Mechanism(change.mechanism).hash_name).digest_size
     if {len(change.stored_key), len(change.server_key)} != {size}:
         return f"The keys must have {size} bytes each"

@@ -1,13 +1,15 @@
 """Updates the partitions of a broker that was fenced, shut down or unfenced, in batches.
 
 A broker may have replicas of thousands of partitions. Each batch is a Raft entry of its own, so
-that no node is busy with one for long. The entry that fences a broker also changes every partition
-that it led. The remaining partitions still have a fenced replica in the ISR. That is safe: such a
-replica cannot be elected, it has everything the other in-sync replicas have, and nothing is
-acknowledged without it. If the broker returns before the partition's batch is processed, the
-replica may stay in the ISR. Leaders of partitions with active producers ask for the replica's
-removal themselves, so the other partitions can wait. A new active controller finds the remaining
-work in the metadata.
+that no single entry keeps a node busy for long.
+
+The entry that fences a broker also changes every partition that the broker led. The remaining
+partitions keep the fenced replica in their ISR for now. That is safe: such a replica cannot be
+elected, it has everything the other in-sync replicas have, and nothing is acknowledged without it.
+If the broker returns before a partition's batch is processed, the replica may stay in the ISR.
+
+The delay does not hold up producers, because the leader of a partition with active producers asks
+for the replica's removal itself. A new active controller finds the remaining work in the metadata.
 """
 
 from collections import deque
@@ -64,7 +66,7 @@ class DeferredChanges:
     def on_broker_left(
         self, proposed: ProposedState, broker: int, reason: str, loading: Set[Replica] = frozenset()
     ) -> list[Record]:
-        """The first changes for a broker that may no longer lead; applied to `proposed`."""
+        """Apply and return the first batch of changes for a broker that may no longer lead."""
         partitions = proposed.partitions_of(broker)
         later: list[PartitionKey] = []
         if len(partitions) > PIECE:
@@ -78,7 +80,7 @@ class DeferredChanges:
         return changes
 
     def on_broker_returned(self, proposed: ProposedState, broker: int) -> list[Record]:
-        """The first elections that an unfenced broker makes possible; applied to `proposed`."""
+        """Apply and return the first batch of elections that an unfenced broker makes possible."""
         held = [key for key in proposed.leaderless if broker in proposed.partition(key).replicas]
         changes = proposed.revive(held[:PIECE])
         proposed.apply(changes)
@@ -86,7 +88,7 @@ class DeferredChanges:
         return changes
 
     def next_deferred_batch(self, proposed: ProposedState) -> list[Record]:
-        """The next changes, applied to `proposed`. Elections first: clients wait for them."""
+        """Apply and return the next batch. Elections go first, because clients wait for them."""
         while self._leaderless:
             piece = list(islice(self._leaderless, PIECE))
             changes = proposed.revive(piece)

@@ -134,8 +134,9 @@ def elect_leaders(
 
     As in Kafka, a request for all partitions reports only the changed ones.
 
-    A live leader is asked to hand over first; the response lists those partitions in `awaited`. An
-    unclean election is made at once, from the log ends known by then.
+    If a partition has a live leader, that leader is first asked to hand over, and the response
+    lists the partition in ``awaited``. An unclean election is held at once, using the log ends that
+    are known by then.
     """
     if request.election_type not in (0, 1):
         wrong, message = ErrorCode.INVALID_REQUEST, f"Unknown election type {request.election_type}"
@@ -210,14 +211,19 @@ def _elect_one(
 def adopt_minimum(
     proposed: ProposedState, before: MetadataImage, configs: Sequence[Record]
 ) -> list[Record]:
-    """Adjust partitions to a new min.insync.replicas; `before` is the image without `configs`.
+    """Adjust partitions to a new min.insync.replicas, and apply the changes to ``proposed``.
 
-    *Raised*: the partition epoch is bumped, so that an ISR change from a leader that has not
-    applied the new value is rejected. Otherwise that leader would carry on alone under the old
-    minimum, while the replicas that left would be eligible under the new one. *Lowered* so far that
-    the current ISR is sufficient: the ELR is emptied, because the leader carries on without the
-    replicas that left, and they may lack acknowledged records (KIP-966). The changes go into the
-    same entry as the config, so no broker sees one without the other. Applied to `proposed`.
+    ``before`` is the image without the records in ``configs``.
+
+    If the minimum was raised, the partition epoch is bumped. An ISR change from a leader that has
+    not applied the new value is then rejected. Otherwise that leader could carry on alone under the
+    old minimum, while the replicas that left would count as eligible leaders under the new minimum.
+
+    If the minimum was lowered so far that the current ISR is sufficient, the ELR is emptied. The
+    leader now carries on without the replicas that left, so they may lack acknowledged records
+    (KIP-966).
+
+    The changes go into the same entry as the config, so no broker sees one without the other.
     """
     changes: list[Record] = []
     topics = proposed.image.topics_by_name
@@ -247,9 +253,9 @@ def elect_where_allowed(
 ) -> list[Record]:
     """Elect leaders for leaderless partitions where these configs now allow an unclean election.
 
-    The best live replica is chosen at once. Kafka waits for its next round
-    (unclean.leader.election.interval.ms, five minutes), but whoever enables this for an offline
-    partition has waited long enough. Applied to `proposed`.
+    The best live replica is chosen at once, and the changes are applied to ``proposed``. Kafka
+    waits for its next periodic check (unclean.leader.election.interval.ms, five minutes), but an
+    operator who enables this for an offline partition has waited long enough.
     """
     changes: list[Record] = []
     topics = proposed.image.topics_by_name
@@ -276,7 +282,7 @@ def elect_where_allowed(
 
 
 def _topics_with(key: str, proposed: ProposedState, configs: Sequence[Record]) -> list[str]:
-    """Topics that a change of `key` may affect: those that set it, or all for a broker default."""
+    """Return the topics whose ``key`` has changed, or all topics if the default has changed."""
     names = {c.resource_name for c in configs if isinstance(c, ConfigRecord) and c.key == key}
     topics = proposed.image.topics_by_name
     return sorted(topics if "" in names else names & topics.keys())
@@ -314,8 +320,9 @@ def balance(
 ) -> None:
     """Ask leaders to hand over to eligible preferred replicas, at most `limit` at a time.
 
-    `unfit`: brokers that get their partitions back later, such as those that are full or slow.
-    `loading`: replicas that lead later, because clients would have to wait for their coordinator.
+    Brokers in ``unfit``, such as full or slow ones, do not get their partitions back yet. Replicas
+    in ``loading`` are skipped too, because clients would have to wait until the coordinator has
+    loaded its state.
     """
     asked = 0
     for topic_id, topic in proposed.image.topics_by_id.items():
@@ -337,8 +344,8 @@ def offline_replicas(
 ) -> list[Record]:
     """Process a broker's list of failed replicas; newly failed ones leave ISR and ELR.
 
-    The list holds until the broker registers again: a listed replica can neither lead nor join an
-    ISR, even if it was the last one in sync. Applied to `proposed`.
+    The list is valid until the broker registers again. A listed replica can neither lead nor join
+    an ISR, even if it was the last one in sync. The changes are applied to ``proposed``.
     """
     broker_id, topics = request.broker_id, proposed.image.topics_by_id
     known = proposed.image.brokers[broker_id]

@@ -1,11 +1,12 @@
 """Feature levels (KIP-584): a cluster starts with the highest that all its brokers support.
 
-For a feature with records of its own, all controllers must support it too. The level is chosen
-once; after that, only an operator changes it. A broker that does not support the level in use
-cannot join, because it would respond as if the feature did not exist. At level 0 it can join, as
-with Apache Kafka. So lowering the level to 0 allows a rollback to an older release; the feature is
-then no longer offered. A level that nothing uses yet does not keep an older broker out: the level
-is lowered when that broker joins.
+If a feature has metadata records of its own, all controllers must support it too. The level is
+chosen once. After that, only an operator changes it.
+
+A broker that does not support the level in use cannot join, because it would respond as if the
+feature did not exist. As in Apache Kafka, any broker can join if the level is 0. So lowering the
+level to 0 allows a rollback to an older release, after which the feature is no longer offered. If
+nothing uses a level yet, an older broker may join, and the level is lowered then.
 """
 
 from __future__ import annotations
@@ -32,9 +33,10 @@ from pegel_controller.rpc.feature_messages import (
     UpdateFeaturesResponse,
 )
 
-# By feature, the highest level that a broker supports; features it does not know are absent.
+# The highest level of each feature that a broker supports. Features that the broker does not know
+# are absent.
 Abilities = Mapping[str, int]
-# The controllers: what each supports, or None if it has not been heard of.
+# The feature levels that each controller supports, or None if it has not reported them.
 Controllers = Mapping[int, Abilities | None]
 # Upgrade types, as in Kafka: 2 is a safe downgrade, 3 an unsafe one.
 UPGRADE, UNSAFE_DOWNGRADE = 1, 3
@@ -42,7 +44,7 @@ DOWNGRADES = {2, UNSAFE_DOWNGRADE}
 
 
 def why_not(proposed: ProposedState, abilities: Abilities) -> str:
-    """Why a broker with these abilities cannot join; "" if it can."""
+    """Return why a broker with these feature levels cannot join, or "" if it can."""
     for name in SUPPORTED:
         level, able = level_of(proposed.image, name), max(0, abilities.get(name, NOT_OFFERED))
         if level > able and _level_in_use(proposed, name) > able:
@@ -70,7 +72,7 @@ def _level_in_use(proposed: ProposedState, name: str) -> int:
 def settle(
     proposed: ProposedState, known: Mapping[int, Abilities], controllers: Controllers
 ) -> list[Record]:
-    """Set the levels that follow from what each node supports; applied to `proposed`."""
+    """Adjust the feature levels to what the nodes support. Apply the records to ``proposed``."""
     records: list[Record] = []
     for name in SUPPORTED:
         level = level_of(proposed.image, name)

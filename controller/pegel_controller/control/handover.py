@@ -21,7 +21,7 @@ HAND_OVERS_PER_HEARTBEAT_MAX = 1_000
 
 @dataclass(frozen=True, slots=True)
 class Impaired:
-    """Live brokers that lead only where no better replica can: those that are full or slow."""
+    """The live brokers that are full or slow. They lead only if no healthier replica can."""
 
     full: frozenset[int] = frozenset()
     slow: frozenset[int] = frozenset()
@@ -61,7 +61,7 @@ class Handovers:
         self._asked[key] = leader_epoch
 
     def of(self, proposed: ProposedState, broker: int) -> tuple[tuple[PartitionKey, int], ...]:
-        """What `broker` should hand over; drops partitions that have been dealt with."""
+        """Return the partitions that ``broker`` should hand over, and forget finished handovers."""
         found: list[tuple[PartitionKey, int]] = []
         for key, epoch in list(self._asked.items()):
             state = proposed.find(key)
@@ -78,10 +78,10 @@ class Handovers:
         partitions: Iterable[tuple[PartitionKey, int]],
         impaired: Impaired = _NONE_IMPAIRED,
     ) -> list[Record]:
-        """Elect successors of a leader that no longer accepts writes; applied to `proposed`.
+        """Elect successors of a leader that has resigned, and apply the changes to ``proposed``.
 
-        If the old leader is elected again, it gets a new epoch: it must not serve in the one it
-        resigned from.
+        If the old leader is elected again, it gets a new epoch, because it must not accept writes
+        in the epoch from which it resigned.
         """
         records: list[Record] = []
         for key, epoch in partitions:

@@ -23,7 +23,9 @@ class HeartbeatGaps:
 
     def on_heartbeat(self, now: float) -> None:
         gap, self._heard_at = now - self._heard_at, now
-        if gap > SILENCE_MAX:  # the broker was away, which says nothing about its machine
+        # Ignore this gap. The broker was down or cut off, so the gap does not show how busy its
+        # machine is.
+        if gap > SILENCE_MAX:
             self._longest, self._sampled_at = 0.0, now
             return
         self._longest = max(self._longest, gap)

@@ -1,8 +1,8 @@
 """Removes the replication throttle of reassignments once they have finished.
 
-Whoever starts reassignments may set the throttle, but may be gone when the last one ends: a command
-is interrupted, a laptop closed. So the active controller removes it once nothing has been moving
-for a while.
+The command that starts reassignments may set the throttle, but may no longer be running when the
+last reassignment ends, for example because it was interrupted or a laptop was closed. So the active
+controller removes the throttle once no reassignment has been running for a while.
 """
 
 from pegel_controller.control.proposed_state import ProposedState
@@ -10,7 +10,8 @@ from pegel_controller.metadata.image import RESOURCE_BROKER
 from pegel_controller.metadata.records import ConfigRecord, Record
 
 LIMIT_KEY = "reassignment.throttled.rate"
-# Commands start reassignments in batches, and set the throttle before the first batch.
+# Seconds without a reassignment before the throttle is removed. The delay is needed because
+# commands set the throttle first, and then start reassignments in batches.
 GRACE_SECONDS = 10.0
 
 
@@ -28,7 +29,7 @@ class MoveLimit:
         return LIMIT_KEY in proposed.image.configs.get((RESOURCE_BROKER, ""), {})
 
     def expire(self, now: float, proposed: ProposedState) -> list[Record]:
-        """Remove a throttle that no reassignment has needed for a while; applied to `proposed`."""
+        """Remove the throttle if it has been unused for a while. Apply that to ``proposed``."""
         if proposed.moving or not self.is_set(proposed):
             self._idle_since = None
             return []

@@ -1,9 +1,9 @@
 """The controller mutation quota: partitions a client may create and delete per second (KIP-599).
 
-A token bucket per quota, with one token per partition. A client can save up several windows' worth,
-may overdraw the bucket once, and then waits until the debt is paid. Only the active controller has
-the buckets, so the quota applies to the whole cluster; a new active controller starts with full
-ones.
+Each quota has a token bucket, and each partition takes one token. A client can save up the tokens
+of several quota windows. It may overdraw the bucket once, and then waits until the debt is paid.
+Only the active controller has the buckets, so the quota applies to the whole cluster. A new active
+controller starts with full buckets.
 """
 
 from collections import OrderedDict
@@ -42,7 +42,7 @@ class TokenBucket:
 
 
 class Allowance:
-    """What one request may use of its quota; unlimited without a bucket."""
+    """The quota of one request. Without a bucket, the request is unlimited."""
 
     def __init__(self, now: float = 0.0, bucket: TokenBucket | None = None, strict: bool = False):
         self._now, self._bucket, self._strict = now, bucket, strict
@@ -101,6 +101,7 @@ class Mutations:
             bucket = self._buckets[key] = TokenBucket(now, limit.rate, most)
         else:
             self._buckets.move_to_end(key)
-            bucket.tokens(now)  # refill at the old rate first
+            # Add the tokens earned so far at the old rate, before the rate changes.
+            bucket.tokens(now)
             bucket.rate, bucket.most = limit.rate, most
         return Allowance(now, bucket, quota_client.strict)

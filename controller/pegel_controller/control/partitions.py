@@ -65,8 +65,9 @@ def change_to(
 
 
 def next_epoch(old: PartitionState, leader: int, *, resigned: bool = False) -> int:
-    """Return the leader epoch, which rises if the leader changes, or has ``resigned`` and is
-    re-elected.
+    """Return the next leader epoch.
+
+    The epoch rises if the leader changes, or if it has ``resigned`` and is elected again.
 
     `change_to` also bumps it when a replica is removed.
     """
@@ -93,7 +94,7 @@ def change_like(
 ) -> PartitionChangeRecord:
     """Reuse the change of a partition with equal ``election_inputs``.
 
-    It must not start a reassignment.
+    The reused change must not start a reassignment.
     """
     assert not other.replicas
     return PartitionChangeRecord(
@@ -114,8 +115,8 @@ def change_like(
 def last_holders(state: PartitionState) -> tuple[int, ...]:
     """Replicas that have every acknowledged record, or the last ones known to have had them.
 
-    The result is empty only in metadata from versions that could lose track of them. Such a
-    partition stays offline until an unclean election is requested or allowed.
+    The result is empty only in metadata from releases that could lose track of these replicas. Such
+    a partition stays offline until an unclean election is requested or allowed.
     """
     return state.isr or state.elr or state.last_known_elr
 
@@ -141,12 +142,12 @@ def next_partition(
     reason: str = "",
     recovery_state: int | None = None,
 ) -> PartitionChangeRecord | None:
-    """The change that follows from the ISR becoming `isr`; None if nothing changes.
+    """Return the change that follows from the ISR becoming ``isr``, or None if there is none.
 
-    `lost`: a replica that lost its page cache, so that it leaves the ELR too. `emptied`: it lost
-    its disk as well. `prefer`: the requested leader, used if it is in the ISR; otherwise the
-    current leader is kept if possible. `ranking`: the order for unclean elections, if log ends are
-    known.
+    ``lost`` is a replica that has lost its page cache, and therefore leaves the ELR too.
+    ``emptied`` is true if that replica has lost its disk as well. ``prefer`` is the requested
+    leader, which is elected if it is in the ISR. Otherwise the current leader is kept if possible.
+    ``ranking`` is the order of candidates for an unclean election, if their log ends are known.
     """
     trusted = tuple(
         r for r in old.replicas if r != lost and (r in old.isr or r in old.elr or r in isr)
@@ -200,12 +201,13 @@ def next_partition(
 def _last_known(
     old: PartitionState, trusted: tuple[int, ...], lost: int, emptied: bool
 ) -> tuple[int, ...]:
-    """Replicas that had every acknowledged record when they lost their page cache, latest first.
+    """Return the last known ELR, with the most recently added replica first.
 
-    Their disks may still have those records, whether synced or by luck. If ISR and ELR (`trusted`)
-    are empty, the controller waits for the first replica of this list to return, and then compares
-    log ends (`recovery`). A replica whose disk is empty has nothing, and is kept only if there is
-    no other.
+    These replicas had every acknowledged record when they lost their page cache. Their disks may
+    still have those records, whether synced or by luck. If ISR and ELR (``trusted``) are empty, the
+    controller waits for the first replica of this list to return, and then compares log ends
+    (``recovery``). A replica that has lost its disk stays in the list only if no other replica is
+    trusted or listed.
     """
     known = [r for r in old.last_known_elr if r not in trusted and r != lost]
     was_known = lost in old.isr or lost in old.elr or lost in old.last_known_elr
@@ -236,9 +238,10 @@ def _elect(
         if eligible(replica):
             return replica, False
     if not trusted and known == old.replicas and len(known) == 1 and eligible(known[0]):
-        return known[0], True  # there is no other log to compare it with
+        # The partition has only this replica, so there is no other log to wait for.
+        return known[0], True
     if unclean:
-        # A replica that is being added may still be empty.
+        # Replicas that a reassignment is adding come last, because they may still be empty.
         by_metadata = sorted(old.replicas, key=lambda r: (r not in known[:1], r in old.adding))
         for replica in ranking or by_metadata:
             if eligible(replica):

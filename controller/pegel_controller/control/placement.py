@@ -19,11 +19,12 @@ def place(
     assert replication_factor <= len(live) + len(fenced)
     start = random.randrange(len(live))
     placed = []
-    chosen: dict[tuple[int, int], tuple[int, ...]] = {}  # the pattern repeats after some rounds
+    # Caches the replica lists, because they repeat once each leader has had each shift.
+    chosen: dict[tuple[int, int], tuple[int, ...]] = {}
     for partition in range(partitions):
         turn, position = divmod(partition, len(live))
         first = (start + position) % len(live)
-        # The shift gives a leader different followers in each round.
+        # The shift gives a broker different followers each time that it is chosen as the leader.
         shift = turn % max(1, len(live) - 1)
         if (first, shift) not in chosen:
             others = live[first + 1 :] + live[:first]

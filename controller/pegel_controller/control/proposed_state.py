@@ -197,18 +197,20 @@ class ProposedState:
         emptied: bool = False,
         loading: Set[Replica] = frozenset(),
     ) -> list[Record]:
-        """Changes that remove an ineligible broker from ISRs and replace it as leader.
+        """Return the changes that remove an ineligible broker from ISRs and from leadership.
 
-        `partitions`: which ones to examine, if the broker still has a replica of them; None: all of
-        its partitions. `lost`: it lost its page cache; `emptied`: it lost a log directory as well.
-        `loading`: replicas that are elected only if no other is in sync, because clients would have
-        to wait for their coordinator.
+        Only the given ``partitions`` are examined, and only if the broker still has a replica of
+        them. If ``partitions`` is None, all of the broker's partitions are examined.
+
+        ``lost`` is true if the broker has lost its page cache, and ``emptied`` if it has lost a log
+        directory as well. Replicas in ``loading`` are elected only if no other replica is in sync,
+        because clients would have to wait until the coordinator has loaded its state.
         """
         changes: list[Record] = []
         cause = _Cause(self, reason, lost=broker if lost else NO_LEADER, emptied=emptied)
         held = self._partitions_of.get(broker, {})
-        # Other absent brokers are removed too, even if their batch has not come up yet
-        # (`DeferredChanges`).
+        # Other ineligible brokers are removed from these ISRs too, even if ``DeferredChanges`` has
+        # not reached them yet.
         stay = {b for b, state in self.brokers.items() if state.eligible and b != broker}
         for key in held if partitions is None else partitions:
             if key not in held:
@@ -264,7 +266,7 @@ class _Cause:
     def change(
         self, key: PartitionKey, old: PartitionState, isr: tuple[int, ...], prefer: int = NO_LEADER
     ) -> PartitionChangeRecord | None:
-        """Like `next_partition`."""
+        """Call ``next_partition``, or reuse its result for a partition in the same state."""
         policy = self._policies.get(key[0])
         if policy is None:
             policy = self._policies[key[0]] = self._proposed.policy(key[0])

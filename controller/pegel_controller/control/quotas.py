@@ -37,7 +37,8 @@ TOO_MANY_CHANGES = f"More than {MAX_CHANGES:,} limits in a request: send several
 # Length of a user or client id in UTF-8. Certificate subjects can be long.
 MAX_NAME_BYTES = 1_024
 
-# The largest integer that a limit can be, and Kafka's name for its type in messages.
+# Each pair holds the largest value of a limit, and the words that name its type in Kafka's error
+# message.
 _LONG, _INT, _FRACTION = (LONG_MAX, " for a LONG"), (INT_MAX, " for an INT"), (inf, "")
 _OF_CLIENTS = {
     PRODUCER_BYTE_RATE: _LONG,
@@ -51,7 +52,7 @@ _OF_ADDRESSES = {CONNECTION_CREATION_RATE: _INT}
 def plan_quotas(
     proposed: ProposedState, request: AlterQuotasRequest
 ) -> tuple[list[Record], list[QuotaResult]]:
-    """Records, and a result for each entity: all of its limits are changed, or none."""
+    """Return the records and a result per entity. All its limits are changed, or none."""
     alterations = request.alterations
     if sum(len(a.limits) for a in alterations) > MAX_CHANGES:
         code = ErrorCode.INVALID_REQUEST

@@ -1,8 +1,8 @@
 """Moves replicas back to separate racks after a replacement had to put two on one rack.
 
-While a whole rack is away, a second replica on another rack is better than none. Such a replica is
-recorded as a *stand-in* (`PartitionState.stand_ins`), and moves on once a rack without a replica
-has a live broker. No other replica is touched: an operator may have wanted it where it is.
+While a whole rack is down, a second replica on another rack is better than none. Such a replica is
+recorded as a *stand-in* (``PartitionState.stand_ins``). It is moved again once a rack without a
+replica has a live broker. No other replica is moved, because an operator may have chosen its place.
 """
 
 from collections.abc import Set
@@ -17,19 +17,20 @@ REASON = "rack is back"
 
 
 class RackReturn:
-    """Plans the moves of stand-ins to racks without a replica.
+    """Plans moves that spread a partition's replicas over separate racks again.
 
-    If a scan finds nothing to move, it is not repeated until the metadata or the set of unfit
-    brokers changes.
+    Only stand-ins are moved: replicas that the controller had to put on a rack that already had
+    one. If a scan finds nothing to move, it is not repeated until the metadata or the set of
+    brokers that may receive replicas changes.
     """
 
     def __init__(self) -> None:
         self._in_vain: tuple[object, object, Set[int]] | None = None
 
     def plan(self, proposed: ProposedState, handovers: Handovers, unfit: Set[int]) -> list[Record]:
-        """Start as many moves as the limits of replacements allow; applied to `proposed`.
+        """Start as many moves as the replacement limits allow, and apply them to ``proposed``.
 
-        `unfit`: brokers that get no replicas for now, such as those whose disk is full.
+        Brokers in ``unfit``, such as those whose disk is full, get no replicas for now.
         """
         has_racks = any(broker.rack is not None for broker in proposed.brokers.values())
         if not has_racks or proposed.number_now(TIMEOUT_KEY) < 0 or room_for_moves(proposed) <= 0:

@@ -42,7 +42,9 @@ def alter(
     reason: str = STARTED,
     stand_ins: tuple[int, ...] = (),
 ) -> list[Record]:
-    """Start, change or (target None) cancel one partition's reassignment; applied to `proposed`.
+    """Start or change one partition's reassignment, or cancel it if ``target`` is None.
+
+    The records are applied to ``proposed``.
 
     An operator's request clears `stand_ins` (see `rack_return`), even if it names the current
     replicas: the operator has chosen this placement, so the controller must not change it.
@@ -150,7 +152,8 @@ def _start(
     leaving = tuple(r for r in old.replicas if r not in target)
     adding = tuple(r for r in target if r not in original)
     if not leaving and not adding:
-        original = ()  # only the order changes
+        # Only the order of the replicas changes, so no reassignment is recorded as in progress.
+        original = ()
     new = replace(
         old,
         replicas=target + leaving,
@@ -203,7 +206,7 @@ def _why_not(old: PartitionState) -> str:
 
 
 def advance(proposed: ProposedState, handovers: Handovers, key: PartitionKey) -> list[Record]:
-    """The next step of a reassignment, if it can be taken now; applied to `proposed`."""
+    """Take the next step of a reassignment if possible, and apply it to ``proposed``."""
     old = proposed.partition(key)
     if not old.reassigning or old.leader == NO_LEADER:
         return []
@@ -220,7 +223,7 @@ def advance(proposed: ProposedState, handovers: Handovers, key: PartitionKey) ->
 
 
 def advance_all(proposed: ProposedState, handovers: Handovers) -> list[Record]:
-    """`advance` for every reassignment in progress; applied to `proposed`."""
+    """Call ``advance`` for every reassignment in progress, and return all the records."""
     return [record for key in list(proposed.moving) for record in advance(proposed, handovers, key)]
 
 
@@ -231,7 +234,10 @@ def _settle(
     replicas: tuple[int, ...],
     reason: str,
 ) -> PartitionChangeRecord:
-    """The record that ends a reassignment: ``replicas`` remain, in sync if they were before."""
+    """Return the record that ends a reassignment and leaves only ``replicas``.
+
+    Each remaining replica stays in the ISR if it was there before.
+    """
     isr = tuple(r for r in replicas if r in old.isr)
     min_isr, _ = proposed.policy(key[0])
     enough = len(isr) >= needed_in_sync(min_isr, len(replicas))

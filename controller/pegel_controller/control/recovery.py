@@ -1,12 +1,14 @@
 """Unclean recovery (KIP-966): elects a leader when no replica surely has all acknowledged data.
 
-When ISR and ELR are empty, the metadata only says which replicas had everything when they lost
-their page cache. It cannot say whether their disks kept it, and other replicas may have it too:
-those that left the ISR while enough others were in sync are not recorded. So the controller asks
-every live replica, in its heartbeat responses, where its log ends, and elects the one with the best
-log: the newest leader epoch in its last record, then the highest log end offset. (Raft elects in
-the same way, §5.4.1: the leader of an epoch started with everything committed before it, and logs
-that end in the same epoch are prefixes of its log.)
+When ISR and ELR are empty, the metadata only says which replicas had all records when they lost
+their page cache. It cannot say whether their disks kept the records. Other replicas may have them
+too, because a replica is not recorded if it leaves an ISR that remains large enough.
+
+So the controller uses its heartbeat responses to ask every live replica where its log ends. It
+elects the replica whose last record has the newest leader epoch, and among those the one with the
+highest log end offset. Raft elects in the same way (§5.4.1). The rule works because the leader of
+an epoch started with everything committed before that epoch, and logs that end in the same epoch
+are prefixes of that leader's log.
 
 The controller waits for:
 
@@ -18,9 +20,9 @@ The controller waits for:
   records has reported yet: an empty leader would make its followers truncate, and one of them may
   have the last copy.
 
-Log ends are soft state. Each is valid for one incarnation of its broker and one leader epoch, in
-which there is no leader and no log changes. A new active controller asks again and restarts the
-timeout.
+Log ends are kept only in memory. Each is valid for one incarnation of its broker and for one leader
+epoch. No log changes during that epoch, because the partition has no leader. A new active
+controller asks again and restarts the timeout.
 """
 
 from collections.abc import Mapping
@@ -35,9 +37,12 @@ from pegel_controller.rpc.recovery_messages import ReportLogEndsRequest, Wanted
 # The most log ends that one heartbeat response asks for; the next one asks for more.
 ENDS_PER_HEARTBEAT_MAX = 1_000
 
-End = tuple[int, int]  # (last record's leader epoch, log end offset); greatest is best
+# A log end is the leader epoch of the last record and the log end offset. The greatest pair belongs
+# to the best log.
+End = tuple[int, int]
 
-_Seen = tuple[object, object]  # topics and brokers of an image
+# The topics and the brokers of a metadata image.
+_Seen = tuple[object, object]
 
 
 @dataclass(slots=True)
@@ -47,8 +52,8 @@ class _Round:
     leader_epoch: int
     # For each replica: the broker epoch in which it reported, and its log end.
     ends: dict[int, tuple[int, End]] = field(default_factory=dict)
-    # The time since which the first replica of the last known ELR is able to lead; None if it is
-    # not.
+    # The time at which the first replica of the last known ELR became able to lead, or None while
+    # it cannot lead.
     since: float | None = None
 
 
@@ -56,12 +61,16 @@ class Recoveries:
     """Every leaderless partition, and the log ends that live replicas have reported."""
 
     def __init__(self, timeout: float) -> None:
-        """`timeout`: seconds to wait for replicas other than the first of the last known ELR."""
+        """Start with no reported log ends.
+
+        Once the first replica of the last known ELR is back, an election waits up to ``timeout``
+        seconds for the other replicas.
+        """
         self.timeout = timeout
         self._rounds: dict[PartitionKey, _Round] = {}
-        # The partitions that each broker still has to report, and the metadata that was last
-        # scanned to find them and by ``advance``. The partitions need not be scanned again until
-        # the metadata changes.
+        # ``_to_ask`` holds the partitions that each broker still has to report. ``_asked`` and
+        # ``_advanced`` hold the metadata that ``wanted`` and ``advance`` last scanned, so that they
+        # need not scan all partitions again until the metadata changes.
         self._to_ask: dict[int, dict[PartitionKey, None]] = {}
         self._asked: dict[int, _Seen] = {}
         self._advanced: _Seen | None = None
@@ -78,7 +87,8 @@ class Recoveries:
             self.clear()
             return ()
         if not proposed.eligible(broker):
-            return ()  # a fenced broker asks every few milliseconds
+            # Skip the scan, because a fenced broker sends a heartbeat every few milliseconds.
+            return ()
         queue = self._to_ask.setdefault(broker, {})
         if len(queue) < ENDS_PER_HEARTBEAT_MAX and not _is_seen(self._asked.get(broker), proposed):
             self._asked[broker] = _seen(proposed)
@@ -107,7 +117,7 @@ class Recoveries:
     def take(
         self, now: float, proposed: ProposedState, request: ReportLogEndsRequest
     ) -> list[Record]:
-        """Process a broker's report, and hold the elections it allows; applied to `proposed`."""
+        """Record a broker's log ends, and apply the elections that they allow to ``proposed``."""
         reported: dict[PartitionKey, None] = {}
         for end in request.ends:
             key = (end.topic_id, end.partition)
@@ -121,7 +131,7 @@ class Recoveries:
         return self._decide(now, proposed, list(reported))
 
     def advance(self, now: float, proposed: ProposedState) -> list[Record]:
-        """Hold the elections that have waited long enough; applied to `proposed`."""
+        """Hold the elections that have waited long enough, and apply them to ``proposed``."""
         if _is_seen(self._advanced, proposed):
             waiting = [key for key, round_ in self._rounds.items() if round_.since is not None]
             return self._decide(now, proposed, waiting)
@@ -131,8 +141,9 @@ class Recoveries:
         return self._decide(now, proposed, list(proposed.leaderless))
 
     def ends(self, proposed: ProposedState, key: PartitionKey) -> dict[int, End]:
-        """Return the log ends of the replicas that can lead now, and have reported since their
-        broker registered.
+        """Return the reported log ends of the replicas that can lead now.
+
+        Reports from before a broker's latest registration are ignored.
         """
         state, round_ = proposed.partition(key), self._rounds.get(key)
         if round_ is None or round_.leader_epoch != state.leader_epoch:
@@ -147,7 +158,7 @@ class Recoveries:
         }
 
     def ranking(self, proposed: ProposedState, key: PartitionKey) -> tuple[int, ...]:
-        """All replicas: those with a known log end first, best first; then the others."""
+        """Return all replicas, best log first. Replicas with an unknown log end come last."""
         state, ends = proposed.partition(key), self.ends(proposed, key)
 
         def rank(replica: int) -> tuple[int, ...]:
@@ -219,7 +230,10 @@ def _seen(proposed: ProposedState) -> _Seen:
 
 
 def _is_seen(before: _Seen | None, proposed: ProposedState) -> bool:
-    """Whether nothing has changed since: images share the parts that did not change."""
+    """Whether the topics and brokers are unchanged since ``before``.
+
+    Comparing by identity is enough, because images share the parts that did not change.
+    """
     return before is not None and all(a is b for a, b in zip(before, _seen(proposed), strict=True))
 
 

@@ -1,11 +1,14 @@
 """Automatic replacement of lost brokers: which replicas to rebuild, where, and how many at a time.
 
-A broker that has been fenced for `replica.replacement.timeout.ms` counts as lost; one that was
-unregistered while it still had replicas counts as lost at once. The active controller measures the
-time itself, so after a controller failover every broker gets the full timeout again. That is
-deliberate: when a whole cluster was down, the brokers that start last must not count as lost, and
-the metadata log cannot tell the difference. The rebuild is an ordinary reassignment, so a broker
-that returns late keeps its replicas until the new ones are in sync, and deletes them then.
+A broker that has been fenced for ``replica.replacement.timeout.ms`` counts as lost. A broker that
+was unregistered while it still had replicas counts as lost at once.
+
+The active controller measures the time itself, so after a controller failover every broker gets the
+full timeout again. That is deliberate. When a whole cluster was down, the brokers that start last
+must not count as lost, and the metadata log cannot distinguish them from lost brokers.
+
+The rebuild is an ordinary reassignment. So a broker that returns late keeps its replicas until the
+new ones are in sync, and deletes them then.
 """
 
 from collections import Counter, deque
@@ -20,7 +23,8 @@ from pegel_controller.metadata.image import NO_LEADER, MetadataImage, PartitionS
 from pegel_controller.metadata.records import Record
 
 NEVER = float("inf")
-_FOR_GOOD = float("-inf")  # used as the time since which an unregistered broker has been gone
+# An unregistered broker counts as gone since this time, so that it is lost at once.
+_FOR_GOOD = float("-inf")
 TIMEOUT_KEY = "replica.replacement.timeout.ms"
 MOVES_KEY = "replica.replacement.moves.max"
 # A single receiving broker must not become the bottleneck of the whole rebuild.
@@ -41,7 +45,7 @@ class Replacements:
         self._in_vain = None
 
     def plan(self, now: float, proposed: ProposedState, handovers: Handovers) -> list[Record]:
-        """Start as many rebuilds as the limits allow; applied to `proposed`."""
+        """Start as many rebuilds as the limits allow, and apply them to ``proposed``."""
         brokers = proposed.image.brokers
         known = {b: since for b, since in self._gone_since.items() if since != _FOR_GOOD}
         self._gone_since = {
@@ -60,7 +64,8 @@ class Replacements:
     def _was_in_vain(self, lost: set[int], image: MetadataImage) -> bool:
         if self._in_vain is None or self._in_vain[0] != lost:
             return False
-        before = self._in_vain[1]  # images share the parts that did not change
+        # The parts can be compared by identity, because images share those that did not change.
+        before = self._in_vain[1]
         return (
             before.topics_by_id is image.topics_by_id
             and before.brokers is image.brokers
@@ -70,7 +75,7 @@ class Replacements:
     def is_behind(self, proposed: ProposedState) -> bool:
         """Whether a broker has returned since the last plan, so that another plan is due.
 
-        Only a plan resets the broker's timeout. If the broker left again before the next plan, its
+        Only ``plan`` resets the broker's timeout. If the broker left again before ``plan`` ran, its
         old timeout would keep running.
         """
         return any(broker not in proposed.absent for broker in self._gone_since)
@@ -112,7 +117,7 @@ def _rebuild(proposed: ProposedState, handovers: Handovers, lost: set[int]) -> l
 def start_moves(
     proposed: ProposedState, handovers: Handovers, slots: Sequence["Slot"], reason: str
 ) -> list[Record]:
-    """Fill the first slots that the limits allow; applied to `proposed`."""
+    """Start moves for the first ``slots``, within the limits, and apply them to ``proposed``."""
     receiving, room = _receiving(proposed), room_for_moves(proposed)
     brokers = proposed.image.brokers
     load = {b: len(proposed.partitions_of(b)) for b, state in brokers.items() if state.eligible}
@@ -136,7 +141,8 @@ def start_moves(
                 proposed, handovers, key, tuple(chosen), reason=reason, stand_ins=stand_ins
             )
         except TopicError:
-            continue  # no suitable broker; health checks report it
+            # No broker is suitable for this partition. The health checks report that.
+            continue
     return records
 
 
@@ -174,11 +180,12 @@ class Slot:
 
 
 def spread(slots: Sequence[Slot], load: Mapping[int, int]) -> list[int | None]:
-    """A broker for each slot, with replicas spread as evenly as possible; None if there is none.
+    """Choose a broker for each slot (None if none fits), spreading the replicas evenly.
 
-    The search starts greedily, with preferred leaders first so that these are spread too. Then,
-    while one broker has at least two more than another, it looks for a chain of slots that can each
-    move to the next broker (an augmenting path). Without such a path no better plan exists.
+    The search starts greedily, and takes the slots of preferred leaders first so that leaders are
+    spread too. It then improves the plan while one broker has at least two replicas more than
+    another. To do so, it looks for a chain of slots that can each move to the next broker (an
+    augmenting path). If there is no such path, no better plan exists.
     """
     total = dict(load)
     chosen: list[int | None] = [None] * len(slots)

@@ -48,7 +48,7 @@ _HOLDS = {
 
 
 class TopicError(Exception):
-    """A rejected topic: `code` and `message` of its result."""
+    """The error for a rejected topic, with the ``code`` and ``message`` for the response."""
 
     def __init__(self, code: ErrorCode, message: str) -> None:
         super().__init__(message)
@@ -89,9 +89,7 @@ def deletion_enabled(proposed: ProposedState) -> bool:
 
 
 def folded(name: str) -> str:
-    """Return the name as it appears in Kafka's metric names, where some characters are
-    equivalent.
-    """
+    """Return the name as in Kafka's metric names, where "." and "_" are equivalent."""
     return name.replace(".", "_")
 
 
@@ -112,7 +110,7 @@ def plan_topic(
 
     Raises ``TopicError``.
 
-    ``taken``: all topics, as from ``by_folded_name``.
+    ``taken`` holds all existing topics, as returned by ``by_folded_name``.
     """
     check_name(topic.name)
     if topic.name == _CONTROLLERS_LOG:
@@ -245,7 +243,7 @@ def new_partitions(
 ) -> list[Record]:
     """Return the records of new partitions.
 
-    Only eligible replicas start in the ISR; the first leads.
+    Only eligible replicas start in the ISR, and the first of them leads.
     """
     eligible = {b for b in proposed.image.brokers if proposed.eligible(b)}
     in_sync = {replicas: tuple(r for r in replicas if r in eligible) for replicas in set(placed)}
