@@ -35,7 +35,8 @@ TIME_INDEX_SUFFIX = ".timeindex"
 TRANSACTION_INDEX_SUFFIX = ".txnindex"
 SNAPSHOT_SUFFIX = ".snapshot"
 DELETED_DIRECTORY_SUFFIX = "-delete"
-STRAY_DIRECTORY_SUFFIX = "-stray"  # a topic that the metadata does not know
+# Ends the name of a folder that was set aside, as for a topic that the metadata does not know.
+STRAY_DIRECTORY_SUFFIX = "-stray"
 
 _VERSION = "0"
 _MAX_DIRECTORY_NAME = 255
@@ -154,9 +155,9 @@ def decode_properties(data: bytes) -> dict[str, str]:
 
 
 def encode_clean_shutdown(broker_epoch: int, offline: Iterable[tuple[str, int]] = ()) -> bytes:
-    """Kafka's clean-shutdown file.
+    """Encode Kafka's clean-shutdown file.
 
-    ``offline`` logs are named in it, because they were not shut down cleanly.
+    The file lists the logs in ``offline``, because those logs were not shut down cleanly.
     """
     content: dict[str, object] = {"version": 0, "brokerEpoch": broker_epoch}
     names = [directory_name(*key) for key in offline]
@@ -193,8 +194,9 @@ def parse_directory_name(name: str) -> tuple[str, int] | None:
 
 
 def renamed_directory_name(topic: str, partition: int, unique: str, ending: str) -> str:
-    """Return ``topic-partition.unique-delete`` as Kafka does, with the topic cut to a
-    legal length.
+    """Return the name ``topic-partition.unique-delete``, or the same with another ``ending``.
+
+    As in Kafka, the topic is shortened if the name would be too long for a directory.
     """
     suffix = f"-{partition}.{unique}{ending}"
     return topic[: _MAX_DIRECTORY_NAME - len(suffix)] + suffix

@@ -19,7 +19,10 @@ _SLICE = 1 << 16
 def column(
     data: bytes | bytearray, first: int, entry_size: int, entries: int, kind: Literal["i", "q"]
 ) -> array[int]:
-    """The big-endian int32 (``"i"``) or int64 at byte ``first``, and every ``entry_size`` after."""
+    """Extract one big-endian integer from each of ``entries`` entries of ``entry_size`` bytes.
+
+    The first integer is at byte ``first``. ``kind`` is ``"i"`` for int32 and ``"q"`` for int64.
+    """
     values = array(kind)
     width = values.itemsize
     for start in range(0, entries, _SLICE):
@@ -41,12 +44,12 @@ def positions_where(values: Sequence[int], holds: Callable[[int], bool]) -> Iter
 
 
 def positions_after(values: Sequence[int], holds: Callable[[int, int], bool]) -> Iterator[int]:
-    """The positions for which ``holds(the value before, the value)`` is true, in order."""
+    """Yield, in order, each position ``i`` at which ``holds(values[i - 1], values[i])`` is true."""
     for start in range(1, len(values), _SLICE):
         before, these = values[start - 1 : start + _SLICE], values[start : start + _SLICE]
         yield from compress(count(start), map(holds, before, these))
 
 
 def ordered_prefix(values: Sequence[int], is_wrong: Callable[[int, int], bool]) -> int:
-    """Return the length of the longest prefix in which no two neighbours are ``is_wrong``."""
+    """Count the leading values, up to the first pair of neighbours for which ``is_wrong`` holds."""
     return next(positions_after(values, is_wrong), len(values))

@@ -99,5 +99,5 @@ class LogConfig:
 
     @property
     def flushes(self) -> bool:
-        """Whether appends are synced by count or by time. For most topics they are not."""
+        """Whether ``flush.messages`` or ``flush.ms`` is set. For most topics neither is."""
         return self.flush_messages != LONG_MAX or self.flush_ms != LONG_MAX

@@ -30,10 +30,11 @@ class LeaderEpochs:
         return list(zip(self._epochs, self._starts, strict=True))
 
     def assign(self, epoch: int, start_offset: int) -> None:
-        """Record that ``epoch`` starts at ``start_offset``, the log end, or continues there.
+        """Record that the records from ``start_offset`` (the log end) on belong to ``epoch``.
 
-        Entries that start at or after ``start_offset`` never got a record and are removed, even for
-        an older epoch. (That happens to a leader that wrote nothing and then copies older records.)
+        Entries that start at or after ``start_offset`` never got a record, and are removed even if
+        their epoch is newer than ``epoch``. That happens when a leader writes nothing, becomes a
+        follower, and then copies records of an older epoch.
         """
         if epoch < 0 or epoch == self.latest:
             return

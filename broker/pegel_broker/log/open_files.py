@@ -11,8 +11,8 @@ _log = logging.getLogger("pegel.node")
 
 # The node keeps half of the open-file limit for its own files, but at most this many.
 OWN_FILES_MAX = 20_000
-# A quarter of the node's own files is for those that are open only briefly: indexes, checkpoints,
-# connections to other nodes.
+# A quarter of the node's own share is for files that are open only briefly, such as indexes,
+# checkpoints and connections to other nodes.
 PASSING_SHARE = 4
 ANY_NUMBER = 1 << 20
 ANY_SIZE = 1 << 62
@@ -55,7 +55,8 @@ UNLIMITED_FILES = OpenFiles.within(ANY_NUMBER)
 def raise_limit() -> int:
     """Raise the limit of open files as far as allowed, like a JVM. Returns the limit.
 
-    The soft limit is low for the sake of programs that use ``select``; this one does not.
+    The default soft limit is low for the sake of programs that use ``select``, which Pegel does not
+    use.
     """
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     wanted = hard

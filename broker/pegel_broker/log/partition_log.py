@@ -107,9 +107,10 @@ class PartitionLog:
         *,
         ready: bool = True,
     ) -> None:
-        """``ready``: whether the log's directory exists.
+        """Create the log from what was loaded.
 
-        If not, ``set_ready`` must be called once it does.
+        If the log's directory does not exist yet, pass ``ready=False``, and call ``set_ready`` once
+        it exists.
         """
         self.checkpoints = checkpoints
         self.topic = topic
@@ -182,7 +183,7 @@ class PartitionLog:
             self.checkpoints.mark(HIGH_WATERMARK_FILE)
 
     def last_stable_offset(self, high_watermark: int) -> int:
-        """The end for ``read_committed`` consumers, as Kafka's last stable offset.
+        """Return Kafka's last stable offset, up to which ``read_committed`` consumers may read.
 
         It is at most ``high_watermark``. All transactions with records below it have a committed
         marker.
@@ -307,7 +308,9 @@ class PartitionLog:
         return self._lead(header, batch, leader_epoch, now_ms)
 
     def append_for_coordinator(self, batch: Buffer, leader_epoch: int, now_ms: int) -> AppendResult:
-        """Append a coordinator's batch for a producer; it has no sequence numbers.
+        """Append a batch that a coordinator writes on behalf of a producer.
+
+        Such a batch has no sequence numbers.
 
         Raises:
             LogError: as ``append_as_leader``.
@@ -413,7 +416,8 @@ class PartitionLog:
         """
         self._check_writable(len(records), own=True)
         state = self.state
-        batches: list[tuple[BatchHeader, int, int]] = []  # each with its start and end
+        # Each entry has a header, and the byte positions at which the batch starts and ends.
+        batches: list[tuple[BatchHeader, int, int]] = []
         size = 0
         first_offset = next_offset = state.log_end_offset
         gaps = state.gaps
@@ -443,7 +447,8 @@ class PartitionLog:
         if first_offset < state.log_end_offset:
             begin_at(state, self._writer, self.checkpoints, first_offset)
         first = state.log_end_offset
-        # Without a copy, the part that is left out would stay in memory too.
+        # If much of ``records`` is left out, ``_own`` copies the rest, so that the unused part does
+        # not stay in memory.
         view = _own(memoryview(records)[:size])
         now_ms = self._directory.clock.wall_ms()
         count = 0
@@ -454,7 +459,8 @@ class PartitionLog:
         if batches:
             first = batches[0][0].base_offset
             if first < state.log_start_offset:
-                state.epochs.truncate_from_start(state.log_start_offset)  # as on the leader
+                # The first epoch starts at the log start offset, as it does on the leader.
+                state.epochs.truncate_from_start(state.log_start_offset)
         return AppendResult(
             first, state.log_end_offset - 1, -1, state.log_start_offset, False, size, count
         )
@@ -513,8 +519,10 @@ class PartitionLog:
     def _must_roll(
         self, segment: Segment, size: int, last_offset: int, timestamp: int, now_ms: int
     ) -> bool:
-        """Whether a new segment is due: by size, by the first batch's age, or for a full index, as
-        in Kafka.
+        """Whether this batch has to go into a new segment.
+
+        As in Kafka, a segment is rolled when it gets too large, when its first batch is too old, or
+        when its index is full.
 
         ``segment.jitter.ms`` gives each segment a different maximum age, so that topics which were
         created together do not roll all their segments at once.
@@ -664,9 +672,10 @@ class PartitionLog:
     # --- truncation, retention, removal ---
 
     def truncate_to(self, offset: int, *, keeps_copy: bool = False) -> asyncio.Future[None]:
-        """Remove all batches that extend to ``offset`` or beyond.
+        """Remove all batches whose last offset is at least ``offset``.
 
-        Until that is done, appends are rejected. ``keeps_copy``: set them aside first.
+        Appends are rejected until the truncation is done. If ``keeps_copy`` is true, the batches
+        are first copied to a separate folder.
 
         The future raises LogError (KAFKA_STORAGE_ERROR) on failure.
         """
@@ -734,9 +743,10 @@ class PartitionLog:
         return replace_segments(self.state, self._tail, self._directory, old, compacted, aborted)
 
     def delete(self, *, keeps_files: bool = False) -> asyncio.Future[None]:
-        """Delete the replica. Completes when its directory is renamed; the files are removed later.
+        """Delete the replica.
 
-        ``keeps_files``: leave the files in the renamed directory, where nothing uses them any more.
+        The future completes when the replica's directory is renamed. The files are removed later.
+        If ``keeps_files`` is true, they stay in the renamed directory, where nothing uses them.
         """
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         if self.state.deleted:
@@ -764,7 +774,11 @@ class PartitionLog:
 
 
 def _own(records: Buffer, *, writable: bool = False) -> memoryview:
-    """A view of ``records`` that may be kept: a copy if it is a small part of a large buffer."""
+    """Return a view of ``records`` that is suitable for keeping in memory.
+
+    The bytes are copied if they are a small part of a large buffer, or if they are read-only and
+    ``writable`` is true.
+    """
     view = records if isinstance(records, memoryview) else memoryview(records)
     owner = view.obj
     if (writable and view.readonly) or (

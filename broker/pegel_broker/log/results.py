@@ -54,9 +54,7 @@ class ReadResult(NamedTuple):
 
 
 def nothing_before(base_offset: int, offset: int, limit_offset: int) -> ReadResult:
-    """Return an empty result for a read at ``offset`` that must stop before the batch at
-    ``base_offset``.
-    """
+    """Return an empty result for a read that must stop before the batch at ``base_offset``."""
     next_offset = max(offset, min(base_offset, limit_offset))
     return ReadResult([], 0, next_offset, next_offset)
 

@@ -16,10 +16,12 @@ from pegel_broker.log.segments.segment_list import SegmentList
 
 @dataclass(slots=True)
 class Truncation:
-    """A truncation that is in progress. ``fully``: remove everything and continue at ``offset``.
+    """A truncation that is in progress.
 
-    ``checkpointed_max``: while files are being truncated, no checkpoint may contain a higher offset
-    of this log. ``keeps_copy``: set aside what is removed.
+    If ``fully`` is true, everything is removed and the log continues at ``offset``. If
+    ``keeps_copy`` is true, the removed batches are first copied to a separate folder. While the
+    files are being truncated, no checkpoint may have an offset above ``checkpointed_max`` for this
+    log.
     """
 
     offset: int

@@ -20,7 +20,7 @@ from pegel_controller.metadata import PartitionState
 class ApiStats:
     """Requests of one API. Durations are in seconds.
 
-    ``allowed_wait``: how long a request may take without counting as slow.
+    ``allowed_wait`` is how long a request may take without counting as slow.
     """
 
     name: str
@@ -48,7 +48,10 @@ class ApiStats:
 
 @dataclass(slots=True)
 class TopicStats:
-    """One topic on one broker. ``produced`` counts by acks: 0, 1 and all (-1, the last item)."""
+    """Counters of one topic on one broker.
+
+    ``produced`` has one count for each value of acks: 0, 1 and all. Index -1 selects the last.
+    """
 
     name: str
     received_bytes: int = counter(

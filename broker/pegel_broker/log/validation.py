@@ -38,8 +38,9 @@ from pegel_broker.log.results import Buffer
 NO_TIMESTAMP = -1
 # A batch that is smaller than this and not compressed is always checked on the event loop.
 SMALL_BYTES = 16 << 10
-# The event loop checks this much in about a millisecond: the size of a batch without and with
-# compression, its size after decompression, and its number of records.
+# The event loop can check a batch within these limits in about a millisecond. They limit the size
+# of an uncompressed batch, the size of a compressed batch before and after decompression, and the
+# number of records.
 _QUICK_PLAIN_BYTES = 2 << 20 if IS_COMPILED else 256 << 10
 _QUICK_COMPRESSED_BYTES, _QUICK_DECOMPRESSED_BYTES = 32 << 10, 256 << 10
 _QUICK_RECORDS = 32_768 if IS_COMPILED else 2_048
@@ -65,7 +66,7 @@ _LZ4_FAST, _LZ4_SLOW_MIN, _LZ4_SLOW_MAX = 9, 3, 12
 class CheckedBatch(NamedTuple):
     """A valid batch and its header, unchanged or corrected.
 
-    ``found``: what an ``AppendCheck`` has read from it; None if no check has read it.
+    ``found`` is what an ``AppendCheck`` has read from the batch, or None if no check has read it.
     """
 
     header: BatchHeader
@@ -82,8 +83,8 @@ def check_if_quick(
 ) -> CheckedBatch | memoryview | None:
     """Run ``check_client_batch`` if that is quick enough for the event loop, or else return None.
 
-    Returns ``records`` if they are invalid. The append then refuses them, but only after the
-    errors that come first, such as that this broker does not lead.
+    If the batch is invalid, ``records`` is returned unchanged. The append then rejects the batch,
+    but first checks for errors that take precedence, such as this broker not being the leader.
     """
     size = len(records)
     if size < HEADER_SIZE:
@@ -126,7 +127,8 @@ def check_client_batch(
     check_size(size, config)
     header = read_header(records)
     stated = header.batch_length + LENGTH_OVERHEAD
-    if stated > size:  # retrying would not help
+    if stated > size:
+        # This is INVALID_RECORD, which clients do not retry, because a retry would not help.
         raise LogError(ErrorCode.INVALID_RECORD, f"a batch of {stated} bytes, but only {size} sent")
     try:
         check_batch(records, 0, header, client=True)
@@ -153,8 +155,9 @@ def check_client_batch(
 
 
 def check_size(size: int, config: LogConfig) -> None:
-    """Raise LogError if the size is wrong: INVALID_RECORD, MESSAGE_TOO_LARGE,
-    RECORD_LIST_TOO_LARGE.
+    """Check that a batch of ``size`` bytes is neither too small nor too large.
+
+    Raises LogError with INVALID_RECORD, MESSAGE_TOO_LARGE or RECORD_LIST_TOO_LARGE.
     """
     if size < HEADER_SIZE:
         raise LogError(ErrorCode.INVALID_RECORD, f"{size} bytes are not a record batch")
@@ -173,10 +176,11 @@ def check_size(size: int, config: LogConfig) -> None:
 
 
 def check_restored_batches(records: Buffer, next_offset: int) -> list[tuple[int, BatchHeader]]:
-    """Position and header of each batch from a backup; the first one starts at ``next_offset``.
+    """Check batches from a backup, and return the position and header of each.
 
-    The batches may lack records, as after compaction, but there is no gap between two of them.
-    Their records are left to ``check_restored_records``, which takes too long for the event loop.
+    The first batch must start at ``next_offset``. The batches may lack records, as after
+    compaction, but there must be no gap between two batches. The records themselves are checked by
+    ``check_restored_records``, which takes too long for the event loop.
 
     Raises:
         LogError: OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, INVALID_RECORD.
@@ -285,7 +289,7 @@ def _written(
 ) -> CheckedBatch:
     """Return the batch with this header and codec.
 
-    ``same``: its records are unchanged from ``records``.
+    ``same`` is true if ``section`` has the same records as the original batch, ``records``.
     """
     if same and header.codec is codec:
         batch = bytearray(records)

@@ -54,12 +54,13 @@ def _always(_topic: str, _partition: int) -> bool:
 class Cleaner:
     """Compacts logs with the policy ``compact``.
 
-    ``all_in_sync(topic, partition)``: whether every replica is in the ISR. ``table_bytes`` returns
-    the current limit of the memory for keys, ``bytes_per_second`` the limit for reading and
-    writing, and ``interval`` the seconds between two checks for work. ``topic_stats`` has the
-    counters of each topic; topics that it lacks are not counted. Compaction pauses while
-    ``must_wait()`` is true: clients are then waiting for other work, which would otherwise have to
-    share the GIL with compaction.
+    ``all_in_sync(topic, partition)`` returns whether every replica is in the ISR. ``table_bytes``
+    returns the current limit of the memory for keys, ``bytes_per_second`` returns the limit for
+    reading and writing, and ``interval`` returns the seconds between two checks for work.
+    ``topic_stats`` has the counters of each topic; topics without an entry are not counted.
+
+    Compaction pauses while ``must_wait()`` is true. Clients are then waiting for other work, which
+    would otherwise have to share the GIL with compaction.
     """
 
     def __init__(
@@ -85,9 +86,11 @@ class Cleaner:
         self._must_wait = must_wait
         self._queue: DiskQueue | None = None
         self._began_ms = world.clock.wall_ms()
-        # Logs that have yet to get their pass in this round.
+        # A round gives one pass to each log that needs compaction. These logs are still waiting for
+        # their pass in the current round.
         self._round: deque[PartitionLog] = deque()
-        # When small logs last had their turn, or a round began.
+        # A long pass is interrupted to compact small logs one interval after this time. The time is
+        # set when a round begins, and after each such interruption.
         self._turn_at = 0.0
         # Logs whose compaction failed with an unexpected error, and when it did.
         self._failed_at: dict[PartitionLog, float] = {}
@@ -183,8 +186,8 @@ class Cleaner:
                 for other in self._due():
                     if other is not log and _closed_bytes(other) < small_bytes:
                         await self._run_pass(other, table_bytes // RESERVED_SHARE, self._step)
-                # Delay the next turn of the small logs by as long as this one took. However many
-                # there are, they thus get no more than half of the time.
+                # Postpone the next interruption by as long as this one took, so that the small logs
+                # together never get more than half of the time.
                 self._turn_at = clock.monotonic() + (clock.monotonic() - began)
             return await self._step(call, size)
 
@@ -301,7 +304,7 @@ class Cleaner:
 
 
 def pause_after(used: float, loop_used: float, *, is_behind: bool) -> float:
-    """Seconds to pause after a step that took ``used`` seconds of processor time.
+    """Return the seconds to pause after a step that took ``used`` seconds of processor time.
 
     Compaction shares the interpreter with the event loop, so it takes no more than half of the
     time. If compaction is behind, the pause depends on the time that the event loop has used since
@@ -310,9 +313,9 @@ def pause_after(used: float, loop_used: float, *, is_behind: bool) -> float:
     threshold is low because the event loop waits for the interpreter after every system call while
     a step runs.
 
-    Time spent waiting for the disk, the GIL or a core does not lengthen the pause. Otherwise a busy
-    broker, which needs compaction most, would slow it down twice: by the waits and by longer
-    pauses.
+    Time spent waiting for the disk, the GIL or a core does not lengthen the pause. Otherwise
+    compaction would be slowed down twice, by the waits and by longer pauses, on the busy brokers
+    that need it most.
     """
     return min(used, 8 * loop_used) if is_behind else used
 

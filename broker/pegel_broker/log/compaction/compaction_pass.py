@@ -30,7 +30,7 @@ T = TypeVar("T")
 class Step(Protocol):
     """Runs a call off the event loop, and pauses so that the event loop gets its share.
 
-    ``size``: how many bytes were read for the call, and how many it writes at most.
+    ``size`` is the number of bytes that were read for the call, plus the most that it writes.
     """
 
     def __call__(self, call: Callable[[], T], size: int = 0) -> Awaitable[T]: ...
@@ -43,7 +43,8 @@ class GivenUpError(Exception):
 class CompactionPass:
     """Compacts ``spans``, the oldest segments of ``log``.
 
-    ``keys`` must be empty; ``rules`` returns the current rules, without those for producers.
+    ``keys`` must be empty. ``rules`` returns the current rules, except for their fields about
+    producers, which the pass fills in for each chunk.
     """
 
     def __init__(
@@ -181,7 +182,10 @@ class CompactionPass:
     def _with_producers(
         self, rules: decisions.Rules, producer_ids: Collection[int]
     ) -> decisions.Rules:
-        """Add what is known of these producers; a log may have too many to look at all of them."""
+        """Return ``rules`` with the state of the given producers filled in.
+
+        Only these producers are looked up, because a log may have too many to look at them all.
+        """
         producers = self._log.producers
         return rules._replace(
             # Use each producer's last committed batch, because uncommitted batches may yet be
@@ -193,8 +197,9 @@ class CompactionPass:
     async def _aborted_of(
         self, group: Sequence[decisions.SegmentSpan], removed: Collection[int]
     ) -> bytes | None:
-        """Return the aborted transactions whose markers remain in these segments; None if all
-        remain.
+        """Return the aborted transactions whose markers remain in the segments of ``group``.
+
+        Returns None if the existing transaction index needs no change.
         """
         if not removed and len(group) == 1:
             return None
@@ -214,12 +219,13 @@ class CompactionPass:
         # Delete horizons and compression can make a rewritten segment larger than it was.
         removed = sum(segment.size for segment in old) - writer.segment.size
         self._stats.compaction_removed_bytes += max(0, removed)
-        # Cancelling the pass does not stop the replacement: a truncation waits for it.
+        # The replacement must finish even if the pass is cancelled, because a truncation may be
+        # waiting for the replacement.
         await asyncio.shield(self._log.replace_segments(old, writer, aborted))
 
 
 def _note(keys: decisions.KeyMap, chunk: bytes, reader: SegmentReader) -> bool:
-    """Add the keys of a chunk. False if there is not enough room for them."""
+    """Add the keys of a chunk to ``keys``. Return False if they do not all fit."""
     try:
         return all(keys.add(chunk, at, header) for at, header in iter_batches(chunk))
     except CorruptBatchError as error:

@@ -30,7 +30,8 @@ from pegel_broker.log.producers.aborted_transactions import decode_entries
 
 # The default of ``log.cleaner.dedupe.buffer.size``.
 TABLE_BYTES = 128 * 1024 * 1024
-# The most segments that are merged at a time. Reads of all logs wait while their files are removed.
+# At most this many segments are merged at a time, because reads of all logs have to wait while the
+# files of the merged segments are removed.
 MERGED_MAX = 100
 _LATEST_MS = 2**63 - 1
 
@@ -79,7 +80,10 @@ class Transactions:
             self._begun.add(header.producer_id)
 
     def end(self, header: BatchHeader) -> bool:
-        """End a transaction at its marker; return whether the pass has seen any batch of it."""
+        """Note that the pass has reached a transaction's marker.
+
+        Returns whether the pass has seen any batch of that transaction.
+        """
         is_left = header.producer_id in self._begun
         self._begun.discard(header.producer_id)
         return is_left
@@ -123,7 +127,9 @@ class KeyMap:
         return 0 if self._last is None else len(self._last)
 
     def add(self, buffer: Buffer, position: int, header: BatchHeader) -> bool:
-        """Add a batch. False if there is not enough room; the first batch with keys always fits.
+        """Add the keys of a batch, and return False if there is not enough room for them.
+
+        The first batch that has keys always fits.
 
         Raises:
             CorruptBatchError: the batch is damaged.
@@ -137,7 +143,8 @@ class KeyMap:
             try:
                 found = keyed_records(buffer, position, header)
             except CorruptBatchError:
-                found = {}  # see `_compact_batch`
+                # A batch with invalid records is kept whole; see `_compact_batch`.
+                found = {}
             if found and not self._put(found, header):
                 return False
         self.end_offset = header.next_offset
@@ -212,11 +219,11 @@ class Compacted(NamedTuple):
 
 
 def compact(chunk: Buffer, keys: KeyMap, rules: Rules, *, ends_segment: bool) -> Compacted:
-    """What remains of the whole batches in ``chunk``.
+    """Compact the whole batches in ``chunk``, and return what remains of them.
 
-    ``ends_segment``: the last of them is the last in the new segment. It is kept at least without
-    records, because the segment has to cover the whole range of those that it replaces (see
-    ``load.finish_swaps``).
+    ``ends_segment`` is true if the chunk's last batch will be the last of the new segment. That
+    batch is kept even if all its records are removed, because the new segment has to cover the
+    whole offset range of the segments that it replaces (see ``load.finish_swaps``).
 
     Raises:
         CorruptBatchError: a batch is damaged.
@@ -251,8 +258,10 @@ def _compact_batch(
     *,
     keep_empty: bool,
 ) -> Buffer | None:
-    """Return what remains of the batch: None, a new batch, or a view of ``chunk`` if it is
-    unchanged.
+    """Return what remains of the batch after compaction.
+
+    The result is None if nothing remains, a view of ``chunk`` if the batch is unchanged, and a new
+    batch otherwise.
     """
     # If the batch is in the dirty part, this pass is the first to remove the records that its
     # tombstones delete.
@@ -265,7 +274,7 @@ def _compact_batch(
     is_aborted = not counts and keys.transactions.is_aborted(header)
     keep: Keep = (lambda *_: False) if is_aborted else keys.survivors(keep_tombstones=not expired)
     whole = memoryview(chunk)[position : position + header.size]
-    # A rewritten batch gets a new checksum, which must not cover up a flipped bit.
+    # Verify the checksum first. A rewritten batch gets a new checksum, which would hide any damage.
     check_crc(chunk, position, header)
     if not header.record_count:
         return whole if keep_empty else None
@@ -309,10 +318,10 @@ def _compact_marker(
     *,
     stays: bool,
 ) -> Buffer | None:
-    """Return what remains of a marker, which is removed some time after its transaction's last
-    record.
+    """Return what remains of a transaction marker after compaction.
 
-    A consumer that has read one of those records must be able to learn the outcome.
+    A marker is removed only some time after the last record of its transaction, because a consumer
+    that has read one of the records must be able to learn the outcome.
     """
     whole = memoryview(chunk)[position : position + header.size]
     is_dirty = header.last_offset >= keys.start_offset
@@ -371,10 +380,11 @@ def cleanable(
     now_ms: int,
     min_lag_ms: int,
 ) -> Sequence[SegmentSpan]:
-    """The oldest segments, up to where they may be compacted.
+    """Return the leading segments of ``spans`` that may be compacted.
 
-    They end at or before ``safe_offset`` (committed, and not in an open transaction). Dirty ones
-    contain no record that was written less than ``min.compaction.lag.ms`` ago.
+    These segments end at or before ``safe_offset``, below which all records are committed and
+    outside open transactions. A dirty segment qualifies only if all its records were written at
+    least ``min.compaction.lag.ms`` ago.
     """
     count = 0
     for span in spans:
@@ -401,7 +411,7 @@ def is_due(
     now_ms: int,
     max_lag_ms: int,
 ) -> bool:
-    """Whether a log needs compaction: enough of it is dirty, or some of it has been too long."""
+    """Whether enough of a log is dirty, or some part has been dirty for over ``max_lag_ms``."""
     dirty = [span for span in spans if span.next_base > first_dirty and span.size]
     if any(now_ms - span.oldest_ms > max_lag_ms for span in dirty):
         return True

@@ -18,7 +18,8 @@ from pegel.protocol.mypyc_support import let_other_threads_run
 from pegel.protocol.record_batch.retain import Keep
 from pegel.protocol.record_batch.varint import VARINTS
 
-if TYPE_CHECKING:  # an ``int`` for Python; compiled, it is a machine word
+if TYPE_CHECKING:
+    # In plain Python an ``i64`` is an ``int``. In compiled code it is a machine word.
     from mypy_extensions import i64
 
 # Positions and offsets have 32 bits.
@@ -75,7 +76,7 @@ class KeyTable:
 
     @staticmethod
     def size_for(count: int, key_bytes: int) -> int:
-        """A size with which ``count`` keys of ``key_bytes`` bytes in all are certain to fit."""
+        """Return a table size that is sure to fit ``count`` keys totalling ``key_bytes`` bytes."""
         slot_bytes = _slots_for(count) * _SLOT_BYTES
         return max(3 * slot_bytes, 2 * _entry_bytes(count, key_bytes))
 
@@ -83,7 +84,7 @@ class KeyTable:
         return self._count
 
     def has_room(self, count: int, key_bytes: int, last_offset: int) -> bool:
-        """Whether ``count`` new keys of ``key_bytes`` bytes in all, up to this offset, fit."""
+        """Whether ``count`` new keys fit, given their total size and their highest offset."""
         return (
             4 * (self._count + count) <= 3 * len(self._slots)
             and self._end + _entry_bytes(count, key_bytes) <= len(self._memory)
@@ -119,10 +120,11 @@ class KeyTable:
         return self._base_offset + delta
 
     def _slot_of(self, name: bytes) -> tuple[int, int, int]:
-        """Find the slot with this length and key, or the free one in which it belongs.
+        """Find the slot for ``name``, which is a key prefixed with its length.
 
-        Returns the slot's number, the bits of the key's hash that a slot stores, and the position
-        of the key's entry or 0.
+        Returns the number of the slot that has the key, or of the free slot where the key belongs.
+        Also returns the bits of the key's hash that a slot stores, and the position of the key's
+        entry (0 if there is none).
 
         Python seeds its hash at random, so clients cannot choose keys that collide. Only the choice
         of slot depends on the seed: what fits and what is found is the same in every run.
@@ -142,7 +144,10 @@ class KeyTable:
 
 
 def survivors(table: KeyTable | None, *, keep_tombstones: bool) -> Keep:
-    """A filter for ``retain_records``: records with a key that ``table`` has at no later offset."""
+    """Return a filter for ``retain_records`` that keeps only the newest record of each key.
+
+    A record is dropped if it has no key, or if ``table`` has its key at a later offset.
+    """
 
     def keep(offset: int, key: bytes | None, is_tombstone: bool) -> bool:
         if key is None or (is_tombstone and not keep_tombstones):

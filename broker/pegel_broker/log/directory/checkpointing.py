@@ -86,10 +86,10 @@ class DirectoryCheckpoints:
         self._loop = asyncio.get_running_loop()
 
     def on_loaded(self) -> None:
-        """Save at once the logs that took long to recover (see ``write/saving.py``).
+        """Save the logs that took long to recover right away (see ``write/saving.py``).
 
-        Otherwise a save and its checkpoint would take about ten seconds. A broker that crashed
-        again within this time would have to recover the same records again.
+        A regular save and its checkpoint would take about ten seconds. If the broker crashed again
+        within that time, it would have to recover the same records again.
         """
         if self.saves.save_urgent():
             self.directory.run("background", lambda: None, lambda _: self.write_checkpoints())
@@ -131,8 +131,8 @@ class DirectoryCheckpoints:
     def when_written(self, call: Callable[[], None]) -> None:
         """Call ``call`` once the changed checkpoint files are written.
 
-        All calls of one event loop turn share one write: each file contains every log, and when a
-        broker is gone a thousand logs may have to be truncated.
+        All calls in one event loop iteration share one write. Each file lists every log, and after
+        the loss of a broker a thousand logs may have to be truncated at once.
         """
         if not self._awaited:
             self._awaited_handle = self._loop.call_soon(self._write_awaited)
@@ -159,8 +159,9 @@ class DirectoryCheckpoints:
     def before_making(self, key: tuple[str, int], make: Callable[[], None]) -> None:
         """Call ``make`` to create a log, but first remove its predecessor from the checkpoints.
 
-        A deleted log with the same name may still be listed there. After a crash, the new log would
-        then seem to lack what the old one had synced.
+        A deleted log with the same name may still be listed in the checkpoints. After a crash,
+        recovery would compare the new log with the old log's offsets, and conclude that synced
+        records are missing.
         """
         if key not in self._named:
             make()
@@ -234,16 +235,17 @@ class DirectoryCheckpoints:
         self._write_files(len(self._dirty_ids) + len(self._dirty_epochs), None)
 
     def _marked(self, most: int) -> int:
-        """Count the files that are due to be written, but only up to ``most``: there may be
-        thousands.
+        """Count the files that are due to be written.
+
+        Counting stops at ``most``, because there may be thousands.
         """
         ready = (log for log in chain(self._dirty_ids, self._dirty_epochs) if log.ready)
         return sum(1 for _ in islice(ready, most))
 
     def _write_files(self, most: int, done: Callable[[None], None] | None) -> bool:
-        """Queue up to ``most`` files of logs whose directory exists.
+        """Queue writes for up to ``most`` changed files, and return whether any were queued.
 
-        Returns whether there are any.
+        Logs whose directory does not exist yet are skipped.
         """
         contents: list[tuple[LogState, Callable[[], None]]] = []
         for marked in (self._dirty_epochs, self._dirty_ids):
@@ -283,7 +285,8 @@ class DirectoryCheckpoints:
     def rename_away(self, folder: str, target: str, done: Callable[[bool], None]) -> None:
         """Rename the directory of a log. All renames of one event loop turn share one sync.
 
-        ``done(there)`` is called when the rename is on stable storage, unless it failed.
+        Once the rename is synced, ``done`` is called with whether ``target`` exists. If the rename
+        fails, ``done`` is not called.
         """
         self._renames.append((folder, target, done))
         if len(self._renames) == 1:

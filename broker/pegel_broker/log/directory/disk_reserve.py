@@ -13,9 +13,10 @@ from pegel.runtime.reserved_space import AUTOMATIC, reserve_of
 
 
 class _Gate:
-    """Closes when ``free`` would fall below ``floor``, and reopens ``margin`` above it.
+    """Refuses writes when free space would fall below ``floor``.
 
-    Without a margin, each removed segment would let a few records in.
+    Writes are admitted again once free space reaches ``floor + margin``. Without the margin, each
+    removed segment would let a few records in.
     """
 
     __slots__ = ("closed", "floor", "margin")
@@ -99,7 +100,7 @@ class DiskReserve:
     def look(self, total: int, free: int, unwritten: int) -> None:
         """Update the free space and the reserve from a new measurement of the disk.
 
-        ``unwritten``: bytes that were accepted but are not written yet.
+        ``unwritten`` is the number of bytes that were accepted but are not written yet.
         """
         self.free = free - unwritten
         self.reserve = reserve_of(total, self._setting)

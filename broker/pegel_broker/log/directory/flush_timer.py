@@ -1,4 +1,4 @@
-"""``flush.ms``: syncs each log of a directory in time, with one timer for all."""
+"""Implements ``flush.ms`` for all logs of a directory, with a single timer."""
 
 from __future__ import annotations
 
@@ -12,7 +12,8 @@ class FlushTimer:
     def __init__(self) -> None:
         self._due: dict[Callable[[], None], float] = {}
         self._timer: asyncio.TimerHandle | None = None
-        self._timer_at = float("inf")  # not every uvloop handle can tell its time
+        # When the timer fires. This is stored here because not every uvloop handle can report it.
+        self._timer_at = float("inf")
         self._loop = asyncio.get_running_loop()
 
     def within(self, seconds: float, sync: Callable[[], None]) -> None:

@@ -34,15 +34,15 @@ T = TypeVar("T")
 # The most bytes that may be appended but not yet written, for all logs of the directory. Beyond
 # this, appends are rejected with a retriable error until the disk has caught up.
 MAX_UNWRITTEN_BYTES = 64 << 20
-# Beyond this, the broker stops reading from producers' connections: with acks=0 nothing else slows
-# a client down.
+# With more unwritten bytes than this, the broker stops reading from producers' connections. Nothing
+# else slows down a client that uses acks=0.
 CROWDED_BYTES = 16 << 20
-# Batches kept in memory after they are written, for followers and consumers at the log end. A
-# client may have five requests of a megabyte in flight; with a smaller cache, followers would have
-# to read them back from the file.
+# The size of the cache that keeps batches in memory after they are written, for followers and
+# consumers at the log end. A client may have five requests of a megabyte in flight. With a smaller
+# cache, followers would have to read those batches back from the file.
 TAIL_CACHE_BYTES = 8 << 20
-# Each cached batch counts as this many bytes more, for its Python objects. A small batch takes
-# several times its own size.
+# This many bytes are added to the size of each cached batch, to account for its Python objects. A
+# small batch takes several times its own size in memory.
 CACHED_BATCH_BYTES = 512
 # Writes up to this size that need no sync are done by the event loop itself while the write queue
 # is idle: writing to the page cache takes microseconds, while handing over to a thread and back
@@ -52,8 +52,8 @@ CACHED_BATCH_BYTES = 512
 # the other nodes notice.
 AT_ONCE_BYTES, AT_ONCE_PIECES = 64 << 10, 32
 LONG_WRITE, LONG_WRITE_PAUSES = 0.002, 50
-# The most files that are kept open because they are being sent, even if their segment is gone.
-# Beyond this, responses are smaller: they contain only what they may hold in memory.
+# At most this many files are kept open because responses are being sent from them, even if their
+# segments are gone. Beyond this limit, responses contain only as much as they may hold in memory.
 MAX_SENDING_FILES = 256
 # Seconds between checks of the free space: during writes, and while the disk is full.
 LOOK_INTERVAL = 1.0
@@ -74,7 +74,8 @@ class WriteBatch:
     synced: bool
     end_offset: int
     size: int
-    written_pieces: int = 0  # already written by attempts that failed later
+    # How many of ``pieces`` are written already, so that a retry can skip them.
+    written_pieces: int = 0
 
 
 class WritableLog(Protocol):
@@ -101,7 +102,10 @@ class WritableLog(Protocol):
         ...
 
     def drop_cached(self, base_offset: int) -> bool:
-        """Drop the oldest batch from memory if it starts there. False if it is not written yet."""
+        """Drop the oldest batch from memory if it starts at ``base_offset``.
+
+        Returns False if the batch has to stay because it is not written yet.
+        """
         ...
 
 
@@ -138,10 +142,12 @@ class Writers:
 def write_all(
     writers: Writers, now: Callable[[], float], batches: list[WriteBatch]
 ) -> tuple[float, list[float]]:
-    """The blocking part of a write; runs in the write queue, which owns the ``writer`` handles.
+    """Write and sync the batches. This blocks, and runs in the write queue.
 
-    After a failure it can be called again with the same batches, and continues where it stopped.
-    Returns the seconds spent on writing, and on each sync.
+    The write queue owns the segments' ``writer`` handles. After a failure, this function can be
+    called again with the same batches, and continues where it stopped.
+
+    Returns the seconds spent on writing, and the seconds spent on each sync.
     """
     began = now()
     syncs: list[float] = []
@@ -168,7 +174,7 @@ def write_all(
 
 
 def write_at_once(batches: list[WriteBatch]) -> bool:
-    """Write everything on the event loop. False if something is left for ``write_all``."""
+    """Try to write the batches on the event loop; return False if ``write_all`` has to finish."""
     size = pieces = 0
     for batch in batches:
         size += batch.size
@@ -235,14 +241,15 @@ class LogDirectory:
         self._writing_since = 0.0  # when the current write began, in monotonic seconds
         self._at_once_from = 0.0  # until this time, the write queue does all writes
         self._reading = 0  # unfinished reads
-        # When the last read finished, or when the first one was requested.
+        # When the last read finished, or when a read was requested while no other was pending.
         self._reading_since = 0.0
         self._closed = False
         self._scheduled = False
         self._cached: deque[tuple[WritableLog, int, int]] = deque()
         self._cached_bytes = 0
         self._readers: dict[Segment, None] = {}
-        # Files that are being sent, with the number of responses, and those to close afterwards.
+        # ``_sending`` counts the responses that are being sent from each file. The files in
+        # ``_to_close`` are closed once their last response is sent.
         self._sending: dict[File, int] = {}
         self._to_close: set[File] = set()
         self._awaiting_room: list[Callable[[], None]] = []
@@ -251,9 +258,10 @@ class LogDirectory:
     # --- writes ---
 
     def await_room(self, resume: Callable[[], None]) -> bool:
-        """Whether the disk is so far behind that the caller should stop reading from clients.
+        """Register ``resume`` and return True if the disk is too far behind with its writes.
 
-        If so, ``resume`` is called once, when the disk has caught up or the directory has failed.
+        The caller should then stop reading from clients. ``resume`` is called once, when the disk
+        has caught up or the directory has failed.
         """
         if self.unwritten_bytes <= CROWDED_BYTES or self.offline is not None:
             return False
@@ -326,8 +334,10 @@ class LogDirectory:
             self._write(at_once=self._may_write_at_once(self.clock.monotonic()))
 
     def _write(self, *, at_once: bool) -> None:
-        """Write what is pending: in the write queue or, if it is little and ``at_once`` is set,
-        right here.
+        """Write the pending appends of all logs.
+
+        If ``at_once`` is true and the write is small, it is done on the event loop. Otherwise it
+        goes to the write queue.
         """
         if self.offline is not None or self._closed:
             return
@@ -409,7 +419,8 @@ class LogDirectory:
         """
         now = self.clock.monotonic()
         if self.offline is not None or self.room.exhausted:
-            return 0.0  # a full disk does respond
+            # A full disk still responds, so it does not count as stalled.
+            return 0.0
         writing = now - self._writing_since if self._writing is not None else 0.0
         reading = now - self._reading_since if self._reading else 0.0
         return max(writing, reading)
@@ -442,7 +453,7 @@ class LogDirectory:
         self._watch_room()
 
     def _watch_room(self) -> None:
-        """Log when the disk becomes full and when it no longer is. Check often in between."""
+        """Log when the disk becomes full or has room again, and poll it while it is full."""
         room = self.room
         full = room.refuses_clients
         if full != self._was_full:
@@ -470,8 +481,9 @@ class LogDirectory:
             self.look()
 
     def _on_shortage(self, queue: str, error: OSError | None) -> None:
-        """Note that a queue waits for disk space or another resource; ``error`` is None when it
-        continues.
+        """Note that ``queue`` is waiting for disk space or another resource.
+
+        If ``error`` is None, the queue has stopped waiting.
         """
         if error is None:
             self._short.discard(queue)
@@ -482,7 +494,11 @@ class LogDirectory:
         self.on_shortage(error)
 
     def on_shortage(self, error: BaseException) -> None:
-        """React to a shortage: release the reserved disk space, or close half of the readers."""
+        """Free the resource that ``error`` says is lacking.
+
+        If the disk is full, the reserved space is released. Otherwise half of the files that are
+        open for reading are closed.
+        """
         if lacks_room(error):
             if not self.room.exhausted:
                 self.room.exhausted = True
@@ -599,10 +615,10 @@ class LogDirectory:
             self.reads.submit(file.close)
 
     async def stop_retrying(self) -> None:
-        """Stop waiting for disk space or file handles and fail instead, because the node is
-        shutting down.
+        """Make operations fail instead of waiting for disk space or file handles.
 
-        If the disk is full, the space that was held back is released first.
+        This is for a node that is shutting down. If the disk is full, the reserved space is
+        released first.
         """
         if self.room.refuses_clients:
             given: asyncio.Future[bool] = self._loop.create_future()

@@ -15,7 +15,7 @@ from pegel_broker.log.directory.log_directory import LogDirectory
 
 # Seconds between two saves.
 INTERVAL = 2.0
-# While some log's tail is ``URGENT`` times the length at which a save is due, saves are only
+# If a log has appended ``URGENT`` times as much as makes a save due, saves are only
 # ``URGENT_INTERVAL`` seconds apart.
 URGENT, URGENT_INTERVAL = 8, 0.1
 
@@ -50,7 +50,7 @@ class SaveTurns:
         self._waiting.pop(tail, None)
 
     def save_urgent(self) -> bool:
-        """Save all urgent tails without waiting for their turns. False if there are none."""
+        """Immediately save the logs that are far overdue, and return whether any were saved."""
         urgent = [tail for tail in self._waiting if tail.urgency >= URGENT]
         if not urgent or self._directory.room.refuses_clients:
             return False
@@ -61,8 +61,7 @@ class SaveTurns:
 
     def _on_turn(self) -> None:
         directory, waiting = self._directory, self._waiting
-        # Saves are not urgent, so skip this turn if the disk is still busy with the last one, or is
-        # full.
+        # A save can wait, so skip this one if the disk is full or still busy with the last save.
         if waiting and directory.background.is_idle and not directory.room.refuses_clients:
             longest = max(waiting, key=attrgetter("urgency"))
             del waiting[longest]

@@ -37,10 +37,12 @@ def epochs_are_of_log(
     gaps: bool,
     intact: bool,
 ) -> bool:
-    """Compare ``entries`` (epoch, start offset; all below the log end) with the log's batches.
+    """Return whether ``entries`` agree with the leader epochs in the log's batches.
 
-    ``gaps``: compaction may have removed the batch in which an epoch started. ``intact``: the
-    entries are as they were written. This takes two lookups for each entry that is compared.
+    ``entries`` are (epoch, start offset) pairs, all below the log end. If ``gaps`` is true,
+    compaction may have removed the batch in which an epoch started. If ``intact`` is true, a
+    checksum has confirmed the entries, so only the newest are compared. Each comparison takes two
+    lookups.
 
     Raises:
         CorruptLogError: the log is damaged there.
@@ -120,7 +122,7 @@ def check_epoch_order(segment: Segment, at: int, header: BatchHeader, newest: in
 
 
 def _batch_at(disk: Disk, segments: Sequence[Segment], offset: int) -> BatchHeader | None:
-    """Header of the first batch that extends to ``offset``, in its segment or a later one."""
+    """Return the header of the first batch whose last offset is at least ``offset``, if any."""
     first = max(0, bisect_right(segments, offset, key=attrgetter("base_offset")) - 1)
     for number in range(first, len(segments)):
         segment = segments[number]

@@ -63,16 +63,17 @@ from pegel_broker.log.segments.segment import (
 )
 
 _INDEXES = (TRANSACTION_INDEX_SUFFIX, OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX)
-# In the order of renaming: once the ``.log`` file is there, the others are too.
+# The files are renamed in this order, so once the ``.log`` file is in place, its indexes are too.
 _SWAPPED = (*_INDEXES, LOG_SUFFIX)
 _LEFTOVERS = (".tmp", ".deleted", CLEANED_SUFFIX)
 
 
 class LoadOptions(NamedTuple):
-    """``clean``: the last run ended with a clean shutdown, so everything is synced.
+    """What is known about a log before it is loaded.
 
-    ``gaps``: offsets may be missing because of compaction. Checkpointed offsets are 0 if the
-    checkpoint does not contain the log.
+    If ``clean`` is true, the last run ended with a clean shutdown, so everything is synced. If
+    ``gaps`` is true, offsets may be missing because of compaction. The offsets come from the
+    checkpoint files, and are 0 if a checkpoint does not contain the log.
     """
 
     clean: bool
@@ -131,7 +132,10 @@ def load_log(disk: Disk, folder: str, options: LoadOptions, progress: LoadProgre
 
 
 def read_topic_id(disk: Disk, folder: str) -> uuid.UUID:
-    """The id in ``partition.metadata``; 0 if that is missing or torn (the controller knows it)."""
+    """Return the topic id in ``partition.metadata``, or 0 if the file is missing or torn.
+
+    A lost id does no harm, because the controller knows it.
+    """
     data = read_if_there(disk, f"{folder}/{PARTITION_METADATA_FILE}")
     if data is not None:
         try:
@@ -144,8 +148,9 @@ def read_topic_id(disk: Disk, folder: str) -> uuid.UUID:
 def start_empty(disk: Disk, segments: Sequence[Segment], offset: int, now_ms: int) -> Contents:
     """Remove these segments, which are the whole log, and continue at ``offset``.
 
-    The producer state is removed too. What the producers wrote up to ``offset`` is unknown, and a
-    transaction whose marker is there would stay open forever.
+    The producer state is removed too, because what the producers wrote up to ``offset`` is unknown.
+    If the marker of an open transaction were in that range, the transaction would stay open
+    forever.
     """
     folder = segments[0].folder
     for name in disk.list_directory(folder):
@@ -164,7 +169,8 @@ def finish_swaps(disk: Disk, folder: str) -> None:
     """Finish or undo a compaction that was interrupted by a crash (see ``segments/rewriting.py``).
 
     A ``.log.swap`` file is complete and synced, and replaces all segments in its range of offsets.
-    Index files without one belong to a swap that had not begun.
+    Index ``.swap`` files without a ``.log.swap`` file belong to a swap that had not begun, and are
+    removed.
 
     Raises:
         CorruptLogError: a swap file with invalid batches.
@@ -271,9 +277,7 @@ class _Loader:
     # --- the directory ---
 
     def _tidy_directory(self) -> defaultdict[str, list[int]]:
-        """Remove leftovers, and return the offsets in the names of the segments' files,
-        by suffix.
-        """
+        """Remove leftover files, and return the offsets in the other file names, by suffix."""
         files = defaultdict[str, list[int]](list)
         finish_swaps(self._disk, self._folder)
         for name in self._disk.list_directory(self._folder):
@@ -317,10 +321,10 @@ class _Loader:
         )
 
     def _load_aborted(self, replay: ProducerReplay) -> bytes:
-        """The aborted transactions of the log; also corrects the files if necessary.
+        """Return the log's aborted transactions, and correct the ``.txnindex`` files if needed.
 
-        Up to the last producer snapshot, which was written after them, the files are right. The
-        rest is taken from the log, which has just been read.
+        The files can be trusted up to the last producer snapshot, because they were written before
+        that snapshot. Later entries come from ``replay``, which has just read the log.
 
         Raises:
             CorruptLogError: a file that has to be right is damaged.
@@ -341,7 +345,8 @@ class _Loader:
                     raise CorruptLogError(path, len(intact), problem)
                 kept = entries_below(intact, min(replay.start, end))
             again = entries_between(replay.aborted, base, end)
-            # Rewrite ``again`` even if the file has it, as it may not be synced.
+            # ``again`` has the entries that the replay found. Write them even if the file has them
+            # already, because they may not be synced.
             if again or kept != data:
                 write_tail(self._disk, path, len(kept), again, sync=True)
             pieces += kept, again
@@ -428,9 +433,9 @@ class _Loader:
                     segment.changed_ms = self._disk.modified_ms(segment.path())
 
     def _trust_sealed(self, segment: Segment, file: File) -> bool:
-        """Accept a closed, synced segment after a look at its indexes.
+        """Check the last index entries of a closed, synced segment instead of scanning it.
 
-        Returns False if the segment has to be scanned.
+        Returns False if the segment has to be scanned after all.
         """
         if segment.size >= HEADER_SIZE:
             segment.first_timestamp = read_header(file.read(0, HEADER_SIZE)).newest_ms
@@ -446,8 +451,9 @@ class _Loader:
         return segment.max_timestamp >= 0 or segment.size == 0
 
     def _last_entry(self, path: str, entry_size: int) -> bytes | None:
-        """Return the last entry of an index file; empty if it has none, None if it is missing or
-        torn.
+        """Return the last entry of an index file.
+
+        Returns ``b""`` if the file is empty, and None if the file is missing or torn.
         """
         try:
             file = self._disk.open(path)
@@ -475,9 +481,9 @@ class _Loader:
             segment.first_timestamp = read_header(read(0, HEADER_SIZE)).newest_ms
         replay.catch_up(resumed.offset)
         newest = NO_EPOCH
-        # In the tail of the log, every epoch that is found is assigned; elsewhere only new ones
-        # are. Assigning an epoch drops all later ones, and they are restored only if all later
-        # batches are scanned too.
+        # Assigning an epoch drops all later epochs, which come back only if all later batches are
+        # scanned too. That is certain only in the tail of the log. So in the tail every epoch found
+        # is assigned, and elsewhere only epochs newer than the latest known one.
         is_tail = following is None or (
             not options.clean and following.base_offset > options.recovery_point
         )
@@ -506,8 +512,9 @@ class _Loader:
         if following is None or cut:
             return False
         index.add_time_entry()
-        # If the process was killed, the segment may not be synced, and nothing will be written to
-        # it again. The next sync, of the active segment, will move the recovery point past it.
+        # If the process was killed, this segment may not be synced, and no later write will sync
+        # it. Sync it now, because the next sync of the active segment moves the recovery point past
+        # this segment.
         file.sync()
         save_unsaved(self._disk, segment, take_unsaved(index))
         segment.index = None

@@ -26,9 +26,9 @@ _log = logging.getLogger("pegel.broker")
 async def close_directory(
     checkpoints: DirectoryCheckpoints, logs: Sequence[PartitionLog], broker_epoch: int
 ) -> None:
-    """Sync ``logs``, which are all of the directory, then write Kafka's clean-shutdown file.
+    """Sync ``logs``, which are all logs of the directory, then write the clean-shutdown file.
 
-    If the disk has no space for it, the file is missing and the next start has to read more.
+    If the disk has no space for that file, the next start has to read more of the logs.
     """
     checkpoints.saves.stop()
     await checkpoints.directory.stop_retrying()
@@ -86,8 +86,9 @@ async def close_directory(
 
 
 def _final_save(state: LogState) -> SavePoint | None:
-    """Return the last save of a log, or None if its files are up to date, as those of idle logs
-    are.
+    """Return the final save point of a log, or None if its files are up to date.
+
+    The files of idle logs are usually up to date.
     """
     index = state.segments.all[-1].index
     assert index is not None

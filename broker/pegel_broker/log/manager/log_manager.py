@@ -31,7 +31,7 @@ from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments.segment import Segment
 
 _NO_ID = uuid.UUID(int=0)
-# Logs that are registered in one event loop turn at startup.
+# At startup, this many logs are registered before other tasks get to run.
 ADOPTED_AT_ONCE = 100
 
 
@@ -52,7 +52,10 @@ class LogManager:
         reserve: int = AUTOMATIC,
         on_directory_offline: Callable[[str, str], None] | None = None,
     ) -> None:
-        """``config`` applies to the logs found at startup until ``update_config`` sets their own.
+        """Set up the manager. ``start`` then loads the logs.
+
+        ``config`` applies to each log found at startup, until ``update_config`` is called for that
+        log.
 
         Args:
             files: how many files may be open.
@@ -81,8 +84,8 @@ class LogManager:
     ) -> None:
         """Lock and check every directory, then load and recover its logs.
 
-        ``page_cache_lost``: the host crashed or was restarted since the last run. The end of a log
-        that was never synced may then be missing or torn, even below the checkpointed high
+        ``page_cache_lost`` is true if the host crashed or was restarted since the last run. The
+        unsynced end of a log may then be missing or torn, even below the checkpointed high
         watermark.
 
         Raises:
@@ -143,7 +146,10 @@ class LogManager:
 
     @property
     def loading(self) -> str:
-        """How far ``start`` has got, in words that change with every step; "" once it is done."""
+        """Describe the progress of ``start``, or return "" once the logs are loaded.
+
+        The text changes whenever loading makes progress.
+        """
         if self._opened:
             return ""
         found = self._progress.values()
@@ -237,9 +243,9 @@ class LogManager:
     def create(
         self, topic: str, partition: int, topic_id: uuid.UUID, config: LogConfig | None = None
     ) -> PartitionLog:
-        """The log of this partition. If there is none, it is created empty, and usable at once.
+        """Return the log of this partition, creating an empty one if there is none.
 
-        A log that could not be loaded stays as it is.
+        A new log can be used at once. A log that could not be loaded stays as it is.
 
         Raises:
             LogError: INCONSISTENT_TOPIC_ID if there is a log of an earlier topic with the same name
@@ -248,7 +254,8 @@ class LogManager:
         log = self._logs.get((topic, partition))
         if log is not None:
             if log.topic_id == _NO_ID and not isinstance(log, OfflineLog):
-                log.state.topic_id = topic_id  # its partition.metadata was torn
+                # The log has no id because its partition.metadata file was torn.
+                log.state.topic_id = topic_id
                 log.checkpoints.mark_id(log.state)
             if log.topic_id not in {topic_id, _NO_ID}:
                 raise LogError(
@@ -304,8 +311,8 @@ class LogManager:
             log.set_ready()
             log.checkpoints.mark_id(log.state)
 
-        # This is not done in the write queue, where appends to other logs would wait for the
-        # creation of a thousand new ones.
+        # Use the background queue. In the write queue, appends to other logs might have to wait
+        # while a thousand new logs are created.
         directory.run("background", make, made)
 
     def delete(
@@ -313,7 +320,7 @@ class LogManager:
     ) -> asyncio.Future[None]:
         """Delete the log. A new one with the same name may be created immediately.
 
-        ``keeps_files``: as in ``PartitionLog.delete``.
+        For ``keeps_files``, see ``PartitionLog.delete``.
         """
         log = self._logs.get((topic, partition))
         if log is None:
@@ -323,9 +330,7 @@ class LogManager:
         return log.delete(keeps_files=keeps_files)
 
     def _on_deleted(self, log: PartitionLog, done: asyncio.Future[None]) -> None:
-        """Note that ``log`` is being deleted; its directory can be reused once ``done``
-        completes.
-        """
+        """Note that ``log`` is being deleted, and that its folder is in use until ``done``."""
         key = (log.topic, log.partition)
         if self._logs.get(key) is log:
             del self._logs[key]

@@ -90,7 +90,7 @@ class FoundLog:
 class OpenedDirectory:
     """A directory with its logs.
 
-    ``to_remove``: folders of deleted logs that a crash left behind.
+    ``to_remove`` lists the folders of deleted logs that a crash left behind.
     """
 
     path: str
@@ -129,7 +129,7 @@ def open_directory(disk: Disk, path: str, options: OpenOptions) -> OpenedDirecto
 def open_with_reserved_space(
     held: ReservedSpace, disk: Disk, path: str, options: OpenOptions
 ) -> OpenedDirectory:
-    """Like ``open_directory``, but on a full disk it uses the space that is held back for this."""
+    """Call ``open_directory``; if the disk is full, release the reserved space and try again."""
     try:
         return open_directory(disk, path, options)
     except LogDirectoryError as error:
@@ -196,7 +196,10 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
 
 
 def _check_identity(disk: Disk, path: str, options: OpenOptions) -> uuid.UUID:
-    """The id of the directory. A new directory gets its identity here."""
+    """Check that the directory belongs to this cluster and node, and return its id.
+
+    For a new directory, this writes ``meta.properties``.
+    """
     file = f"{path}/{META_PROPERTIES_FILE}"
     cluster_id, node_id = options.identity
     data = read_if_there(disk, file)
@@ -242,7 +245,7 @@ def _read_offsets(disk: Disk, path: str, name: str) -> dict[tuple[str, int], int
 def _lower_high_watermarks(
     disk: Disk, path: str, checkpointed: dict[tuple[str, int], int], logs: list[FoundLog]
 ) -> None:
-    """Lower high watermarks in the checkpoint to what a crash of the host has left.
+    """Lower the checkpointed high watermarks of logs that lost records in a host crash.
 
     This has to happen before any log grows. Otherwise the next restart without another host crash
     would find records missing below the high watermark, and treat the torn end of a later write as
@@ -288,6 +291,6 @@ def _doubt_old_segments(disk: Disk, path: str, logs: list[FoundLog]) -> None:
             disk.write_file(f"{path}/{UNCHECKED_FILE}", content)
         except OSError as error:
             if not lacks_room(error):
-                # Only a full disk is tolerated: the next start writes the file. More segments count
-                # as doubtful then, but nothing is lost.
+                # Only a full disk is tolerated. The next start then writes the file. It marks more
+                # segments as doubtful than necessary, but nothing is lost.
                 raise

@@ -19,16 +19,17 @@ from pegel_broker.log.segments.index import last_at_most
 
 Entries = bytes | bytearray
 
-# Version (0), producer id, first offset, offset of the marker, last stable offset at the time of
-# the marker. Sorted by marker.
+# An entry has the version (0), the producer id, the first offset, the offset of the marker, and the
+# last stable offset at the time of the marker. Entries are sorted by the offset of the marker.
 _ENTRY = Struct(">hqqqq")
 _MARKER_AT = 18
 
 
 class AbortedTransaction(NamedTuple):
-    """One entry.
+    """One entry of the transaction index.
 
-    When its marker was written, no transaction from before ``stable_offset`` was open.
+    When the abort marker was written, all transactions that began below ``stable_offset`` had
+    ended.
     """
 
     producer_id: int
@@ -41,7 +42,7 @@ class AbortedTransaction(NamedTuple):
 
 
 def intact_entries(data: bytes, base_offset: int) -> bytes:
-    """The content of a segment's file, without an end that a power failure has torn."""
+    """Return the content of a ``.txnindex`` file, without any end torn by a power failure."""
     markers = column(data, _MARKER_AT, _ENTRY.size, len(data) // _ENTRY.size, "q")
     if markers and markers[0] < max(base_offset, 1):
         return b""
@@ -84,8 +85,9 @@ def replaced_between(entries: bytearray, start: int, end: int, others: bytes) ->
 
 
 def aborted_within(entries: Entries, start: int, end: int) -> list[tuple[int, int]]:
-    """Return producer id and first offset of the aborted transactions with records from ``start``
-    to before ``end``.
+    """Find the aborted transactions that overlap the offsets from ``start`` to before ``end``.
+
+    Returns the producer id and the first offset of each.
     """
     found = []
     whole = len(entries) - len(entries) % _ENTRY.size

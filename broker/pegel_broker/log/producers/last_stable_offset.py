@@ -24,7 +24,7 @@ class OpenTransactions:
     __slots__ = ("_markers", "_oldest_before", "_open", "first_offset")
 
     def __init__(self, begun: Mapping[int, int]) -> None:
-        """``begun``: the producer ids of open transactions, by first offset."""
+        """Start with ``begun``, which maps each open transaction's first offset to its producer."""
         self._open = OrderedDict(sorted(begun.items()))  # the transactions without a marker
         # Two parallel arrays: the offset of each uncommitted marker, and the first offset of the
         # oldest open transaction just before that marker. Arrays save memory: a replica that does
@@ -42,7 +42,7 @@ class OpenTransactions:
 
     @property
     def blocking_producer(self) -> int | None:
-        """The producer id of the oldest transaction, unless that has its marker already."""
+        """The producer id of the oldest transaction, or None if its marker is appended already."""
         first_offset = self.first_offset
         return None if first_offset is None else self._open.get(first_offset)
 
@@ -58,8 +58,9 @@ class OpenTransactions:
         del self._open[first_offset]
 
     def on_committed(self, high_watermark: int) -> None:
-        """Close the transactions whose markers are below the high watermark, and so
-        cannot be lost.
+        """Close the transactions whose markers are below the high watermark.
+
+        Those markers are committed, and can no longer be lost.
         """
         markers, oldest_before = self._markers, self._oldest_before
         if markers and markers[0] < high_watermark:

@@ -59,8 +59,9 @@ class ProducerTable:
     __hash__ = None  # type: ignore[assignment]
 
     def describe(self) -> dict[int, tuple[int, tuple[ProducedBatch, ...], int]]:
-        """Return for each producer id: epoch, batches, and first offset of the open transaction or
-        -1.
+        """Return the epoch, the batches and the open transaction of each producer, by id.
+
+        A transaction is given by its first offset, which is -1 if none is open.
         """
         return {
             producer_id: (p.epoch, tuple(p.batches), p.transaction_first_offset)
@@ -68,8 +69,10 @@ class ProducerTable:
         }
 
     def last_offsets(self, end_offset: int, producer_ids: Iterable[int]) -> dict[int, int]:
-        """Return for each of these producers the last offset of its last known batch below
-        ``end_offset``.
+        """Return, by producer id, where each producer's last batch below ``end_offset`` ends.
+
+        Only the batches that this table remembers are considered. The value is the batch's last
+        offset.
         """
         found = {}
         for producer_id in producer_ids:
@@ -147,24 +150,27 @@ class ProducerTable:
     def leaves_gap(self, header: BatchHeader) -> bool:
         """Whether batches before this one are missing, as far as this log knows.
 
-        If the log has no batches of a producer, ``check`` accepts any as the first, because earlier
-        ones may have been deleted. This method does not.
+        This is stricter than ``check``, which accepts any sequence number from an unknown producer
+        because its earlier batches may have been deleted. Here, a producer without known batches
+        has to start at 0.
         """
         producer = self.store.get(header.producer_id)
         if producer is None or producer.epoch != header.producer_epoch or not producer.batches:
             return header.base_sequence > 0
         ahead = (header.base_sequence - producer.batches[-1].last_sequence - 1) & LAST_SEQUENCE
-        return 0 < ahead <= LAST_SEQUENCE // 2  # a larger distance means an earlier batch
+        # Sequence numbers wrap around, so a distance of over half their range means an earlier
+        # batch.
+        return 0 < ahead <= LAST_SEQUENCE // 2
 
     def check_coordinators(self, header: BatchHeader) -> None:
-        """Like ``check``, for a batch that a coordinator writes for a producer: it has no sequence
-        numbers.
+        """Check a batch that a coordinator writes on behalf of a producer.
+
+        This is like ``check``, except that such a batch has no sequence numbers.
         """
         self._check_transaction(header, self.store.get(header.producer_id))
 
     def _check_transaction(self, header: BatchHeader, producer: Producer | None) -> None:
-        """Check the epoch and, for a transactional batch, that its transaction may go on or
-        begin."""
+        """Check the producer's epoch, and that a transaction is either open or verified."""
         producer_id, epoch = header.producer_id, header.producer_epoch
         if producer is not None and epoch < producer.epoch:
             raise _old_epoch(producer_id, epoch, producer.epoch)
@@ -201,12 +207,13 @@ class ProducerTable:
         return verification
 
     def check_marker(self, marker: EndMarker, transaction_version: int) -> None:
-        """Check that a coordinator may end this producer's transaction, whether or not it is open
-        here.
+        """Check that a coordinator may end this producer's transaction.
 
-        From version 2 on, the marker's epoch is one higher than that of the records. If the marker
-        is repeated when a later transaction is open, it has that transaction's epoch and must not
-        end it.
+        The transaction does not have to be open in this log.
+
+        From transaction version 2 on, a marker's epoch is one higher than that of the records, and
+        so equals the epoch of the producer's next transaction. A marker that is repeated while the
+        next transaction is open must not end that transaction.
 
         Raises:
             LogError: INVALID_PRODUCER_EPOCH, TRANSACTION_COORDINATOR_FENCED.
@@ -262,9 +269,9 @@ class ProducerTable:
 
         Returns the transaction if it was aborted.
 
-        ``marker`` is None if compaction has removed its record, because none of the transaction's
-        records were left. If this log still has some, they no longer count, as if the transaction
-        had been aborted.
+        ``marker`` is None if compaction has removed the record from the marker's batch, which
+        happens once none of the transaction's records are left. If this replica still has some of
+        those records, they are treated as aborted.
         """
         producer_id = header.producer_id
         producer = self._take_epoch(header)

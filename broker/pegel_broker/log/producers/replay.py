@@ -28,8 +28,9 @@ from pegel_broker.log.segments.segment import (
 # earlier batches are needed to tell a retry from a gap, so they are read from this many bytes of
 # the log before the snapshot.
 REFILL_BYTES = 512 << 10
-# To bound its memory, a long replay packs the producers after ``PACK_AFTER`` of their batches.
-# Packing copies all producers, so with very many it waits for proportionally more batches.
+# To bound its memory, a long replay encodes the producer objects into a snapshot after every
+# ``PACK_AFTER`` producer batches. That copies all producers, so if there are very many, the replay
+# waits for proportionally more batches.
 PACK_AFTER = 20_000
 PRODUCERS_PER_BATCH = 50
 
@@ -94,7 +95,9 @@ class ProducerReplay:
         return EMPTY_SNAPSHOT
 
     def take(self, segment: Segment, read: recovery.Reader, at: int, header: BatchHeader) -> None:
-        """Apply the batch at byte ``at``. All earlier ones must be applied; a repeat is ignored.
+        """Apply the batch at byte ``at`` to the producer state.
+
+        All earlier batches must have been applied. A batch that was already applied is ignored.
 
         Raises:
             CorruptLogError: it is an unreadable marker, which must not be skipped.
@@ -149,14 +152,20 @@ class ProducerReplay:
         return self._table
 
     def remove_unusable(self) -> None:
-        """Durably remove the unusable snapshots, because the log will grow past their offsets."""
+        """Remove the unusable snapshots, and sync the removal.
+
+        Otherwise they would look usable once the log has grown past their offsets.
+        """
         if self.unusable:
             folder = self._segments[0].folder
             remove_snapshots(self._disk, folder, self.unusable)
             self._disk.sync_directory(folder)
 
     def _refill(self) -> None:
-        """Read the headers in the last ``REFILL_BYTES`` before the snapshot, within one segment."""
+        """Restore the producers' earlier batches, which the snapshot lacks, from the log.
+
+        This reads the headers in the last ``REFILL_BYTES`` before the snapshot, within one segment.
+        """
         before = [s for s in self._segments if s.base_offset < self.start]
         if not before:
             return
@@ -180,7 +189,7 @@ class ProducerReplay:
     def _scan(
         self, segment: Segment, position: int, end_offset: int, take: OnBatch
     ) -> recovery.ScanEnd:
-        """Pass on the headers from byte ``position``, up to ``end_offset``."""
+        """Call ``take`` for each batch from byte ``position`` up to ``end_offset``."""
         if segment.size - position < HEADER_SIZE:
             return recovery.ScanEnd(position, segment.base_offset, None)
         file = self._disk.open(segment.path())

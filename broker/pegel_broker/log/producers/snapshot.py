@@ -40,14 +40,15 @@ class Snapshot:
 
     def __init__(self, parts: Sequence[SnapshotPart], producers: int) -> None:
         self._parts = parts or [_EMPTY_PART]
-        # The last part also gets all later ids, so it has no bound here.
+        # The highest id in each part, for bisecting. The last part is left out, because all higher
+        # ids belong to it.
         self._last_ids = [part.ids[-1] for part in self._parts[:-1]]
         self._entries = sum(len(part.ids) for part in parts)
         self._producers = producers
 
     @classmethod
     def decode(cls, data: bytes) -> Snapshot:
-        """Check a snapshot of Pegel or Kafka.
+        """Parse and validate a snapshot file that Pegel or Kafka has written.
 
         Raises:
             SnapshotError: incomplete, of an unknown version, or with a wrong checksum.

@@ -60,7 +60,8 @@ class SnapshotPart:
 
     def open_transactions(self) -> dict[int, int]:
         """Return the producer id of each open transaction, by the transaction's first offset."""
-        # Without a transaction the offset is -1, which its first byte is enough to show.
+        # The offset is -1 if no transaction is open, so the sign bit in its first byte is enough to
+        # find the open transactions.
         first_bytes = self.entries[_TRANSACTION_AT :: ENTRY.size]
         numbers = (match.start() for match in _NOT_NEGATIVE.finditer(first_bytes))
         found = (ENTRY.unpack_from(self.entries, number * ENTRY.size) for number in numbers)
@@ -77,9 +78,10 @@ class SnapshotPart:
                 yield ids[entry]
 
     def spliced(self, changes: Iterable[tuple[int, bytes]]) -> tuple[list[SnapshotPart], int]:
-        """Replace the entries of some ids, in ascending order; copy the rest in whole stretches.
+        """Apply ``changes``, which are pairs of producer id and new entries, sorted by id.
 
-        Returns the parts that take this one's place, and how many more producers they have.
+        The entries between two changes are copied in one piece. Returns the parts that replace this
+        part, and the change in the number of producers.
         """
         old, pieces = memoryview(self.entries), list[bytes | memoryview]()
         ids, added, copied = array("q"), 0, 0

@@ -57,7 +57,7 @@ class FrozenProducers:
 
 
 class ProducerStore:
-    """Producers by id. Only the thread that changes it may call anything but ``get``."""
+    """Producers by id. Any thread may call ``get``; only the owning thread may call the rest."""
 
     __slots__ = ("_changed", "_count", "_frozen")
 
@@ -79,8 +79,9 @@ class ProducerStore:
         return self._changed.get(producer_id) or self._frozen.get(producer_id)
 
     def to_change(self, producer_id: int, epoch: int) -> Producer:
-        """Return the producer for the caller to change before the next freeze; a new one has
-        ``epoch``.
+        """Return a producer object that the caller may modify until the next ``freeze``.
+
+        An unknown producer is created with ``epoch``.
         """
         producer = self._changed.get(producer_id)
         if producer is None:

@@ -102,7 +102,7 @@ class FileReader:
     def _read_cached(
         self, segment: Segment, position: int, wanted: _Wanted, *, to_send: bool
     ) -> FileRead | None:
-        """Read from the page cache; None if the read would block."""
+        """Read from the page cache. Return None if the read would block."""
         if segment.reader is None or position == _UNKNOWN:
             return None
         pick = read_batches
@@ -164,7 +164,7 @@ class FileReader:
     def _start(self, segment: Segment, offset: int) -> tuple[int, int]:
         """Return the byte position of a batch at or before ``offset``, from which to search.
 
-        The second value estimates how many bytes at most lie between it and the wanted batch.
+        The second value estimates the most bytes between that position and the wanted batch.
         """
         hint = self._next_read
         if (
@@ -181,13 +181,18 @@ class FileReader:
         return position, self._state.config.index_interval_bytes + 4096
 
     def _result(self, segment: Segment, found: FileRead, written: int) -> ReadResult | None:
-        """Return what was found, or None if the ``written`` bytes of the segment had nothing."""
+        """Turn ``found`` into the result of the read.
+
+        Returns None if the first ``written`` bytes of the segment had no batch to return.
+        """
         result, end = found
         if not result.size and end >= written:
             return None
         if result.size:
             if not result.records:
-                if segment.reader is None:  # closed or removed meanwhile: the client fetches again
+                if segment.reader is None:
+                    # The file was closed or removed during the read. Return nothing; the client
+                    # will fetch again.
                     return ReadResult([], 0, result.first_offset, result.first_offset)
                 directory, size = self._reads.directory, result.size
                 stored = FileSlice(directory, segment, end - size, size, result.next_offset)
@@ -204,9 +209,9 @@ async def _read_on(
 
 
 def _indexed(segment: Segment, limit_offset: int) -> Callable[[int], int]:
-    """Return the ``known`` argument of ``find_batches``.
+    """Return a function that tells ``find_batches`` how far the index lets it skip ahead.
 
-    Closed segments have their index in a file, so for them nothing is known.
+    For a closed segment nothing can be skipped, because its index is not in memory.
     """
     index = segment.index
     if index is None:

@@ -18,7 +18,10 @@ R = TypeVar("R")
 
 
 class ReadQueue:
-    """``on_damage(reason)`` is called if a file does not contain what was written to it."""
+    """Runs the blocking reads of one log, and handles their errors.
+
+    ``on_damage(reason)`` is called if a file does not contain what was written to it.
+    """
 
     __slots__ = ("_on_damage", "_state", "directory")
 

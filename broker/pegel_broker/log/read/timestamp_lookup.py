@@ -29,18 +29,20 @@ from pegel_broker.log.segments.segment import (
 from pegel_broker.log.state import LogState
 
 _UNKNOWN = -1
-# What one call in the read queue looks at. If timestamps are out of order, the time index does not
-# help, and a search may have to read a whole segment. Other reads must not wait for all of that.
+# These limit how much one call in the read queue searches. If timestamps are out of order, the time
+# index does not help, and a search may have to read a whole segment. Other reads must not wait that
+# long.
 STEP_BYTES, STEP_BATCHES = 1 << 20, 5_000
 
 
 async def find_time(
     state: LogState, tail: RecentBatches, reads: ReadQueue, timestamp: int
 ) -> TimestampOffset | None:
-    """The first record from the log start on whose timestamp is at least ``timestamp`` (ms).
+    """Find the first record in the log whose timestamp is at least ``timestamp`` (ms).
 
-    Binary search in the time index, then in the offset index, then a short scan; the batch that is
-    found is decoded. Batches that are not in the files yet are searched in memory.
+    Records below the log start are ignored. This does a binary search in the time index, another in
+    the offset index, and a short scan, and then decodes the batch that it finds. Batches that are
+    not in the files yet are searched in memory.
 
     Raises:
         LogError: as ``ReadQueue.run``.
@@ -77,9 +79,9 @@ def _search_from(
 
 
 def _time_position(segment: Segment, timestamp: int, offset: int) -> int:
-    """For an active segment, the byte position to search from.
+    """Return the byte position to search from, or ``_UNKNOWN`` if the index is not in memory.
 
-    Its index belongs to the event loop.
+    An index in memory belongs to the event loop, so the read queue cannot do this lookup.
     """
     if segment.index is None:
         return _UNKNOWN
@@ -126,7 +128,10 @@ async def find_newest(
 
 
 async def _largest_in_file(state: LogState, reads: ReadQueue, segment: Segment) -> int | None:
-    """The largest timestamp from the log start on, or -1. None if the segment left the log."""
+    """Return the segment's largest timestamp at or after the log start, or -1 if it has none.
+
+    Returns None if the segment is removed, replaced or truncated during the search.
+    """
     disk, start = reads.directory.disk, state.log_start_offset
     largest, end = -1, segment.written
     position = indexed_position(disk, segment, start) if segment.index is not None else _UNKNOWN

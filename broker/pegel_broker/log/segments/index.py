@@ -154,8 +154,9 @@ class SegmentIndex:
 
     @classmethod
     def decode(cls, offsets: bytes, times: bytes, segment_size: int) -> SegmentIndex:
-        """Read the index files up to their first invalid entry: a power failure may tear their
-        ends.
+        """Parse the index files up to their first invalid entry.
+
+        A power failure may have torn the ends of the files.
         """
         index = cls(
             bytearray(offsets[: OFFSET_ENTRY_SIZE * _valid_offset_entries(offsets, segment_size)]),
@@ -196,8 +197,9 @@ class SegmentIndex:
             self.times += TIME_ENTRY.pack(self.max_timestamp, self.max_timestamp_offset)
 
     def raise_time(self, timestamp: int, relative_offset: int) -> None:
-        """Record that a batch up to ``relative_offset`` has a larger timestamp than the
-        index knew.
+        """Raise ``max_timestamp`` to ``timestamp``, if that is larger.
+
+        The batch with that timestamp must be at or before ``relative_offset``.
         """
         if timestamp > self.max_timestamp:
             self.max_timestamp, self.max_timestamp_offset = timestamp, relative_offset

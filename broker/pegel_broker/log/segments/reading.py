@@ -69,11 +69,14 @@ def read_batches(
     slack: int,
     end_offset: int,
 ) -> FileRead:
-    """Whole batches before byte ``end``, from the one that contains ``offset``.
+    """Read whole batches before byte ``end``, starting with the batch that contains ``offset``.
 
-    ``position`` is the start of a batch at or before it, about ``slack`` bytes away at most.
-    ``end_offset`` is above every offset of the segment. The checksum does not cover the base
-    offset; without this bound, damage there would look like a log that never reaches ``offset``.
+    The search begins at ``position``. That is the start of the wanted batch, or of an earlier batch
+    at most about ``slack`` bytes before it.
+
+    ``end_offset`` is above every offset of the segment, and serves to detect a damaged base offset,
+    which the checksum does not cover. Without this bound, such damage would look like a log that
+    never reaches ``offset``.
 
     Raises:
         MisreadError: the bytes are not batches.
@@ -130,12 +133,13 @@ def find_batches(
 ) -> FileRead:
     """Like ``read_batches``, but reads only headers, for callers that just pass the batches on.
 
-    The batches end at ``next_position``. ``records`` has them only if they all happened to be read
-    in the process, which is done ``window`` bytes at a time. If batches are large, only their
-    headers are read.
+    The file is read ``window`` bytes at a time, or header by header if the batches are large. The
+    result's ``records`` contain the batches only if they all happen to be in the last window. The
+    batches end at the result's ``next_position``.
 
-    ``known(most)`` is the position of a batch that is below ``limit_offset`` and starts at or
-    before ``most``: everything before it can be skipped. 0 if none is known.
+    ``known(most)`` returns the position of a batch that is below ``limit_offset`` and starts at or
+    before byte ``most``, or 0 if no such batch is known. The headers before that position are
+    skipped.
     """
     chunk: Buffer = b""
     chunk_at = at = position
@@ -181,8 +185,9 @@ def find_batches(
 def _gather(
     chunk: Buffer, start: int, first_offset: int, position: int, limit_offset: int, max_bytes: int
 ) -> FileRead:
-    """Return whole batches of ``chunk`` from ``start`` on; at least the first, whatever
-    its size.
+    """Return the whole batches of ``chunk`` from byte ``start`` on, within the limits.
+
+    The first batch is included whatever its size.
     """
     at = start
     next_offset = first_offset
@@ -225,7 +230,8 @@ def find_timestamp(
                 return found
         position += size
         if next_offset > start_offset:
-            most_bytes -= min(size, _TIME_CHUNK_BYTES)  # no more of the batch was read
+            # Of a large batch, count only the chunk that was read for its header.
+            most_bytes -= min(size, _TIME_CHUNK_BYTES)
             if most_bytes <= 0:
                 return next_offset
     return None
@@ -245,7 +251,10 @@ def find_timestamp_in(
 
 
 def _may_hold(header: BatchHeader, timestamp: int) -> bool:
-    """Whether the batch may have a record this new. A header may lack the largest timestamp."""
+    """Whether the batch may have a record whose timestamp is at least ``timestamp``.
+
+    If the header lacks the largest timestamp, the batch cannot be ruled out.
+    """
     if not header.record_count:
         return False
     return header.max_timestamp >= timestamp or header.newest_ms != header.max_timestamp

@@ -12,7 +12,7 @@ _PLACE = Struct(">q15xi")  # base offset, last offset delta
 
 
 def _end_of(batch: Buffer) -> int:
-    """The offset after the batch. After compaction the next batch may start later."""
+    """Return the offset after the batch. In a compacted log, the next batch may start later."""
     base, delta = _PLACE.unpack_from(batch)
     return int(base + delta + 1)
 
@@ -74,9 +74,9 @@ class RecentBatches:
     def read(
         self, offset: int, max_bytes: int, limit_offset: int, end_offset: int, min_one: bool
     ) -> ReadResult:
-        """Whole batches below ``limit_offset``, from the first that ends after ``offset``.
+        """Read whole batches below ``limit_offset``, from the first that ends after ``offset``.
 
-        No batch that is only in the files may end after ``offset``. ``end_offset`` is the log end
+        All batches that end after ``offset`` must be in memory. ``end_offset`` is the log end
         offset, which must be above ``offset``.
         """
         offsets, buffers = self._offsets, self._buffers
@@ -84,7 +84,8 @@ class RecentBatches:
         if start < self._head:
             start = self._head  # the offset is in a gap before the first batch
         elif offset > offsets[start] and offset >= _end_of(buffers[start]):
-            start += 1  # the offset itself does not exist
+            # The offset lies in a gap after this batch, so begin with the next batch.
+            start += 1
         index, size, count = start, 0, len(offsets)
         while index < count:
             following = offsets[index + 1] if index + 1 < count else end_offset

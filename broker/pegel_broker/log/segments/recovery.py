@@ -23,7 +23,8 @@ Reader = Callable[[int, int], Buffer]
 BATCH_COST = 16 << 10
 
 SCAN_CHUNK_BYTES = 1 << 20
-HEADER_SCAN_CHUNK_BYTES = 64 << 10  # of a larger batch, the rest is skipped without being read
+# A scan of headers reads this much at a time. The rest of a larger batch is skipped unread.
+HEADER_SCAN_CHUNK_BYTES = 64 << 10
 # The search for valid batches after an invalid one computes checksums over at most this many bytes.
 # Beyond that it assumes that a valid batch exists, so the log counts as damaged. Taking a log
 # offline by mistake loses no data, but truncating it by mistake does.
@@ -33,8 +34,9 @@ SEARCH_BUDGET_BYTES = 256 << 20
 class ScanEnd(NamedTuple):
     """Where a scan stopped: the byte after the last valid batch, and the offset after it.
 
-    ``problem`` says why the batch at ``position`` is invalid; None at the end of the file.
-    ``cut_short``: the file ends within that batch, and what there is may be a valid start of one.
+    ``problem`` says why the batch at ``position`` is invalid, and is None if the scan found no
+    invalid batch. ``cut_short`` is true if the file ends within that batch, and the bytes that are
+    there may be the start of a valid batch.
     """
 
     position: int
@@ -106,10 +108,11 @@ def _header_problem(header: BatchHeader, next_offset: int, gaps: bool) -> str | 
 
 
 def find_valid_batch(read: Reader, size: int, position: int, next_offset: int) -> int | None:
-    """Byte position of a valid batch at or after ``position``, whatever precedes it.
+    """Search for a valid batch at or after byte ``position``, and return its position or None.
 
-    A candidate has magic 2 and a base offset that is at least ``next_offset`` and fits into the
-    same segment. Its checksum decides. (Offsets are big-endian, so the upper half is known.)
+    A candidate has magic 2, and a base offset that is at least ``next_offset`` and fits into the
+    same segment. The upper four bytes of such an offset are known, so the search looks for those. A
+    candidate is valid if its checksum matches.
     """
     uppers = sorted({next_offset >> 32, (next_offset + MAX_RELATIVE_OFFSET) >> 32})
     heads = b"|".join(re.escape(upper.to_bytes(4, "big")) for upper in uppers)
@@ -172,10 +175,12 @@ def is_damage(
 ) -> bool:
     """Whether an invalid batch at ``next_offset`` is damage, not the torn end of the last write.
 
-    Everything below the recovery point was synced. Everything below the high watermark was
-    committed, and a batch that is followed by a valid one was written before it. Both are at least
-    in the page cache, so they survive a crash of the process, but not necessarily a crash of the
-    host (``page_cache_lost``). Such a host may not lead until it has caught up.
+    Everything below the recovery point was synced, so an invalid batch there is always damage.
+
+    A batch was written completely if it is below the high watermark, or if a valid batch follows
+    it. It was then at least in the page cache, so it survives a crash of the process. It may not
+    survive a crash of the host (``page_cache_lost``), but after such a crash the broker may not
+    lead until it has caught up.
 
     A crash of only the process leaves the start of the last write (``cut_short``). A batch that is
     complete but invalid was changed by something else, and may have been acknowledged since the

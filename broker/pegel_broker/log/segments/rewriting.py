@@ -31,9 +31,9 @@ from pegel_broker.log.segments.segment import (
     write_tail,
 )
 
-# The bytes that are read, filtered and written at a time. Each of these steps waits for a turn of
-# the event loop, so small chunks make compaction slow. But the event loop is slower while a step
-# runs.
+# Compaction reads, filters and writes this many bytes at a time. Small chunks make compaction slow,
+# because each step waits for an iteration of the event loop. Large chunks slow down the event loop
+# for longer, while a step runs.
 CHUNK_BYTES = 512 * 1024
 # While a file system writes out or frees a file, syncs of other files wait, which takes seconds for
 # a whole segment. So at most this many bytes are written out or freed at a time.
@@ -43,7 +43,7 @@ BURST_BYTES = 16 * 1024 * 1024
 class SegmentReader:
     """Reads a segment in chunks of whole batches, from the batch that contains an offset.
 
-    ``end``: the position of the first batch that is not wanted; by default, all are.
+    Reading stops at byte ``end``, where a batch must begin. The default is the end of the segment.
     """
 
     def __init__(
@@ -109,7 +109,8 @@ class SegmentWriter:
         self._synced = 0
         self._held: list[File] = []
         self._file: File | None = None
-        # In the order of renaming: once the ``.log`` file is there, the others are too.
+        # The files are renamed in this order, so once the ``.log`` file is in place, its indexes
+        # are too.
         self._suffixes = [OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, LOG_SUFFIX]
 
     @property
@@ -144,7 +145,8 @@ class SegmentWriter:
     def finish(self, aborted: bytes | None = None) -> None:
         """Sync everything, and keep large old files open until ``close``.
 
-        A file's space is freed by whoever closes it last. That should not be the read queue.
+        Freeing the space of a removed file is slow, and is done by the thread that closes the file
+        last. Holding the old files open keeps that work out of the read queue.
 
         Args:
             aborted: the aborted transactions whose markers are in the segment, if they differ from
@@ -186,7 +188,8 @@ class SegmentWriter:
 
         If it fails, a second call continues where the first one stopped.
 
-        ``stale_snapshots``: offsets of producer snapshots that belong to the replaced segments.
+        ``stale_snapshots`` are the offsets of the replaced segments' producer snapshots, which are
+        removed too.
         """
         if is_deleted():
             return  # the folder may belong to a new log now

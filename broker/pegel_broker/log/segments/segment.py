@@ -36,11 +36,15 @@ _NOT_CUT = 2**63 - 1
 class Segment:
     """The state of one segment. The event loop owns it, except for the two file handles.
 
-    ``size`` counts every byte appended, ``written`` those known to be in the file. ``index`` exists
-    until the segment is full and its files are complete; then the index files are searched instead.
+    ``size`` counts every byte appended, and ``written`` counts the bytes known to be in the file.
+    ``index`` exists until the segment is full and its files are complete. After that, the index
+    files are searched instead.
+
     ``writer`` belongs to the directory's write queue. ``reader`` is opened by the read queue, and
-    used by it and the event loop. ``cut_at``: a truncation is removing, or has removed, everything
-    beyond this offset; another object has the state of what is left.
+    is used by both that queue and the event loop.
+
+    A truncation sets ``cut_at`` to the offset from which it removes everything. The part that
+    remains gets a new ``Segment`` object.
     """
 
     __slots__ = (
@@ -67,8 +71,9 @@ class Segment:
         self.base_offset = base_offset
         self.created_ms = created_ms
         self.changed_ms = created_ms  # when the segment was last written to
-        # Whether records may be newer than ``max_timestamp``: the segment was written by an earlier
-        # release, which trusted headers without their largest timestamp.
+        # Whether records may be newer than ``max_timestamp``. That is possible if the segment was
+        # written by an earlier release, which accepted batch headers that lacked the largest
+        # timestamp.
         self.doubtful = False
         self.looked_at = False  # whether a doubtful segment's batches were checked
         self.size = 0
@@ -86,9 +91,7 @@ class Segment:
         return f"{self.folder}/{segment_name(self.base_offset, suffix)}"
 
     def renewed(self) -> Segment:
-        """Return the same state in a new object without open files, to continue after a
-        truncation.
-        """
+        """Return a copy of this segment without open files, for use after a truncation."""
         other = copy.copy(self)
         other.cut_at = _NOT_CUT
         other.looked_at = False
@@ -188,7 +191,10 @@ Unsaved = tuple[int, bytes, int, bytes]
 
 
 def take_unsaved(index: SegmentIndex) -> Unsaved:
-    """Return what the index files lack, and where it belongs. From now on it counts as saved."""
+    """Return the index entries that are not in the files yet, and mark them as saved.
+
+    The result has a file position and the entries to write there, for each of the two indexes.
+    """
     taken = (
         index.saved_offsets,
         bytes(memoryview(index.offsets)[index.saved_offsets :]),
@@ -223,7 +229,8 @@ def save_aborted(disk: Disk, segment: Segment, entries: bytes) -> None:
         file.sync()
     finally:
         file.close()
-    disk.sync_directory(segment.folder)  # before the snapshot that relies on it
+    # The file's directory entry must be synced before the snapshot that relies on the file.
+    disk.sync_directory(segment.folder)
 
 
 def remove_segment_files(disk: Disk, segment: Segment) -> None:

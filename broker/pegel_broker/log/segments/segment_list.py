@@ -61,11 +61,11 @@ class SegmentList:
             self.snapshots.append(offset)
 
     def take_superseded_snapshots(self, high_watermark: int) -> list[int]:
-        """Remove the snapshots within the last segments that newer ones have made unnecessary.
+        """Drop the unneeded snapshots of the last three segments, and return their offsets.
 
-        Snapshots at the start of a segment stay, and so does the newest. A truncation needs a
-        snapshot below its offset. That offset is above the high watermark unless the new leader has
-        lost records, so two snapshots below the high watermark stay as well.
+        The newest snapshot stays, and so do those at the start of a segment. Two snapshots below
+        the high watermark stay as well, because a truncation needs a snapshot below its target
+        offset. That offset is above the high watermark, unless the new leader has lost records.
         """
         snapshots, last = self.snapshots, self.all[-3:]
         first = bisect_right(snapshots, last[0].base_offset)

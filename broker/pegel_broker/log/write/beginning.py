@@ -21,9 +21,10 @@ def begin_at(
     """Start an empty log at ``base_offset``, which is below its log start offset.
 
     A leader keeps the whole batch that contains its log start offset, and a new replica gets that
-    batch first. New appends are written once the files have been replaced. The log start checkpoint
-    is written before that: with it, a log that loses its only batch in a crash is not missing
-    anything.
+    batch first. New appends are written once the files have been replaced.
+
+    The log start checkpoint is written before the files are replaced. If a crash then loses the
+    only batch, the checkpoint tells recovery that no records are missing.
     """
     (replaced,) = state.segments.all
     assert replaced.size == 0

@@ -34,9 +34,10 @@ from pegel_broker.log.segments.segment import (
 
 @dataclass(frozen=True, slots=True)
 class Cut:
-    """Removes the batches that extend to ``offset`` or beyond from a log that nobody changes.
+    """Removes the batches whose last offset is at least ``offset`` from a log.
 
-    The other attributes describe that log, as in ``LogState``.
+    Nothing else may change the log meanwhile. The other attributes describe the log, as in
+    ``LogState``.
     """
 
     offset: int
@@ -80,7 +81,7 @@ class Cut:
         return Contents(segments, end, replay.snapshots, producers, aborted, replay.cost)
 
     def _cut_segment(self, disk: Disk, segment: Segment, aborted_bytes: int) -> int:
-        """Make ``segment`` the active one. Returns the new log end offset."""
+        """Truncate ``segment`` and make it the active one. Return the new log end offset."""
         index = saved_index(disk, segment) if segment.index is None else segment.index
         index.truncate(self.offset - segment.base_offset)
         segment.index = index

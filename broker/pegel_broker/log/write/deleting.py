@@ -20,9 +20,9 @@ def remove_directory(
     *,
     keeps_files: bool,
 ) -> None:
-    """Rename the directory once its queued file work is finished, which completes ``done``.
+    """Rename the log's directory once its queued file work is finished, and complete ``done``.
 
-    Then remove it, unless ``keeps_files``.
+    The renamed directory is then removed, unless ``keeps_files`` is true.
     """
     directory = checkpoints.directory
     disk = directory.disk
@@ -50,7 +50,8 @@ def remove_directory(
         if not done.done():
             done.set_result(None)
 
-    if directory.offline is not None:  # the next start removes it, if the directory is back
+    if directory.offline is not None:
+        # Nothing can be renamed now. The next start removes the log if the directory works again.
         done.set_result(None)
     else:
         directory.run("write", release, released, makes_room=True)

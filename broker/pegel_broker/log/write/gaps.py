@@ -1,7 +1,8 @@
-"""Marks a log in whose files offsets may be missing between batches.
+"""Writes the marker file for a log in which offsets may be missing between batches.
 
-The file contains the offset from which on it is known which transactions were aborted. Compaction
-needs that, and an earlier release did not record it for the batches that it replicated.
+The file contains the offset from which the log's aborted transactions are known. Compaction needs
+that offset, because an earlier release did not record aborted transactions for the batches that it
+replicated.
 """
 
 from __future__ import annotations

@@ -20,7 +20,7 @@ from pegel_broker.log.segments.segment import (
 from pegel_broker.log.state import LogState
 from pegel_broker.log.write.writing import LogWriter
 
-# This many batch headers are read at a time; other work in the queue waits for that long.
+# This many batch headers are read at a time, while other work in the queue waits.
 _LOOKED_AT_ONCE = 10_000
 
 
@@ -120,9 +120,9 @@ class LogStart:
         return self._writer.whole_segments()
 
     def _look_for_newer(self, segment: Segment, now_ms: int) -> None:
-        """Before a segment expires, check in the batch headers that its records are that old.
+        """Scan the batch headers of a segment that is about to expire, to find its true age.
 
-        Retention is then applied again, with the segment's true age.
+        Retention is then applied again with that age.
         """
         state, directory = self._state, self._directory
         retention_ms = state.config.retention_ms

@@ -29,10 +29,12 @@ from pegel_broker.log.segments.segment import (
 )
 from pegel_broker.log.state import LogState
 
-# A tail is saved once its cost reaches this (see ``BATCH_COST``): 32 MiB, or 2,000 small batches.
+# A log is saved once the cost of recovering its tail reaches this (see ``BATCH_COST``). That is the
+# case after 32 MiB, or after 2,000 small batches.
 TAIL_COST = 32 << 20
-# Each save writes all producers. If there are very many, the tail may cost this much for each byte
-# of their snapshot, so that the bytes written stay in proportion to what is appended.
+# Each save writes a snapshot of all producers. If that snapshot is large, the next save waits until
+# the tail's recovery cost is this multiple of the snapshot's size. That keeps the bytes written by
+# saves in proportion to the bytes appended.
 COST_PER_SNAPSHOT_BYTE = 16
 
 
@@ -118,7 +120,8 @@ class LogSaver:
         self._state = state
         self._checkpoints = checkpoints
         self._on_saved = on_saved
-        self._due_at = 0  # the cost of the tail at which to consider a save again
+        # A save is considered again when the cost of recovering the tail reaches this value.
+        self._due_at = 0
         self._writing: SavePoint | None = None  # the save that the background queue has begun
         self.unwritten: list[SavePoint] = []
 
@@ -127,7 +130,8 @@ class LogSaver:
     def on_loaded(self) -> None:
         """Request a save if the tail is long, or a crash interrupted a closed segment's save.
 
-        Compaction waits for that save's recovery point, and retention needs its snapshot.
+        The save of a closed segment matters because compaction waits for the recovery point to pass
+        the segment, and retention needs the producer snapshot.
         """
         self.consider()
         state, segments = self._state, self._state.segments
@@ -159,14 +163,18 @@ class LogSaver:
     # --- saving ---
 
     def save(self, *, closes: bool = False) -> None:
-        """Save the log as it is now. A truncation in progress calls ``consider`` when it ends."""
+        """Save the log as it is now.
+
+        Does nothing during a truncation, which calls ``consider`` when it ends.
+        """
         state = self._state
         if state.truncation is not None or state.offline is not None or state.deleted:
             return
         self.unwritten.append(SavePoint.of(state, closes=closes))
         state.tail_cost = 0
         self.consider()
-        self.on_written()  # if everything has been written already
+        # Begin the save right away if all its batches are written already.
+        self.on_written()
 
     def on_written(self) -> None:
         """Begin the saves whose batches are in the files."""
@@ -200,7 +208,8 @@ class LogSaver:
         state.producers.store.adopt(packed)
         state.segments.add_snapshot(point.offset)
         self._on_saved(point)
-        if state.truncation is None:  # a truncation may be about to load one of them
+        if state.truncation is None:
+            # Keep all snapshots during a truncation, which may be about to load one of them.
             self._remove(state.segments.take_superseded_snapshots(state.high_watermark))
 
     def _remove(self, snapshots: list[int]) -> None:

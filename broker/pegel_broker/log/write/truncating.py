@@ -54,7 +54,7 @@ class LogTruncation:
             replacement.add_done_callback(lambda _done: self._keep_copy())
 
     def _keep_copy(self) -> None:
-        """If a copy is wanted, nothing is truncated until it is complete."""
+        """Copy the batches aside if that was requested, and only then go on to truncate."""
         state, truncation, directory = self._state, self._truncation, self._directory
         if not truncation.keeps_copy or state.truncation is not truncation:
             self._lower_checkpoints()
@@ -121,11 +121,13 @@ class LogTruncation:
         self._directory.run("write", close, self._cut)
 
     def _cut(self, _closed: None) -> None:
-        """Truncate the files in the background queue: appends to other logs must not wait for the
-        syncs.
+        """Truncate the files.
+
+        This uses the background queue, so that appends to other logs do not wait for the syncs.
         """
         state, truncation = self._state, self._truncation
-        if state.truncation is not truncation:  # as above; damaged files stay as they are
+        if state.truncation is not truncation:
+            # The log was deleted or has failed meanwhile. Damaged files must stay as they are.
             return
         disk, now_ms = self._directory.disk, self._directory.clock.wall_ms()
         segments = list(state.segments.all)

@@ -84,7 +84,8 @@ class LogWriter:
         self._unsynced = [] if is_synced else [self._segments.all[-1]]
         self.tail.clear()
         self.saver.on_loaded()
-        end = state.log_end_offset  # do not wait for records that were truncated
+        # A pending flush must not wait for records that were truncated.
+        end = state.log_end_offset
         self._flush_waiters = [(min(target, end), future) for target, future in self._flush_waiters]
         if self._flush_waiters or self._sync_due:
             self._directory.enqueue(self)
@@ -123,9 +124,9 @@ class LogWriter:
         self._directory.stats.rolled += 1
 
     def _on_saved(self, point: SavePoint) -> None:
-        """Move the recovery point after a save.
+        """Advance the recovery point after a save.
 
-        Retention may have removed its segment meanwhile.
+        Retention may have removed the saved segment in the meantime.
         """
         if point.closes:
             point.segment.index = None
@@ -152,7 +153,9 @@ class LogWriter:
         )
         pending = self._pending
         if not pending and (not sync or state.truncation is not None):
-            return None  # a sync waits until the files are truncated
+            # There is nothing to do, or only a sync, which has to wait until the truncation is
+            # done.
+            return None
         size, self._pending_bytes = self._pending_bytes, 0
         self._pending = []
         for segment, _buffers in pending:
@@ -206,10 +209,14 @@ class LogWriter:
             self._checkpoints.mark(RECOVERY_POINT_FILE)
 
     def drop_cached(self, base_offset: int) -> bool:
-        """Drop the oldest batch from memory if it starts there. False if it is not written yet."""
+        """Drop the oldest batch from memory if it starts at ``base_offset``.
+
+        Returns False if the batch has to stay because it is not written yet.
+        """
         tail, state = self.tail, self._state
         if tail.first_offset != base_offset:
-            return True  # truncated or deleted meanwhile
+            # The batch is already gone, for example after a truncation or the deletion of the log.
+            return True
         following = tail.second_offset
         if (state.log_end_offset if following < 0 else following) > state.written_offset:
             return False
@@ -235,7 +242,7 @@ class LogWriter:
         return future
 
     def sync_within(self, milliseconds: int) -> None:
-        """Implements ``flush.ms``: sync what has been appended within this time."""
+        """Schedule a sync of the appended batches within this time, for ``flush.ms``."""
         if self._flushed_offset < self._state.log_end_offset:
             self._checkpoints.syncs.within(milliseconds / 1000, self._sync_soon)
 
@@ -246,9 +253,8 @@ class LogWriter:
     def when_idle(self, call: Callable[[], None]) -> None:
         """Call ``call`` once the files match the log.
 
-        Everything is written then, and the files of removed segments are gone.
-
-        Nothing may be appended or removed until then.
+        The files match once everything is written and the files of removed segments are gone. The
+        caller must not append or remove anything while it waits.
         """
         self._on_idle = call
         self.look_idle()
@@ -274,9 +280,10 @@ class LogWriter:
     # --- removed segments and failures ---
 
     def whole_segments(self) -> int:
-        """How many of the oldest segments are completely written.
+        """Count the leading segments that are completely written.
 
-        Others must not be removed, because a queued write would create their files again.
+        Later segments must not be removed yet, because a queued write would create their files
+        again.
         """
         unsaved = [point.segment for point in self.saver.unwritten]
         for count, segment in enumerate(self._segments.all):
