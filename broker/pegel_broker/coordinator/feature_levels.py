@@ -17,11 +17,14 @@ Abilities = tuple[tuple[str, int], ...]
 
 
 def supported_features(*, has_extension: bool = False) -> Abilities:
-    """Return this broker's features. ``has_extension``: an add-on extends the metadata."""
+    """Return the highest level of each feature that this broker supports.
+
+    ``has_extension`` is true if an add-on extends the metadata.
+    """
     groups = ((name, SUPPORTED[name].highest) for name in (GROUPS, SHARE_GROUPS))
     return (*transactions.abilities(), *groups, *extension_abilities(has_extension=has_extension))
 
 
 def consumer_groups_offered(image: MetadataImage) -> bool:
-    """Whether groups may use the protocol of KIP-848: every broker can coordinate them."""
+    """Whether the protocol of KIP-848 is enabled, which requires that every broker supports it."""
     return level_of(image, GROUPS) > 0

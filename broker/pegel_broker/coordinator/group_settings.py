@@ -26,7 +26,7 @@ class EffectiveSettings(NamedTuple):
 class GroupSettings:
     """The current settings of all groups, cached until any config changes.
 
-    ``static``: this node's properties.
+    ``static`` has this node's static properties.
     """
 
     def __init__(
@@ -44,11 +44,11 @@ class GroupSettings:
         return self.of(group_id).consumer
 
     def offset_metadata_max_bytes(self) -> int:
-        """The same for all groups."""
+        """Return ``offset.metadata.max.bytes``, which is the same for all groups."""
         return self.of(_COMMON).offset_metadata_max_bytes
 
     def initial_rebalance_delay(self) -> float:
-        """In seconds, the same for all groups."""
+        """Return the initial rebalance delay in seconds, which is the same for all groups."""
         return self.of(_COMMON).initial_rebalance_delay
 
     def number(self, name: str) -> int:

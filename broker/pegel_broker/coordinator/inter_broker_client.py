@@ -21,12 +21,12 @@ from pegel.runtime.plurals import span
 from pegel_broker.security.sasl.sasl import BrokerCredentials
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 
-# Seconds to wait for a connection. It is short so that a broker that has returned is found soon,
-# but allows for the kernel's retry after one second.
+# Seconds to wait for a connection. The timeout is short so that a restarted broker is reached soon,
+# but long enough for the kernel to retry the connection after one second.
 CONNECT_TIMEOUT = 2.0
 _RECONNECT_BACKOFF_MAX = 0.25
-# After this long without a response the connection is replaced, even if the caller would wait
-# longer.
+# The bounds, in seconds, of the adaptive timeout for responses. When that timeout expires, the
+# connection is replaced, even if the caller would wait longer.
 ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX = 2.0, 30.0
 
 
@@ -62,8 +62,8 @@ class InterBrokerClient:
     ) -> Message:
         """Send a request to a broker, in the newest version that both know.
 
-        ``timeout`` is in seconds, but it may fail earlier. The caller then has to retry, although
-        the broker may have processed the request.
+        ``timeout`` is in seconds. The request may time out earlier than that, and the caller then
+        has to retry, although the broker may have processed the request.
 
         Raises:
             PegelError: the broker cannot be reached, does not respond in time, or supports no
@@ -93,10 +93,10 @@ class InterBrokerClient:
         return answer
 
     def on_metadata(self, delta: MetadataDelta) -> None:
-        """Replace connections to brokers that have returned.
+        """Replace the connections to brokers that have just been unfenced.
 
-        Their hosts may have lost power, or have new addresses: then nobody would answer on the old
-        connections, and each type of request would take seconds to notice.
+        Such a broker's host may have lost power, or have a new address. Nobody would then answer on
+        the old connections, and each type of request would take seconds to notice.
         """
         for node_id, change in delta.brokers_changed.items():
             old, new = change.old, change.new

@@ -52,7 +52,8 @@ NO_PARTITION = -1
 Machine = TypeVar("Machine", bound=StateMachine)
 # Creates the groups of an add-on's kind for one partition of ``__consumer_offsets``.
 GroupKind = Callable[[GroupSettings, ShardState], AddOnGroups]
-# Names of the topics that have just been deleted, by id. None: any topic may have been deleted.
+# The names of the topics that have just been deleted, by id. None means that any topic may have
+# been deleted.
 DeletedTopics = Mapping[UUID, str] | None
 
 
@@ -82,7 +83,8 @@ class CoordinatorManager:
         self._preparing: asyncio.Task[None] | None = None
         self.image = MetadataImage()
         self.runtimes: list[CoordinatorRuntime[Any]] = []
-        self._forget_topics: dict[str, Callable[[int, DeletedTopics], None]] = {}  # by own topic
+        # For each internal topic, the function that makes its coordinator forget deleted topics.
+        self._forget_topics: dict[str, Callable[[int, DeletedTopics], None]] = {}
         settings = self.group_settings = GroupSettings(lambda: self.image, static_configs, node_id)
         self.group_counters = GroupCounters()
         self.topics = TopicIndex(thread_time=world.thread_time)
@@ -207,7 +209,10 @@ class CoordinatorManager:
         return any(runtime.is_loading() for runtime in self.runtimes)
 
     def loading(self) -> tuple[tuple[UUID, int], ...]:
-        """The partitions, by topic id, for which the controller should prefer other leaders."""
+        """Return the (topic id, partition) pairs that this broker is still loading as a standby.
+
+        The controller should prefer other leaders for these partitions.
+        """
         return tuple(
             (topic_id, partition)
             for runtime in self.runtimes
@@ -216,9 +221,10 @@ class CoordinatorManager:
         )
 
     def group_states(self) -> Counter[str]:
-        """How many groups are in each state; can be called from another thread.
+        """Count the groups in each state. This can be called from another thread.
 
-        Classic groups count themselves. The state of others follows from their members.
+        Classic groups keep their counters up to date. The state of each other group is computed
+        here from its members.
         """
         found = Counter(self.group_counters.groups_by_state)
         for partition in self.groups.partitions():
@@ -242,7 +248,7 @@ class CoordinatorManager:
         except RpcError as error:  # the client retries
             _log.info("cannot get producer ids yet: %s", error)
 
-    # -- where
+    # -- finding coordinators
 
     def partition_of(self, kind: CoordinatorKind, key: str) -> int:
         """The partition that ``key`` belongs to; ``NO_PARTITION`` if there is no such topic."""
@@ -263,7 +269,7 @@ class CoordinatorManager:
         return ErrorCode.COORDINATOR_NOT_AVAILABLE, -1
 
     async def close(self) -> None:
-        """Pending requests are told to look for another coordinator."""
+        """Stop all coordinators. Pending requests are told to look for another coordinator."""
         for runtime in self.runtimes:
             await runtime.close()
         await self.markers.close()
@@ -274,7 +280,7 @@ class CoordinatorManager:
 def internal_topic(
     name: str, brokers: int, number_now: Callable[[str], int]
 ) -> CreatableTopic | None:
-    """How to create an internal topic; None for any other name.
+    """Return the specification of the internal topic ``name``, or None if it is not one.
 
     ``number_now`` returns the current values of broker configs.
 

@@ -21,7 +21,7 @@ class ProducerIds:
         self._lock = asyncio.Lock()
 
     def take(self) -> int | None:
-        """Like ``next``, without waiting. None if the block is used up: call ``prepare``."""
+        """Return an unused id without waiting, or None if ``prepare`` has to be called first."""
         if self._next == self._end:
             return None
         self._next += 1

@@ -8,10 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-# For a pattern's program and its cached states; enough for about 20,000 instructions.
+# RE2's memory limit for one pattern's program and cached states. It allows about 20,000
+# instructions.
 MEMORY_BYTES_MAX = 256 * 1024
-# Linear time can still be long: a large pattern may take milliseconds for each of thousands of
-# topics. It is rejected once it has used this much more processor time than usual patterns do.
+# Even linear time can be long: a large pattern may take milliseconds for each of thousands of
+# topics. A pattern is rejected once it has used this many seconds of processor time more than a
+# typical pattern would.
 EXTRA_SECONDS_MAX = 0.4
 _USUAL_SECONDS_PER_TEXT = 50e-6
 # RE2 takes at most one step for each instruction and character.
@@ -23,13 +25,16 @@ class PatternError(ValueError):
 
 
 class Pattern:
-    """A compiled pattern. Raises PatternError, also later, if it takes too much time.
+    """A compiled regular expression.
 
-    ``thread_time`` is that of ``World``; without it, time is not limited.
+    The constructor raises PatternError for an invalid pattern, and ``matches`` raises it once the
+    pattern has used too much time. That time is measured with ``thread_time`` (see ``World``), and
+    is not limited by default.
     """
 
     def __init__(self, text: str, thread_time: Callable[[], float] = lambda: 0.0) -> None:
-        import re2  # most brokers never get a pattern
+        # RE2 is imported only here, because most brokers never get a pattern.
+        import re2
 
         options = re2.Options()
         options.max_mem = MEMORY_BYTES_MAX

@@ -39,8 +39,8 @@ _BROKERS_FROM = 4
 class TransactionalProducer(NamedTuple):
     """A producer that claims to be in a transaction.
 
-    ``joins``: this request adds the partition to the transaction (version 2); otherwise it must
-    already be part of it.
+    If ``joins`` is true (transaction version 2), the request adds the partition to the transaction.
+    Otherwise the partition must already be part of the transaction.
     """
 
     transactional_id: str
@@ -102,7 +102,10 @@ class TransactionVerification:
     async def enter(
         self, replica: LocalReplica, producer: TransactionalProducer, now_ms: int
     ) -> ErrorCode:
-        """Verify a transaction before a coordinator writes in it; return the error code."""
+        """Verify a producer's transaction before a coordinator writes records for it.
+
+        Returns NONE or the error.
+        """
         answer: asyncio.Future[ErrorCode] = asyncio.get_running_loop().create_future()
 
         def on_answer(error: ErrorCode) -> None:
@@ -167,9 +170,10 @@ def _granting(
 def split_into_requests(
     questions: Sequence[_PendingVerification],
 ) -> list[list[_PendingVerification]]:
-    """Split the questions so that each request has only one producer per transactional id.
+    """Split verifications into requests with only one producer per transactional id.
 
-    A response names the transactional id, but not the producer id or epoch that was asked about.
+    The results could not be told apart otherwise: a response names the transactional id, but not
+    the producer id or epoch.
     """
     found: list[tuple[dict[str, TransactionalProducer], list[_PendingVerification]]] = []
     for question in questions:

@@ -71,7 +71,7 @@ class TransactionalProduce:
         version: int,
     ) -> PartitionProduceResult | DelayedProduce:
         """Like ``ReplicaManager.produce``; ``version`` is that of the request."""
-        # The replica manager returns the right error.
+        # If this broker is not the leader, let the replica manager return the right error.
         if not isinstance(replica.core.state, Leader):
             return self._replicas.produce(*replica.key, records, acks, timeout_ms)
         key = replica, producer
@@ -115,8 +115,9 @@ class TransactionalProduce:
             if error:
                 result = self._refuse(key, records, error, version)
             else:
-                # Append it even if the request has timed out: the retry is then recognized as a
-                # duplicate. Without it, the next batches would be out of order.
+                # Append the batch even if its request has timed out, because the producer's next
+                # batches would otherwise be out of order. The producer's retry is then recognized
+                # as a duplicate.
                 result = self._replicas.produce(*replica.key, records, acks, timeout_ms)
             if isinstance(result, DelayedProduce) and not result.done:
                 result.on_done = lambda produced, operation=operation: self._answer(

@@ -43,7 +43,7 @@ class AddOnGroups(Protocol):
         ...
 
     def on_loaded(self, now: Moment, group: Any) -> None:
-        """This broker has become the group's coordinator."""
+        """Resume coordinating ``group``, now that this broker has become its coordinator."""
         ...
 
     def on_due(self, now: Moment, group_id: str, members: Sequence[str], effects: Effects) -> None:

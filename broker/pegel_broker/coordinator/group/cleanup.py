@@ -24,8 +24,8 @@ from pegel_broker.coordinator.runtime.topic_index import TopicIndex
 
 _RETENTION = TimerKey(TimerKind.RETENTION)
 _STEP = TimerKey(TimerKind.CLEANUP)
-# Deleting a consumer group takes a write of its own, so it counts as this many checks towards the
-# size of a step.
+# A cleanup step ends after a fixed number of checks. Deleting a consumer group takes a write of its
+# own, so it counts as this many checks.
 _CHECKS_PER_DELETION = 50
 
 
@@ -60,11 +60,11 @@ class CleanupStep:
 
 
 class Cleanup:
-    """The background work of one ``GroupShard``.
+    """Removes the obsolete offsets and groups of one ``GroupShard`` in the background.
 
-    A group is done only when a step finds nothing to remove in it. So tombstones that the log
-    refuses are written again, and the next coordinator continues from the state that it has
-    replayed.
+    A group stays on the list of work until a step finds nothing to remove in it. As a result,
+    tombstones that the log refuses are written again. A new coordinator continues from the state
+    that it has replayed.
     """
 
     def __init__(
@@ -87,10 +87,12 @@ class Cleanup:
         # Returns the id of a live topic by its name. It is set only once this broker is the
         # coordinator, because until then the broker's metadata may be older than the log.
         self._live: Callable[[str], UUID | None] | None = None
-        # Groups that the current check for expiration has not finished; the last one is next.
+        # The groups that the current expiration check has yet to finish. They are taken from the
+        # end of the list.
         self._unchecked: list[str] = []
-        # Keys of commits that are in the log but not replayed yet. A tombstone for the old offset
-        # would come after them, and delete the new one.
+        # The number of offset commits for each key that are in the log but not replayed yet. No
+        # tombstone is written for these keys, because it would follow the commit in the log and
+        # delete the new offset.
         self._committing: dict[bytes, int] = {}
         self._is_writing = False
 

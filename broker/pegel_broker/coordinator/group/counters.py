@@ -20,8 +20,9 @@ class GroupCounters:
     # Counts rebalances of classic groups, and new epochs of groups with the protocol of KIP-848.
     rebalances: int = counter("group_rebalances_total", "Rebalances started.")
     offset_commits: int = counter("offset_commits_total", "Partitions whose offset was committed.")
-    # A removed member that is not waiting for a response finds out from its next request. That
-    # request gets UNKNOWN_MEMBER_ID, the same error as for members that were evicted or have left.
+    # A member that is removed while it is not waiting for a response learns of the removal from its
+    # next request. That request gets UNKNOWN_MEMBER_ID, as do the requests of members that were
+    # evicted or have left.
     heartbeat_expirations: int = counter(
         "group_heartbeat_expirations_total",
         "Members removed because they sent no heartbeats.",

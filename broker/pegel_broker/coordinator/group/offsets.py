@@ -47,7 +47,8 @@ class _TopicOffsets:
     def __init__(self) -> None:
         self.partitions = array("i")
         self._rows = bytearray()
-        self._metadata: dict[int, str] = {}  # most clients have none
+        # The metadata strings by partition. Empty ones, which most clients send, are left out.
+        self._metadata: dict[int, str] = {}
 
     def __iter__(self) -> Iterator[tuple[int, CommittedOffset]]:
         for row, partition in enumerate(self.partitions):
@@ -149,7 +150,7 @@ class OffsetTable:
         return list(self._by_topic.get(topic, ()))
 
     def put(self, topic: str, partition: int, offset: CommittedOffset) -> None:
-        """Add an offset that counts immediately."""
+        """Store an offset that takes effect at once, superseding those in open transactions."""
         if self._open:
             written = self._open.get((topic, partition), {})
             written.update(dict.fromkeys(written))
@@ -164,7 +165,7 @@ class OffsetTable:
     def remove(self, topic: str, partition: int) -> bool:
         """Remove the partition's offset; return whether a committed one existed.
 
-        Those in open transactions are removed too.
+        The partition's offsets in open transactions are removed too.
         """
         self._open.pop((topic, partition), None)
         of_topic = self._by_topic.get(topic)
@@ -192,7 +193,7 @@ class OffsetTable:
         return [(topic, partition) for topic in topics for partition in self.partitions_of(topic)]
 
     def partitions_of(self, topic: str) -> list[int]:
-        """Return the partitions of this topic that ``known`` includes, sorted."""
+        """Return the topic's partitions with a committed or transactional offset, sorted."""
         of_topic = self._by_topic.get(topic)
         found = [] if of_topic is None else of_topic.partitions.tolist()
         if self._open:
@@ -200,11 +201,11 @@ class OffsetTable:
         return found
 
     def has_topic(self, topic: str) -> bool:
-        """Whether ``known`` includes a partition of this topic."""
+        """Whether the topic has an offset that is committed or in an open transaction."""
         return topic in self._by_topic or any(name == topic for name, _ in self._open)
 
     def is_known(self, topic: str, partition: int) -> bool:
-        """Whether ``known`` includes this partition."""
+        """Whether the partition has an offset that is committed or in an open transaction."""
         return self.get(topic, partition) is not None or self.is_open(topic, partition)
 
     def all_of(self, topic: str, partition: int) -> list[CommittedOffset]:
@@ -217,12 +218,16 @@ class OffsetTable:
     ) -> None:
         """Add an offset that counts once the transaction of ``producer_id`` is committed."""
         written = self._open.setdefault((topic, partition), {})
-        written.pop(producer_id, None)  # so that the new entry comes last, in log order
+        # Remove the producer's old entry first, so that the dictionary stays in log order.
+        written.pop(producer_id, None)
         written[producer_id] = offset
         self._written_by.setdefault(producer_id, {})[topic, partition] = None
 
     def end(self, producer_id: int, *, committed: bool) -> list[tuple[str, CommittedOffset]]:
-        """The transaction of ``producer_id`` has ended. Returns the offsets that are discarded."""
+        """Commit or abort the offsets in the transaction of ``producer_id``.
+
+        Returns the offsets that an abort has discarded, each with its topic.
+        """
         discarded = []
         for key in self._written_by.pop(producer_id, {}):
             written = self._open.get(key, {})
@@ -252,11 +257,11 @@ class OffsetTable:
         idle_since_ms: int | None,
         subscribed: Collection[str],
     ) -> Iterator[tuple[str, int]]:
-        """Expired offsets (KIP-211).
+        """Yield the topic and partition of each expired offset (KIP-211).
 
         The retention time counts from the commit, or from ``idle_since_ms`` if the group lost its
-        last member after that. Offsets of topics that members are ``subscribed`` to do not expire,
-        nor do those that an open transaction may replace.
+        last member after the commit. An offset does not expire if its topic is in ``subscribed``,
+        or if an open transaction may replace it.
         """
         for topic, of_topic in self._by_topic.items():
             if topic in subscribed:

@@ -3,9 +3,9 @@
 A key starts with an int16 type: 0 and 1 mean an offset commit, 2 the metadata of a classic group.
 Types from 3 on belong to newer kinds of groups (KIP-848).
 
-There is one addition. An offset with an expiration time of its own needs version 1 of the value,
-which has no topic id, so a new topic of the same name could inherit it. The id follows the last
-field instead, where Kafka and earlier releases do not look.
+Pegel adds one thing to the format. An offset with its own expiration time needs version 1 of the
+value, which has no topic id. A new topic of the same name could then inherit the offset. So Pegel
+appends the topic id after the last field, where Kafka and earlier releases do not look.
 """
 
 from __future__ import annotations
@@ -36,7 +36,8 @@ _OFFSET_PREFIXES = frozenset(kind.to_bytes(2, "big") for kind in OFFSET_COMMIT_K
 _INT32 = struct.Struct(">i")
 GROUP_METADATA_KEY = 2
 _GROUP_METADATA_PREFIX = GROUP_METADATA_KEY.to_bytes(2, "big")
-# As written by Kafka 4.4. Version 1 of an offset has its own expiration time.
+# These are the versions that Kafka 4.4 writes. An offset with its own expiration time needs version
+# 1 of the value.
 OFFSET_COMMIT_KEY_VERSION = 1
 OFFSET_COMMIT_VERSION = 4
 OFFSET_COMMIT_WITH_EXPIRY_VERSION = 1
@@ -167,7 +168,10 @@ def is_offset(record: Record) -> bool:
 
 
 def group_id_of(record: Record) -> str | None:
-    """Return the group id with which all known keys begin, or None if this key has none."""
+    """Return the group id at the start of the record's key, or None if there is none.
+
+    All known types of keys begin with the group id.
+    """
     as_group = _GROUP_METADATA_PREFIX + record.key[len(_GROUP_METADATA_PREFIX) :]
     try:
         key: GroupMetadataKey = _key(GroupMetadataKey, as_group)
@@ -178,7 +182,10 @@ def group_id_of(record: Record) -> str | None:
 
 @lru_cache(maxsize=64)
 def _group_and_topic(names: bytes) -> tuple[str, str]:
-    """Decode an offset's key without its partition. All keys of a commit have the same names."""
+    """Decode the group and topic from an offset's key whose partition was cut off.
+
+    The result is cached, because the keys of one commit repeat the same names.
+    """
     key: OffsetCommitKey = _key(OffsetCommitKey, names + _INT32.pack(0))
     if encode(key, version_of(names), flexible=False) != names + _INT32.pack(0):
         raise RecordError("the key of an offset does not end with its partition")

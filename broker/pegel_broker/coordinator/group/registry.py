@@ -46,7 +46,11 @@ def is_empty(group: Group) -> bool:
 
 
 class Groups(dict[str, Group]):
-    """The groups by id. Classic groups are counted by state, others only on demand."""
+    """The groups by id.
+
+    This keeps the counters of classic groups by state up to date. Other kinds of groups are counted
+    on demand.
+    """
 
     def __init__(self, counters: GroupCounters, max_groups: int) -> None:
         super().__init__()
@@ -64,9 +68,9 @@ class Groups(dict[str, Group]):
         return len(self) >= self._max_groups
 
     def replace(self, group_id: str, group: Group | None) -> Group | None:
-        """Store ``group`` under this id in place of the current group; None only removes.
+        """Store ``group`` under this id, or only remove the current group if ``group`` is None.
 
-        Returns what was there.
+        Returns the previous group, if any.
         """
         old = self.pop(group_id, None)
         if isinstance(old, ClassicGroup):
@@ -85,9 +89,10 @@ class Groups(dict[str, Group]):
         if order.replayed(found.group_id):
             return True  # this coordinator applied the record when it wrote it
         group = self.get(found.group_id)
-        # Create a new object instead of reusing a deleted group. In a compacted log, the record
-        # with the new group epoch may come after those of the members. Until then the old object
-        # would still count as deleted, and a standby could drop it together with its new members.
+        # Create a new object instead of reusing a deleted group. A group counts as deleted until it
+        # has an epoch, and in a compacted log the record with the new epoch may come after the
+        # members' records. In between, a standby could drop the old object together with its new
+        # members.
         if not isinstance(group, kind) or group.is_deleted:
             if found.value is None:
                 return True

@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from pegel.runtime.clock import Clock
 
-# The most members that are remembered for one connection, and among those whose connection was
-# lost. The oldest are forgotten first.
+# The most members that are remembered for one connection, and the most that are remembered after
+# their connections were lost. The oldest members are forgotten first.
 _OF_PEER_MAX = 1_000
 _LOST_MAX = 10_000
 Owner = tuple[str, str]
@@ -47,13 +47,13 @@ class MemberConnections:
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
         self._peers: dict[Owner, str] = {}
-        # When each member was first heard. ``_members`` has this by connection, and ``_lost`` for
-        # the members whose connection has closed.
+        # Both map members to the time when they were first heard. ``_members`` has one mapping for
+        # each open connection. ``_lost`` has the members whose connection has closed.
         self._members: dict[str, OrderedDict[Owner, float]] = {}
         self._lost: OrderedDict[Owner, float] = OrderedDict()
 
     def heard(self, group_id: str, member_id: str, peer: str) -> None:
-        """The member has sent a request through this connection."""
+        """Note that the member has sent a request through the connection ``peer``."""
         owner = group_id, member_id
         before = self._peers.get(owner)
         if before == peer:
@@ -65,7 +65,8 @@ class MemberConnections:
         members = self._members.setdefault(peer, OrderedDict())
         members[owner] = self._clock.monotonic() if began is None else began
         self._peers[owner] = peer
-        # Most of them have left: a client may get a new member id at every join.
+        # A client may get a new member id at every join, so a connection can collect many ids of
+        # members that have left. Forget the oldest.
         if len(members) > _OF_PEER_MAX:
             oldest, _ = members.popitem(last=False)
             del self._peers[oldest]

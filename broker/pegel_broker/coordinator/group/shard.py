@@ -99,8 +99,8 @@ class GroupShard:
 
     Methods with a ``handle`` respond through the effects that they return.
 
-    ``is_standby``: until ``on_loaded``, another broker may coordinate these groups, so they are
-    left out of this broker's metrics.
+    If ``is_standby`` is true, another broker may coordinate these groups until ``on_loaded`` is
+    called. The groups are left out of this broker's metrics until then.
     """
 
     def __init__(
@@ -143,8 +143,9 @@ class GroupShard:
         )
         # Producers with an open transaction, and the groups that they have committed offsets for.
         self._open: dict[int, dict[str, None]] = {}
-        # While this broker takes over the partition: the groups that are still to be restored, in
-        # reverse order, and the effects of restoring the others.
+        # These are used while this broker takes over the partition. ``_unrestored`` has the groups
+        # that are still to be restored, in reverse order. ``_restore_effects`` collects the effects
+        # of the groups restored so far.
         self._unrestored: list[Group] | None = None
         self._restore_effects = Effects()
 
@@ -211,7 +212,10 @@ class GroupShard:
             self._drop_if_vacant(group_id_of(record))
 
     def _drop_if_vacant(self, group_id: str | None) -> None:
-        """Forget an empty group at once: a standby has no timers, and may run for years."""
+        """Forget the group right away if nothing is left of it.
+
+        This is for standby replicas, which have no timers to expire groups, and may run for years.
+        """
         group = None if group_id is None else self.groups.get(group_id)
         if group is None or len(group.offsets) or group.offsets.has_open:
             return
@@ -242,7 +246,10 @@ class GroupShard:
     # -- InTransactions
 
     def replay_open(self, producer_id: int, record: Record) -> None:
-        """Transactions can contain only offset commits. Raises RecordError."""
+        """Apply a record of an open transaction. Raises RecordError.
+
+        Only offset commits wait for the transaction to end. Any other record is applied at once.
+        """
         found = read_record(record)
         if not isinstance(found, OffsetRecord) or found.value is None:
             self.replay(record)
@@ -423,7 +430,7 @@ class GroupShard:
     def join(
         self, now: Moment, request: JoinGroupRequest, caller: Caller, handle: Handle
     ) -> Effects:
-        """Responds with a JoinGroupResponse."""
+        """Handle a JoinGroup request; respond with a JoinGroupResponse."""
         effects = Effects()
         timeout, options = request.session_timeout_ms, self.options
         group = self.groups.get(request.group_id)
@@ -462,7 +469,7 @@ class GroupShard:
     def sync(
         self, now: Moment, request: SyncGroupRequest, caller: Caller, handle: Handle
     ) -> Effects:
-        """Responds with a SyncGroupResponse."""
+        """Handle a SyncGroup request; respond with a SyncGroupResponse."""
         if self.consumers.get(request.group_id) is not None:
             return self.consumers.sync(now, request, handle)
         effects = Effects()
@@ -475,7 +482,7 @@ class GroupShard:
         return effects
 
     def heartbeat(self, now: Moment, request: HeartbeatRequest, handle: Handle) -> Effects:
-        """Responds with an ErrorCode."""
+        """Handle a Heartbeat request; respond with an ErrorCode."""
         if self.consumers.get(request.group_id) is not None:
             return self.consumers.classic_heartbeat(now, request, handle)
         effects = Effects()
@@ -490,7 +497,7 @@ class GroupShard:
     def leave(
         self, now: Moment, group_id: str, leaving: list[MemberIdentity], handle: Handle
     ) -> Effects:
-        """Responds with a list of one ErrorCode for each leaving member."""
+        """Handle a LeaveGroup request; respond with a list of one ErrorCode per member."""
         if self.consumers.get(group_id) is not None:
             return self.consumers.leave(now, group_id, leaving, handle)
         effects = Effects()
@@ -528,7 +535,7 @@ class GroupShard:
         version: int,
         handle: Handle,
     ) -> Effects:
-        """Responds with a tuple of one ErrorCode for each of ``offsets``.
+        """Commit offsets; respond with a tuple of one ErrorCode for each of ``offsets``.
 
         As in Kafka, the group with the empty name can have offsets too, but no members. Groups of
         add-ons have no offsets.
@@ -563,7 +570,7 @@ class GroupShard:
         version: int,
         handle: Handle,
     ) -> Effects:
-        """Like ``commit_offsets``; they count once the producer's transaction is committed."""
+        """Like ``commit_offsets``, but the offsets take effect when the transaction commits."""
         group = self.groups.get(request.group_id)
         if not request.group_id or is_too_long(request.group_id):
             error = ErrorCode.INVALID_GROUP_ID
@@ -597,7 +604,7 @@ class GroupShard:
         handle: Handle,
         transaction: Transaction | None = None,
     ) -> Effects:
-        """Write the offsets, or respond with ``refusal`` for each if there is one."""
+        """Write the offsets, unless ``refusal`` is an error, which every offset then gets."""
         effects = Effects()
         if not refusal and len(group_id) * len(offsets) > WRITE_MAX_BYTES:
             # Each record repeats the group id, so a small request could produce gigabytes of
@@ -646,7 +653,11 @@ class GroupShard:
     def delete_offsets(
         self, group_id: str, wanted: Sequence[tuple[str, int]], handle: Handle
     ) -> Effects:
-        """Responds with a tuple of one ErrorCode per partition, or with one for the group."""
+        """Delete the group's offsets for the ``wanted`` partitions.
+
+        The response is a tuple with one ErrorCode per partition, or a single ErrorCode if the error
+        concerns the whole group.
+        """
         effects = Effects()
         group = self.groups.get(group_id)
         if not exists(group) or is_of_addon(group):
@@ -679,7 +690,7 @@ class GroupShard:
     # -- deletion
 
     def delete_group(self, group_id: str, handle: Handle) -> Effects:
-        """Responds with a tuple of one ErrorCode."""
+        """Delete an empty group and its offsets; respond with a tuple of one ErrorCode."""
         effects = Effects()
         group = self.groups.get(group_id)
         error = ErrorCode.NONE
@@ -712,7 +723,7 @@ class GroupShard:
     ) -> Effects:
         """Delete offsets of deleted topics, even if a topic with the same name was created again.
 
-        They stop counting at once, and their tombstones follow in steps.
+        The offsets are hidden at once. Their tombstones are written later, a few at a time.
 
         Args:
             live: returns the id of a topic by name, or None if it does not exist.

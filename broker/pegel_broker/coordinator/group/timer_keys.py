@@ -7,7 +7,10 @@ from typing import NamedTuple
 
 
 class TimerKind(StrEnum):
-    """What a deadline is for. Every heartbeat hashes one, which is slow for a plain ``Enum``."""
+    """What a deadline is for.
+
+    This is a ``StrEnum`` because every heartbeat hashes a kind, and a plain ``Enum`` hashes slowly.
+    """
 
     MEMBER = "member"
     JOIN = "join"

@@ -23,7 +23,7 @@ Handle = object
 
 
 class Moment(NamedTuple):
-    """``seconds`` (monotonic) is for decisions; ``wall_ms`` is stored and shown."""
+    """The current time. Decisions use ``seconds`` (monotonic); ``wall_ms`` is stored and shown."""
 
     seconds: float
     wall_ms: int
@@ -98,17 +98,17 @@ class StateMachine(Protocol):
         ...
 
     def on_loaded(self, now: Moment) -> Effects:
-        """The whole log has been replayed: this broker is the coordinator from now on."""
+        """Start coordinating. This is called once the whole log has been replayed."""
         ...
 
     def on_committed(self, now: Moment, write: Write) -> Effects:
-        """The records of ``write`` are committed and replayed."""
+        """Handle a write whose records have been committed and replayed."""
         ...
 
     def on_failed(self, now: Moment, write: Write, error: ErrorCode) -> Effects:
-        """``write`` was rejected, or not committed in time.
+        """Handle a write that was rejected, or was not committed in time.
 
-        (In that case it may still be committed later.)
+        A write that timed out may still be committed later.
         """
         ...
 
@@ -119,21 +119,22 @@ class StateMachine(Protocol):
     def on_time(self, now: Moment) -> Effects: ...
 
     def on_unload(self) -> Effects:
-        """Another broker is the coordinator now: tell everybody who is waiting."""
+        """Fail all waiting requests, because another broker is the coordinator now."""
         ...
 
 
 @runtime_checkable
 class AheadOfLog(Protocol):
-    """Some records of this state machine take effect when it decides them, not in ``replay``.
+    """A state machine that applies some records when it writes them, before ``replay``.
 
-    ``on_failed`` then means that the log has refused the write, and that it has to be undone.
+    For such a machine, ``on_failed`` always means that the log has refused the write, which has to
+    be undone. Timeouts go to ``on_late`` instead.
     """
 
     def on_late(self, now: Moment, write: Write, error: ErrorCode) -> Effects:
-        """The write is not committed in time, and its requesters have to be told.
+        """Tell the requesters that their write was not committed in time.
 
-        It will be committed later, unless another broker becomes the coordinator.
+        The write will be committed later, unless another broker becomes the coordinator.
         """
         ...
 
@@ -142,8 +143,9 @@ class AheadOfLog(Protocol):
 class Large(Protocol):
     """A state machine that may be too large to take over or give up in one step.
 
-    Before ``on_loaded`` or ``on_unload``, the runtime calls one of these once in each iteration of
-    the event loop, until it returns False. It passes on no requests in between.
+    The runtime calls ``restore_some`` before ``on_loaded``, and ``release_some`` before
+    ``on_unload``, once in each iteration of the event loop until the method returns False. No
+    requests reach the state machine in between.
     """
 
     def restore_some(self, now: Moment) -> bool:
@@ -168,7 +170,7 @@ class InTransactions(Protocol):
         ...
 
     def replay_end(self, producer_id: int, *, committed: bool) -> None:
-        """Apply a marker: the producer's open transaction has ended. There may be none."""
+        """Apply a marker, which ends the producer's open transaction if it has one."""
         ...
 
 

@@ -7,9 +7,10 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class CoordinatorKind:
-    """``key_type`` is that of FindCoordinator; the settings are names of broker configs.
+    """A kind of coordinator, and how its internal topic is created.
 
-    ``configs``: other configs that the topic is created with.
+    ``key_type`` is the key type in FindCoordinator requests. The ``*_setting`` fields are names of
+    broker configs. ``configs`` are further configs for the topic.
     """
 
     key_type: int

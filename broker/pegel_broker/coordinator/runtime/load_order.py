@@ -10,11 +10,11 @@ from itertools import count
 
 
 class LoadOrder:
-    """A lock that goes to the waiting coordinator with the fewest records left.
+    """A lock that goes to the waiting coordinator with the fewest records left to replay.
 
-    Only one replays at a time, because each of them lengthens every turn of the event loop, and a
-    replicated write needs many turns. A coordinator whose standby had nearly everything thus
-    answers at once, however much the others have left.
+    Only one coordinator replays at a time, because each replay slows down every iteration of the
+    event loop, and a replicated write needs many iterations. Thanks to the order, a coordinator
+    that is nearly up to date is ready at once, however much the others have left.
     """
 
     def __init__(self) -> None:
@@ -30,7 +30,9 @@ class LoadOrder:
             try:
                 await granted
             except asyncio.CancelledError:
-                if not granted.cancelled():  # the turn came together with the cancellation
+                if not granted.cancelled():
+                    # The lock was granted just as this task was cancelled, so it has to be passed
+                    # on.
                     self._pass_on()
                 raise
         self._is_taken = True

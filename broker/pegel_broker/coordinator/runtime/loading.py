@@ -16,10 +16,10 @@ from collections.abc import Iterable, Mapping
 
 from pegel_broker.coordinator.runtime.effects import Record
 
-# In place of a producer id: the record does not belong to a transaction.
+# Used in place of a producer id for records that do not belong to a transaction.
 NO_TRANSACTION = -1
 
-# By key: the position in this part of the log, and the value.
+# Maps each key to its newest record: the position in this part of the log, and the value.
 _Newest = dict[bytes, tuple[int, bytes | None]]
 
 
@@ -73,7 +73,10 @@ class Stretch:
                     plain[key] = placed
 
     def left(self) -> list[tuple[int, Record]]:
-        """Return the records that count and the records of open transactions, in log order."""
+        """Return the records that are not superseded, in log order, each with a producer id.
+
+        The id is ``NO_TRANSACTION`` unless the record belongs to a transaction that is still open.
+        """
         found = [
             (place, producer_id, Record(key, value))
             for producer_id, newest in ((NO_TRANSACTION, self._plain), *self._open.items())

@@ -43,7 +43,7 @@ def version_of(data: bytes) -> int:
 
 
 def decode(cls: StructType, data: bytes, *, newest: int, flexible_from: int) -> Any:
-    """Raises RecordError if the data is not such a struct, in any version up to ``newest``."""
+    """Decode ``data`` as a ``cls``, in any version up to ``newest``. Raises RecordError."""
     version = version_of(data)
     if not 0 <= version <= newest:
         raise RecordError(f"{cls.__name__} has no version {version}")

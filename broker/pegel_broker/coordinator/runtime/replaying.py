@@ -18,13 +18,14 @@ from pegel_broker.coordinator.runtime.effects import (
 from pegel_broker.coordinator.runtime.loading import NO_TRANSACTION, Stretch
 
 LOAD_CHUNK_BYTES = 256 * 1024
-# Records that are replayed, or only decoded, before other work of the event loop gets a turn: two
-# or three milliseconds. A chunk has thousands, and the broker has to serve its clients meanwhile.
+# How many records are replayed (``LOAD_SLICE``) or decoded (``DECODE_SLICE``) before yielding to
+# the event loop. A slice takes two or three milliseconds. A whole chunk has thousands of records,
+# and would keep the broker from serving its clients.
 LOAD_SLICE = 128
 DECODE_SLICE = 768
-# Turns of the event loop between two slices. A replicated write needs about eight turns on each
-# broker, so more turns here would speed up writes, but a busy broker would then take minutes to
-# load its coordinators.
+# How many iterations of the event loop pass between two slices. A replicated write needs about
+# eight iterations on each broker, so a higher number would speed up writes. But a busy broker would
+# then take minutes to load its coordinators.
 TURNS_BETWEEN_SLICES = 2
 
 
@@ -86,7 +87,7 @@ async def _replay_all(machine: Cumulative, pieces: Sequence[memoryview]) -> int:
 
 
 async def _decoded(pieces: Sequence[memoryview]) -> AsyncIterator[RecordColumns]:
-    """The records of whole batches. Small batches outside of transactions are joined."""
+    """Decode the batches and yield their records. Small non-transactional batches are joined."""
     data = b"".join(pieces)
     position = in_slice = 0
     while position < len(data):

@@ -47,11 +47,14 @@ class LocalReplicaLog:
                 found = log.read(offset, max_bytes, limit_offset=self.high_watermark)
                 result = await found if isinstance(found, asyncio.Future) else found
             except LogError as error:
-                # While the log is online, the cause was temporary, such as too many open files.
+                # Retry a storage error if the log is still online. Its cause was then temporary,
+                # such as too many open files.
                 if error.code is not ErrorCode.KAFKA_STORAGE_ERROR or not self.is_current:
                     raise
             else:
-                if result.next_offset > offset:  # without batches, if compaction has left none
+                if result.next_offset > offset:
+                    # The read has made progress, even if compaction has left no batches in this
+                    # range.
                     return [memoryview(piece) for piece in result.records], result.next_offset
                 if log.truncation is None:
                     what = f"nothing can be read at {offset}"
@@ -83,10 +86,11 @@ class LocalReplicaLog:
         return log.cleaned_offset > offset and 1000 * seconds >= log.config.delete_retention_ms
 
     def roll_if_large(self, now_ms: int) -> None:
-        """Close the active segment if it is larger than all others together.
+        """Close the active segment if it is larger than all other segments together.
 
-        The log is then due for compaction, which leaves about half of it at most. So the log stays
-        within a few times the size of the state, and each record is rewritten only a few times.
+        The log is then due for compaction, which leaves at most about half of the log. As a result,
+        the log stays within a few times the size of the coordinator's state, and each record is
+        rewritten only a few times.
         """
         log = self.replica.log
         active = log.segments[-1].size
@@ -109,9 +113,10 @@ class ReplicaLog(LocalReplicaLog):
         self._state = state
 
     def follow_epoch(self) -> None:
-        """Stay valid if this broker also leads the next epoch, as after a replica was removed.
+        """Adopt the next leader epoch if this broker is still the leader in it.
 
-        After a gap in the epochs, another broker may have been the coordinator meanwhile.
+        That happens, for example, after a replica was removed. If an epoch was skipped, this log
+        becomes invalid, because another broker may have been the coordinator meanwhile.
         """
         state = self.replica.core.state
         if isinstance(state, Leader) and state.epoch == self._state.epoch + 1:
@@ -146,6 +151,7 @@ class ReplicaLog(LocalReplicaLog):
     def delete_before(self, offset: int) -> None:
         try:
             self.replica.log.delete_records_before(offset)
-        except LogError:  # the runtime tries again when the high watermark next advances
+        except LogError:
+            # Ignore the failure. The runtime tries again when the high watermark next advances.
             return
         self.replica.on_log_start()

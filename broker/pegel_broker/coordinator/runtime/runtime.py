@@ -53,11 +53,12 @@ _log = logging.getLogger("pegel.broker")
 # Seconds until timers are checked again if this broker may have been replaced as coordinator. In
 # that state it must not expire any member or transaction.
 NO_LEASE_RETRY = 0.1
-# State machines whose timers run in one iteration of the event loop.
+# The timers of at most this many state machines run in one iteration of the event loop.
 TIMERS_AT_ONCE = 4
-# After this many committed records, further writes wait for the next iteration of the event loop.
+# Once this many committed records are replayed, the remaining writes are replayed in the next
+# iteration of the event loop.
 REPLAYED_AT_ONCE = 1_000
-# Uncommitted writes of one partition; more are rejected.
+# A partition may have this many uncommitted writes. Further writes are rejected.
 MAX_PENDING_WRITES = 10_000
 # Records that the state machine no longer needs are deleted once there are this many.
 DELETE_AT_ONCE = 10_000
@@ -73,7 +74,7 @@ OnMarker = Callable[[EndMarker, int], None]
 class CoordinatorLog(Protocol):
     """One partition of an internal topic, for as long as this broker leads it without a break.
 
-    ``epoch`` is the leader epoch in which that began.
+    ``epoch`` is the leader epoch in which this leadership began.
     """
 
     epoch: int
@@ -131,10 +132,11 @@ class CoordinatorLog(Protocol):
 
 
 class _Pending:
-    """An appended write. ``told``: the requester has already got a timeout, or there is none.
+    """A write or transaction marker that is appended but not yet committed.
 
-    ``settled``: for callers who wait for this write although they did not make it. ``marker``: this
-    is a transaction marker, which no state machine requested.
+    ``told`` is true if no requester is waiting, because the request has timed out or there never
+    was one. ``settled`` is a future for other callers that wait for this write. ``marker`` is set
+    for a transaction marker, which does not come from the state machine.
     """
 
     __slots__ = ("deadline", "end_offset", "marker", "settled", "told", "write")
@@ -164,12 +166,12 @@ class LoadedShard(Generic[S]):
         # Why it could not be loaded: the log contains an invalid record.
         self.failed = ""
         self.pending: deque[_Pending] = deque()
-        # How many at the front of ``pending`` have already timed out.
+        # How many writes at the front of ``pending`` have already timed out.
         self.given_up = 0
         self.task: asyncio.Task[None] | None = None
 
     def use(self, machine: S) -> None:
-        """Set the state machine, and check once which protocols it implements, as that is slow."""
+        """Set the state machine, and cache the slow checks of which protocols it implements."""
         self.machine = machine
         self.cumulative = _cumulative(machine)
         self.in_transactions = _in_transactions(machine)
@@ -216,7 +218,8 @@ class CoordinatorRuntime(Generic[S]):
         self._on_loaded = on_loaded
         self._shards: dict[int, LoadedShard[S]] = {}
         self._load_order = LoadOrder()
-        # Clients wait for the partitions that are being replayed, so standbys give way to them.
+        # The number of partitions that are being loaded. Clients are waiting for these, so the
+        # standbys pause while there are any.
         self._replaying = 0
         self.standbys = Standbys(topic, clock, make, self.is_loading)
         self._timer: asyncio.TimerHandle | None = None
@@ -235,14 +238,14 @@ class CoordinatorRuntime(Generic[S]):
         return self._replaying > 0
 
     def check(self, partition: int) -> ErrorCode:
-        """Whether this broker is the coordinator for ``partition`` now."""
+        """Return NONE if this broker can serve as coordinator of ``partition``, else the error."""
         shard = self._shards.get(partition)
         if shard is None or shard.failed or not shard.log.may_serve:
             return ErrorCode.NOT_COORDINATOR
         return ErrorCode.NONE if shard.ready else ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
 
     def machine(self, partition: int) -> S:
-        """For reading committed state. Call this only if ``check`` returned no error."""
+        """Return the state machine, for reading. Call this only if ``check`` returned NONE."""
         return self._shards[partition].machine
 
     @cached_property
@@ -256,7 +259,7 @@ class CoordinatorRuntime(Generic[S]):
     # -- load, unload
 
     def load(self, partition: int, log: CoordinatorLog) -> None:
-        """This broker leads the partition now."""
+        """Start loading the partition, because this broker has become its leader."""
         assert partition not in self._shards
         shard = self._shards[partition] = LoadedShard(self._make(partition), log)
         if shard.in_transactions is not None:
@@ -288,7 +291,8 @@ class CoordinatorRuntime(Generic[S]):
                 async with self._load_order.turn(records_left):
                     count += await replaying.replay_batches(shard.machine, pieces)
         except Exception as error:
-            # Without this record the state would be wrong, so there is no coordinator.
+            # Skipping a record would leave the state wrong, so this broker refuses to coordinate
+            # the partition.
             shard.failed = f"{type(error).__name__}: {error}"
             if not (isinstance(error, CorruptBatchError) and log.fail_if_damaged(pieces)):
                 _log.exception("cannot load %s-%d at offset %d", self.topic, partition, offset)
@@ -323,7 +327,11 @@ class CoordinatorRuntime(Generic[S]):
                 await asyncio.sleep(0)
 
     def unload(self, partition: int) -> None:
-        """This broker no longer leads the partition, or another may have led it meanwhile."""
+        """Drop the partition's state, and fail its pending requests.
+
+        Call this when this broker no longer leads the partition, or if another broker may have led
+        it meanwhile.
+        """
         shard = self._shards.pop(partition)
         shard.log.watch(None)
         if shard.task is not None:
@@ -432,7 +440,8 @@ class CoordinatorRuntime(Generic[S]):
     def _on_high_watermark(self, shard: LoadedShard[S]) -> None:
         """Replay what is committed now, then notify those who waited for it."""
         if not shard.ready:
-            return  # unloaded between two turns
+            # The partition was unloaded after this call was scheduled.
+            return
         reached, replayed, now = shard.log.high_watermark, 0, self._now()
         while shard.pending and shard.pending[0].end_offset <= reached:
             if replayed >= REPLAYED_AT_ONCE:
@@ -473,8 +482,9 @@ class CoordinatorRuntime(Generic[S]):
             now = self._now()
             due = _next_deadline(shard) <= now.seconds
             if due and not shard.log.may_act:
-                # Either the leadership is confirmed soon, or the partition moves. The deadline
-                # remains in the past.
+                # This broker may have been replaced as coordinator, so it must not run timers.
+                # Check again shortly: either its leadership is confirmed, or the partition moves.
+                # The timer stays due meanwhile.
                 self._arm_at(now.seconds + NO_LEASE_RETRY)
             elif due and ran < TIMERS_AT_ONCE:
                 ran += 1
@@ -486,7 +496,7 @@ class CoordinatorRuntime(Generic[S]):
     def _time_out_writes(self, shard: LoadedShard[S], now: Moment) -> None:
         """Report a timeout for writes that take too long.
 
-        The writes remain, and count once they are committed.
+        The writes stay in the log, and take effect once they are committed.
         """
         while shard.given_up < len(shard.pending):
             pending = shard.pending[shard.given_up]

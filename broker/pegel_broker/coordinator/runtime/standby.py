@@ -27,7 +27,8 @@ _log = logging.getLogger("pegel.broker")
 INTERVAL = 2 * TICK
 # Seconds until a standby tries again if its log could not be replayed.
 RETRY = 60.0
-# A new coordinator replays this many records without a noticeable wait.
+# A standby that is at most this many records behind does not count as loading, because a new
+# coordinator replays that many without a noticeable wait.
 FEW_RECORDS = 1_000
 
 S = TypeVar("S", bound=StateMachine)
@@ -55,9 +56,9 @@ class LocalLog(Protocol):
         ...
 
     def may_have_lost_tombstones(self, offset: int, seconds: float) -> bool:
-        """Whether compaction may have dropped tombstones from ``offset`` on recently.
+        """Whether compaction may have dropped tombstones at or after ``offset``.
 
-        ``seconds`` says how far to look back.
+        Only the last ``seconds`` seconds are considered.
         """
         ...
 
@@ -88,8 +89,8 @@ class Standby(Generic[S]):
     def _start_over(self) -> None:
         self.machine = self._make()
         self.offset = self.log.start_offset
-        # The leader epoch of the last replayed offset, and when this standby last had replayed
-        # everything that was committed.
+        # ``_epoch`` is the leader epoch of the last replayed offset. ``_caught_up_at`` is the last
+        # time at which this standby had replayed everything that was committed.
         self._epoch: int | None = None
         self._caught_up_at: float | None = None
 
@@ -116,7 +117,10 @@ class Standby(Generic[S]):
         )
 
     async def step(self, end_offset: int) -> bool:
-        """Replay the next chunk. False if there is none below ``end_offset``, or not now.
+        """Replay the next chunk below ``end_offset``, and return whether one was replayed.
+
+        Returns False if the standby has caught up, if the coordinator has taken the state machine,
+        or if the log was truncated during the read.
 
         Raises:
             Exception: the log cannot be read or replayed. The standby starts over.
@@ -153,7 +157,7 @@ class Standby(Generic[S]):
         return True
 
     async def take(self) -> tuple[S, int]:
-        """The state machine, and the offset from which its coordinator has to replay the log."""
+        """Hand the state machine over to the coordinator, with the offset to replay from."""
         async with self._replaying:
             if self._is_outdated():
                 self._start_over()
@@ -195,7 +199,7 @@ class Standbys(Generic[S]):
         return [partition for partition, one in self._standbys.items() if one.is_loading]
 
     def add(self, partition: int, log: LocalLog) -> Standby[S]:
-        """This broker has a replica of the partition."""
+        """Start a standby for a partition of which this broker has a replica."""
         standby = Standby(log, self._clock, lambda: self._make(partition))
         self._standbys[partition] = standby
         if self._task is None:

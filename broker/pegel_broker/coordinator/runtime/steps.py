@@ -4,7 +4,7 @@ A broker has dozens of state machines, and all of them may have such work at the
 takes one step, waits until its tombstones are committed, and looks at its state again.
 """
 
-# Tombstones that one step writes: about a millisecond to encode and to replay.
+# One step writes this many tombstones, which take about a millisecond to encode and replay.
 TOMBSTONES_PER_STEP = 25
 # A step ends when it has looked at this many offsets, groups or transactional ids.
 CHECKS_PER_STEP = 1_000

@@ -8,15 +8,15 @@ from typing import Generic, TypeVar
 
 K = TypeVar("K", bound=Hashable)
 
-# Sweep obsolete entries out of the heap once they outnumber the others.
+# Obsolete entries are swept out of the heap once they outnumber the live ones by this many.
 _SWEEP_AT = 64
 
 
 class Timers(Generic[K]):
     """One deadline for each key.
 
-    Postponing a deadline, as every heartbeat does, needs no heap operation: the old entry stays,
-    and is moved when it comes up.
+    Postponing a deadline, as every heartbeat does, needs no heap operation. The old heap entry
+    stays, and when it becomes due it is pushed again with the new deadline.
     """
 
     __slots__ = ("_deadlines", "_heap", "_queued", "_sequence")
@@ -55,7 +55,7 @@ class Timers(Generic[K]):
         self._deadlines.pop(key, None)
 
     def next_deadline(self) -> float | None:
-        """Not later than any deadline."""
+        """Return a time at or before the earliest deadline, or None if the heap is empty."""
         return self._heap[0][0] if self._heap else None
 
     def due(self, now: float) -> list[K]:
@@ -65,12 +65,14 @@ class Timers(Generic[K]):
         while heap and heap[0][0] <= now:
             at, _, key = heappop(heap)
             if self._queued.get(key) != at:
-                continue  # replaced by an earlier entry
+                # This entry is obsolete, because the key was pushed again with an earlier time.
+                continue
             del self._queued[key]
             deadline = self._deadlines.get(key)
             if deadline is None:
                 continue
-            if deadline > at:  # postponed: it will come up again, perhaps in this call
+            if deadline > at:
+                # The deadline was postponed. The new entry may still become due in this call.
                 self._push(key, deadline)
             else:
                 del self._deadlines[key]

@@ -11,9 +11,10 @@ K = TypeVar("K", bound=Hashable)
 
 
 class TopicIndex(Generic[T, K]):
-    """The keys under which something is stored about each topic, and which topics are deleted.
+    """Maps each topic to the keys of what is stored about it, and tracks deleted topics.
 
-    A key stays until it is discarded, so a removal that the log refuses is simply found again.
+    A key stays until ``discard`` is called. So if the log refuses a key's tombstone, ``leftovers``
+    simply returns the key again.
     """
 
     __slots__ = ("_deleted", "_keys")

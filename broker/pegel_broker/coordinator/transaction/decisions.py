@@ -17,7 +17,7 @@ from pegel_broker.coordinator.transaction.states import State
 
 
 class ProducerIdResult(NamedTuple):
-    """The response to a producer that begins or ends: its next producer id and epoch."""
+    """The result of InitProducerId or EndTxn: an error, or the producer's next id and epoch."""
 
     error: ErrorCode
     producer_id: int = NO_ID
@@ -43,8 +43,9 @@ def check_producer(known: TransactionMetadata | None, producer: ProducerIdAndEpo
 def may_go_on(known: TransactionMetadata, expected: ProducerIdAndEpoch) -> bool:
     """Whether the request may come from the latest producer of this transactional id.
 
-    The epoch is checked here only if a transaction is open; otherwise it is checked later. Kafka
-    always checks it later, which lets a long-fenced producer end its successor's transaction.
+    The epoch is checked here only if a transaction is open, and otherwise later. Kafka always
+    checks the epoch later, which allows a producer that was fenced long ago to abort its
+    successor's transaction.
     """
     if expected.producer_id == known.producer_id:
         return known.state is not State.ONGOING or expected.producer_epoch == known.producer_epoch
@@ -81,9 +82,9 @@ def end_decision(
 
     Each transaction has its own epoch. The results mean the same as in ``old_end_decision``.
 
-    A producer that did not get the response repeats the request with the previous epoch. With the
-    current epoch, the request is for the *next* transaction, which can be aborted before the
-    coordinator has heard of it.
+    A request with the previous epoch is a retry by a producer that did not get the response. If no
+    transaction is open, a request with the current epoch is for the *next* transaction, which a
+    producer may abort before the coordinator has heard of it.
     """
     overflowed = (
         known.previous_id == producer.producer_id

@@ -26,8 +26,8 @@ NO_LEADER = -1
 DELETED = -2
 # The most markers in one request.
 MAX_MARKERS = 1_000
-# The errors which mean that the partition does not need this transaction's marker (any more): a
-# later transaction has begun there, or nothing can have been written.
+# After these results, the marker need not be sent again. Either it was written, or a later
+# transaction has begun in the partition, or the partition cannot contain transactional records.
 _DONE = {
     ErrorCode.NONE,
     ErrorCode.INVALID_PRODUCER_EPOCH,
@@ -66,7 +66,7 @@ class MarkerQueue:
 
     @property
     def is_unsorted(self) -> bool:
-        """Whether something is waiting for ``sort``."""
+        """Whether any partitions are waiting for ``sort`` to look up their leaders."""
         return bool(self._unsorted)
 
     def __len__(self) -> int:
@@ -79,13 +79,13 @@ class MarkerQueue:
         return iter(sorted(self._queues))
 
     def add(self, ending: EndedTransaction, partitions: Iterable[TopicPartition]) -> None:
-        """Add partitions that still have to be sorted."""
+        """Add partitions that need a marker. The next ``sort`` looks up their leaders."""
         self._unsorted.setdefault(ending, set()).update(partitions)
 
     def sort(self) -> Markers:
-        """Move unsorted partitions to the queues of their leaders.
+        """Look up the leaders of the added partitions, and queue the markers for those leaders.
 
-        Returns those that need no marker.
+        Returns the partitions that need no marker because they were deleted.
         """
         unsorted, self._unsorted = self._unsorted, {}
         gone: dict[EndedTransaction, set[TopicPartition]] = {}

@@ -83,8 +83,8 @@ class TransactionMetadata(NamedTuple):
     ) -> TransactionMetadata | None:
         """Return the state for a producer that starts or recovers (KIP-360); None if fenced.
 
-        ``fresh_id``: an unused producer id, if ``needs_id``. ``expected_epoch`` is None for a new
-        producer.
+        ``fresh_id`` must be an unused producer id if ``needs_id`` is true. ``expected_epoch`` is
+        None for a new producer.
         """
         assert self.state in IDLE
         is_new = expected_epoch is None or self.producer_epoch == NO_EPOCH
@@ -126,7 +126,10 @@ class TransactionMetadata(NamedTuple):
     def prepared(
         self, state: State, version: int, fresh_id: int | None, now_ms: int, *, fence: bool = False
     ) -> TransactionMetadata:
-        """Return the state once the outcome is decided. ``fence``: also fence the producer."""
+        """Return the state after the decision to commit or abort.
+
+        If ``fence`` is true, the producer is fenced as well.
+        """
         assert state in PREPARED
         changes: dict[str, object] = {}
         if version < EPOCH_PER_TRANSACTION:
@@ -144,7 +147,7 @@ class TransactionMetadata(NamedTuple):
         return self._change(state, now_ms, version=version, **changes)
 
     def completed(self, now_ms: int) -> TransactionMetadata:
-        """All partitions have their markers."""
+        """Return the state after all partitions have got their markers."""
         committed = self.state is State.PREPARE_COMMIT
         changes: dict[str, object] = {}
         if self.version >= EPOCH_PER_TRANSACTION and self.next_id != NO_ID:

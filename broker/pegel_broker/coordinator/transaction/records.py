@@ -72,9 +72,9 @@ def write_record(
 ) -> Record:
     """Encode the record of a transactional id; ``known`` is None for a tombstone.
 
-    The record's version follows the cluster's ``transaction_version``, so at version 0 a release
-    that knows no other can read it. The record's ``decoded`` is all of ``known``, including the
-    fields that are not in the log.
+    The record's version follows the cluster's ``transaction_version``. So while the cluster is at
+    version 0, releases that know only version 0 can read the record. The record's ``decoded`` field
+    has all of ``known``, including the fields that are not in the log.
     """
     key = key_of(transactional_id)
     if known is None:

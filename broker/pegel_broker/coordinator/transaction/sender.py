@@ -34,7 +34,7 @@ from pegel_controller.metadata import MetadataImage
 
 _log = logging.getLogger("pegel.broker")
 
-# Seconds. A leader responds once the markers are committed.
+# Seconds to wait for a leader, which responds only once the markers are committed.
 TIMEOUT = 10.0
 RETRY = 0.1
 
@@ -55,7 +55,7 @@ class MarkerSender:
         self._image = image
         self._runtime = runtime
         self._outbox = MarkerQueue(self._leader, self._is_current)
-        # One for each broker with a request in flight.
+        # Each broker with a request in flight has a task here, by node id.
         self._tasks: dict[int, asyncio.Task[None]] = {}
         self._sorting: asyncio.TimerHandle | None = None
         # When the ``_sorting`` timer is due, in the event loop's time. It is stored because not
@@ -68,7 +68,10 @@ class MarkerSender:
     def send(
         self, state_partition: int, transactional_id: str, prepared: TransactionMetadata
     ) -> None:
-        """Start in the next turn of the event loop, so that markers can share a request."""
+        """Queue the markers of a prepared transaction.
+
+        They are sent in the next iteration of the event loop, so that markers can share a request.
+        """
         shard = self._runtime.shard(state_partition)
         assert shard is not None
         ending = EndedTransaction(transactional_id, prepared, state_partition, shard.log.epoch)
@@ -85,7 +88,7 @@ class MarkerSender:
             self._sorting.cancel()
         await end_tasks(self._tasks.values())
 
-    # -- where to
+    # -- finding the leaders
 
     def _leader(self, partition: TopicPartition) -> int:
         state = self._image().partition(*partition)
@@ -117,10 +120,10 @@ class MarkerSender:
         if self._outbox.is_unsorted:
             self._sort_in(RETRY)
 
-    # -- to one broker
+    # -- sending to one broker
 
     async def _serve(self, broker: int) -> None:
-        """Runs until the broker's queue is empty."""
+        """Send the broker's markers until its queue is empty."""
         try:
             while markers := self._outbox.take(broker):
                 marked = await self._write(broker, markers)
@@ -133,13 +136,14 @@ class MarkerSender:
             del self._tasks[broker]
 
     async def _write(self, broker: int, markers: Markers) -> Markers:
-        """Returns the markers that need no further attempt."""
+        """Send one request with these markers, and return those that need no further attempt."""
         try:
             response = await self._peers.ask(broker, request_of(markers), TIMEOUT)
         except PegelError as error:
             _log.info("cannot send transaction markers to broker %d yet: %s", broker, error)
             return {}
-        except Exception:  # markers must be written, whatever happens
+        except Exception:
+            # Even after an unexpected error, the markers have to be sent again.
             _log.exception("writing transaction markers on broker %d failed", broker)
             return {}
         assert isinstance(response, WriteTxnMarkersResponse)
@@ -161,7 +165,9 @@ class MarkerSender:
             producer,
             partitions,
         )
-        if error:  # this broker cannot act as coordinator right now; repeating a marker is harmless
+        if error:
+            # This broker cannot act as coordinator right now. Send the markers again, which is
+            # harmless.
             self._try_again(ending, partitions)
 
 

@@ -45,9 +45,9 @@ from pegel_broker.coordinator.transaction.table import TransactionTable
 # How long a request waits for the one in progress, in seconds. Responses on a connection are sent
 # in order, so requests behind it wait too.
 WAIT_TIMEOUT = 1.0
-# Waiting requests per transactional id; further ones have to be retried.
+# At most this many requests wait for one transactional id. Clients have to retry further ones.
 MAX_WAITING = 16
-# Seconds until a rejected write that must be made is repeated.
+# Seconds until the coordinator retries a write of its own, such as completing a transaction.
 RETRY = 0.25
 
 
@@ -106,9 +106,9 @@ class _Join(NamedTuple):
 
 
 class _Waiting(NamedTuple):
-    """A request that waits until the write before it is committed.
+    """A request that waits until the previous write for its transactional id is committed.
 
-    ``join``: set if the request can be combined with others.
+    ``join`` is set if the request adds partitions, and so can share a record with similar requests.
     """
 
     handle: Handle
@@ -138,7 +138,8 @@ class TransactionShard:
         markers: Markers,
     ) -> None:
         self.options = options
-        # What is committed. Values are replaced as a whole, so readers may keep them.
+        # The committed metadata of each transactional id. Values are replaced as a whole, so
+        # readers may keep them.
         self.known = TransactionTable()
         self._take_id = take_id
         self._level = level
@@ -152,7 +153,8 @@ class TransactionShard:
         # Ids for which a waiting request has timed out. Further requests for them fail at once,
         # until the write in progress has finished.
         self._stuck: set[str] = set()
-        # Ids that the current check for expiration has not looked at; the last one is next.
+        # The ids that the current expiration check has yet to look at. They are taken from the end
+        # of the list.
         self._unchecked: list[str] = []
 
     # -- StateMachine
@@ -160,7 +162,8 @@ class TransactionShard:
     def replay(self, record: Record) -> None:
         """Apply a committed record. Raises RecordError."""
         found = read_record(record)
-        if found is None:  # this release does not know it
+        if found is None:
+            # This release does not know the record's type.
             return
         if found.known is None:
             self.known.pop(found.transactional_id, None)
@@ -219,10 +222,10 @@ class TransactionShard:
     def _release_after_failure(
         self, now: Moment, transactional_ids: Iterable[str], error: ErrorCode, effects: Effects
     ) -> None:
-        """Like ``_release``, but waiting requests fail first if another broker may coordinate.
+        """Call ``_release``, but first fail the waiting requests if the error is NOT_COORDINATOR.
 
-        The ids are released even then, because this broker may only have lost its lease for a
-        moment.
+        The ids are released even after that error, because this broker may only have lost its lease
+        for a moment.
         """
         if error is ErrorCode.NOT_COORDINATOR:
             for transactional_id in transactional_ids:
@@ -268,9 +271,10 @@ class TransactionShard:
         expected: ProducerIdAndEpoch | None,
         handle: Handle,
     ) -> Effects:
-        """Responds with an Identity.
+        """Handle InitProducerId; respond with a ProducerIdResult.
 
-        ``expected``: the producer that continues after an error (KIP-360).
+        ``expected`` is the current id and epoch of a producer that recovers from an error
+        (KIP-360), and None for a new producer.
         """
 
         def ask(now: Moment, effects: Effects) -> None:
@@ -289,7 +293,10 @@ class TransactionShard:
         handle: Handle,
         effects: Effects,
     ) -> ErrorCode:
-        """Returns an error, or makes a write that will respond."""
+        """Start the write for InitProducerId and return NONE, or return an error.
+
+        If a write was started, the response is sent when that write completes.
+        """
         known = self.known.get(transactional_id)
         if known is None:
             first_id = self._take_id()
@@ -328,9 +335,9 @@ class TransactionShard:
         version: int,
         handle: Handle,
     ) -> Effects:
-        """Responds with an ErrorCode.
+        """Add partitions to the producer's transaction; respond with an ErrorCode.
 
-        ``version``: the transaction version that the producer uses.
+        ``version`` is the transaction version that the producer uses.
         """
         join = _Join(producer, version, frozenset(partitions))
 
@@ -364,7 +371,7 @@ class TransactionShard:
         producer: ProducerIdAndEpoch,
         partitions: Iterable[TopicPartition],
     ) -> Mapping[TopicPartition, ErrorCode]:
-        """Whether the partitions are part of this producer's open transaction."""
+        """Check that each partition is in the producer's open transaction; return the errors."""
         known = self.known.get(transactional_id)
         error = check_producer(known, producer)
         if known is None or error:
@@ -388,7 +395,10 @@ class TransactionShard:
         version: int,
         handle: Handle,
     ) -> Effects:
-        """Responds with an Identity; from version 2 on it is the one for the next transaction."""
+        """Handle EndTxn; respond with a ProducerIdResult.
+
+        From transaction version 2 on, the result has the id and epoch for the next transaction.
+        """
 
         def ask(now: Moment, effects: Effects) -> None:
             known = self.known.get(transactional_id)
@@ -428,12 +438,16 @@ class TransactionShard:
         producer: ProducerIdAndEpoch,
         partitions: Iterable[TopicPartition],
     ) -> Effects:
-        """These partitions have the marker for the outcome that was prepared with ``producer``."""
+        """Note that these partitions have the marker of ``producer``'s prepared transaction.
+
+        Once all partitions have it, the transaction is completed.
+        """
         effects = Effects()
         known = self.known.get(transactional_id)
         unmarked = self._unmarked.get(transactional_id)
         if known is None or unmarked is None or known[:2] != producer:
-            return effects  # reported twice: a marker is repeated if its response was lost
+            # This is a duplicate report. A marker is sent again if its response was lost.
+            return effects
         unmarked.difference_update(partitions)
         if not unmarked:
             self._complete(now, transactional_id, effects)
@@ -564,7 +578,7 @@ class TransactionShard:
         self._join(now, transactional_id, join, tuple(handles), effects)
 
     def _follow_up(self, now: Moment, transactional_id: str, effects: Effects) -> None:
-        """Do what the state of an id requires of its coordinator."""
+        """Update the id's transaction timeout, and go on with ending a prepared transaction."""
         known = self.known.get(transactional_id)
         if known is None:
             return

@@ -19,7 +19,7 @@ class State(IntEnum):
     PREPARE_EPOCH_FENCE = 7
 
 
-# As shown by tools.
+# The names of the states, as Kafka's tools show them.
 NAMES: Mapping[State, str] = {
     State.EMPTY: "Empty",
     State.ONGOING: "Ongoing",

@@ -22,15 +22,19 @@ MAX_ROUNDS = 16
 _MOST_LOOKS = 16
 
 _Place: TypeAlias = tuple[int, int]
-# The partitions on offer, keyed by the owner's rack and a rack that has a replica. If the second
-# rack is None, the entry lists the partitions that are not near their owner.
+# The partitions that are available for swapping. The key is the owner's rack and a rack that has a
+# replica of the partition. If the second rack is None, the entry lists the partitions that have no
+# replica in their owner's rack.
 _Offers: TypeAlias = dict[tuple[str | None, str | None], deque[_Place]]
 
 
 def trade_for_racks(
     members: Sequence[Subscriber], target: Mapping[str, Numbered], racks: Racks
 ) -> dict[str, Numbered]:
-    """Return the target after all trades. For a member without a rack, no partition is far."""
+    """Swap partitions so that more of them have a replica in their owner's rack.
+
+    Returns the new target. A member without a rack is equally well served by any partition.
+    """
     if all(member.topics == members[0].topics for member in members):
         return trade_with_spares(members, target, racks)
     return _trade_all(members, target, racks)
@@ -58,7 +62,7 @@ def trade_with_spares(
     for member in members:
         if sizes[member.member_id]:
             padded[member.member_id] = target[member.member_id]
-        # A rack never needs more spares than there are partitions.
+        # A rack never needs more members with placeholders than there are real partitions.
         elif spares[member.rack] < places:
             padded[member.member_id] = {topic: frozenset([count + spares.total()])}
             spares[member.rack] += 1
@@ -106,13 +110,17 @@ def _is_far(place: _Place, owner: Subscriber, racks: Racks) -> bool:
 
 
 def _trade(owners: dict[_Place, Subscriber], racks: Racks) -> bool:
-    """Run one round of trades that reduce the far partitions; return whether there were any."""
+    """Do one round of swaps that bring partitions into their owners' racks.
+
+    Returns whether any partitions were swapped.
+    """
     far = [place for place, owner in owners.items() if _is_far(place, owner, racks)]
     offers: _Offers = {}
     nowhere = [place for place in owners if not racks[place[0]][place[1]]]
     for place in (*nowhere, *far):
         offers.setdefault((owners[place].rack, None), deque()).append(place)
-    # Offer far partitions first, because trading one of those helps both members.
+    # First offer the partitions that have no replica in their owner's rack, because swapping one of
+    # these can help both members.
     for place in dict.fromkeys([*far, *owners]):
         for rack in racks[place[0]][place[1]]:
             offers.setdefault((owners[place].rack, rack), deque()).append(place)
@@ -122,8 +130,8 @@ def _trade(owners: dict[_Place, Subscriber], racks: Racks) -> bool:
         if not _is_far(place, owner, racks):  # the partition was already traded in this round
             continue
         where = racks[place[0]][place[1]]
-        # Prefer a trade that gives the owner a partition in its own rack. Otherwise accept a
-        # partition that is not near its current owner either.
+        # Prefer a swap that gives the owner a partition with a replica in its own rack. Otherwise
+        # accept a partition that has no replica in its current owner's rack either.
         choice = [
             *((near, owner.rack) for near in (*where, None)),
             *((near, None) for near in where),

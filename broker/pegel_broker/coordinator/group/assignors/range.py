@@ -30,7 +30,10 @@ class _TopicClass(NamedTuple):
 
 
 def assign_range(members: Sequence[Subscriber], counts: Mapping[int, int]) -> dict[str, Numbered]:
-    """Assign ranges. A topic's subscribers differ by at most one partition of that topic."""
+    """Assign partitions by range.
+
+    For each topic, the numbers of partitions that its subscribers get differ by at most one.
+    """
     owners: dict[int, list[tuple[int, str]]] = {}
     for member in in_order(members):
         for topic, numbers in member.assigned.items():
@@ -80,7 +83,8 @@ def trade_numbers_for_racks(
 
 
 def _alike(members: Sequence[Subscriber], counts: Mapping[int, int]) -> Iterator[_TopicClass]:
-    # Most members subscribe to the same topics, and there may be thousands of both.
+    # Group the members by subscription first. There may be thousands of members and of topics, but
+    # most members subscribe to the same topics.
     subscribers: dict[frozenset[int], list[int]] = {}
     ordered = in_order(members)
     for place, member in enumerate(ordered):

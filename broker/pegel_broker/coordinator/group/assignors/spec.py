@@ -13,9 +13,9 @@ from uuid import UUID
 # Partition numbers by topic id; topics without partitions are left out.
 Partitions = Mapping[UUID, frozenset[int]]
 NO_PARTITIONS: Partitions = {}
-# The same mapping as assignors see it, with each topic id replaced by a number, in the order of the
-# ids. Thousands of members may have a million subscriptions, and looking up a UUID takes five times
-# as long as looking up a number.
+# Assignors use this form of ``Partitions``, in which topics are numbered in the order of their ids.
+# Thousands of members may have a million subscriptions, and looking up a UUID takes five times as
+# long as looking up a number.
 Numbered = Mapping[int, frozenset[int]]
 
 
@@ -40,8 +40,8 @@ Assignor = Callable[[Sequence[Subscriber], Mapping[int, int]], dict[str, Numbere
 
 
 def in_order(members: Sequence[Subscriber]) -> list[Subscriber]:
-    """Static members by instance id first, then the others by member id, as in Kafka.
+    """Sort static members first, by instance id, and then the others by member id, as in Kafka.
 
-    A static member gets a new member id when it restarts, and must keep its place.
+    A static member gets a new member id when it restarts, but must keep its place in the order.
     """
     return sorted(members, key=lambda m: (m.instance_id is None, m.instance_id or "", m.member_id))

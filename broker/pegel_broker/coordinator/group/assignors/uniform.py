@@ -12,14 +12,14 @@ from heapq import heapify, heappop, heappush, heapreplace
 
 from pegel_broker.coordinator.group.assignors.spec import Numbered, Subscriber, in_order
 
-# Rounds over all topics. Differences are usually gone after two; each round takes linear time.
+# The most balancing rounds over all topics. Two are usually enough, and each takes linear time.
 MAX_ROUNDS = 16
 
 _Held = dict[int, set[int]]
 
 
 def assign_uniform(members: Sequence[Subscriber], counts: Mapping[int, int]) -> dict[str, Numbered]:
-    """An ``Assignor``."""
+    """Spread the partitions evenly over the members, moving as few as possible."""
     if not members:
         return {}
     ordered = in_order(members)
@@ -70,7 +70,7 @@ def _share_equally(held: Mapping[str, _Held], free: Mapping[int, list[int]]) -> 
     left = [(topic, p) for topic, partitions in free.items() for p in partitions]
     sizes = {member_id: _size(own) for member_id, own in held.items()}
     least, extra = divmod(len(left) + sum(sizes.values()), len(held))
-    # Members that already have a larger share keep it.
+    # The extra partitions go first to members that already have more than the minimum.
     quotas = dict.fromkeys(held, least)
     for member_id in sorted(held, key=lambda m: sizes[m] <= least)[:extra]:
         quotas[member_id] += 1
@@ -150,7 +150,7 @@ def _share_by_subscription(
 
 
 def _hand_out(topic: _Topic, loads: list[int]) -> None:
-    """Give each partition to the subscriber with the fewest."""
+    """Give each unassigned partition of the topic to the subscriber with the fewest partitions."""
     waiting = [(loads[place], place) for place in topic.subscribers]
     heapify(waiting)
     for partition in topic.free:

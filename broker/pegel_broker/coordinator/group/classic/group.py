@@ -70,7 +70,8 @@ class ClassicGroup:
         self._joining = 0
         # Whether the group was empty when the rebalance began. If so, it waits for more members.
         self._initial = False
-        # The delay (seconds) that applied when this wait began, and how long it can be extended.
+        # The initial rebalance delay in seconds, as configured when this wait began, and the time
+        # by which the wait can still be extended.
         self._initial_delay = 0.0
         self._initial_left = 0.0
         self._rebalance_began = 0.0
@@ -137,7 +138,7 @@ class ClassicGroup:
             self.leader_id = next(iter(self.members), None)
 
     def replace(self, member: Member, member_id: str, effects: Effects) -> None:
-        """Replace a static member's id. Whoever used the old one is fenced."""
+        """Give a static member a new member id, and fence the client that used the old id."""
         self.answer_join(member, effects, ErrorCode.FENCED_INSTANCE_ID)
         self.answer_sync(member, effects, ErrorCode.FENCED_INSTANCE_ID)
         old_id = member.member_id
@@ -162,7 +163,8 @@ class ClassicGroup:
     def keep_alive(self, now: Moment, member: Member) -> None:
         """Restart the member's session timeout.
 
-        While it waits for a response, the session cannot expire.
+        A member that is waiting for a response has no session timeout. The exception is a new
+        member, which gets ``new_member_timeout``.
         """
         key = self.member_key(member.member_id)
         if member.is_new:
@@ -203,7 +205,7 @@ class ClassicGroup:
         effects.reply(waiting.handle, response)
 
     def join_response(self, member: Member) -> JoinGroupResponse:
-        """The current generation. Only the leader gets the list of members."""
+        """Build the JoinGroup response for this generation. Only the leader gets the members."""
         leads = member.member_id == self.leader_id
         return JoinGroupResponse(
             generation_id=self.generation,
@@ -253,13 +255,13 @@ class ClassicGroup:
         self.state_since_ms = now.wall_ms
 
     def die(self, now: Moment) -> None:
-        """Move the group to the state Dead, in case some code still refers to it."""
+        """Move the group to the state Dead, so that code with a stale reference cannot use it."""
         self._become(now, State.DEAD)
         for kind in (TimerKind.JOIN, TimerKind.SYNC):
             self.timers.cancel(TimerKey(kind, self.group_id))
 
     def rebalance_or_complete(self, now: Moment, effects: Effects) -> None:
-        """The membership has changed: start a rebalance, or complete it if all have joined."""
+        """Start a rebalance after a membership change, or complete one if all have joined."""
         if self.state is State.PREPARING_REBALANCE:
             self._try_complete(now, effects)
         elif self.state is not State.DEAD:
@@ -372,7 +374,7 @@ class ClassicGroup:
         effects.write([record], GroupAssignment(self.group_id, self.generation))
 
     def assign(self, effects: Effects, assignments: dict[str, bytes]) -> None:
-        """Store the leader's assignment. Does nothing if that is already being written."""
+        """Write the leader's assignment, unless this generation's is already being written."""
         if self._assigning != self.generation:
             self._assigning = self.generation
             self._write(effects, assignments)
@@ -422,7 +424,7 @@ class ClassicGroup:
         self.prepare_rebalance(now, effects)
 
     def on_member_timer(self, now: Moment, member_id: str, effects: Effects) -> None:
-        """A member's session has timed out."""
+        """Remove a member, or a pending member id, whose session has timed out."""
         if member_id in self.pending:
             self.forget_pending(now, member_id, effects)
             return

@@ -76,7 +76,7 @@ class Member:
             client_id=record.client_id,
             client_host=record.client_host,
             session_timeout_ms=record.session_timeout,
-            # missing in version 0 of the record
+            # Version 0 of the record has no rebalance timeout.
             rebalance_timeout_ms=record.rebalance_timeout or record.session_timeout,
             protocols=((protocol or "", bytes(record.subscription)),),
             assignment=bytes(record.assignment),

@@ -57,7 +57,7 @@ def join(
     handle: Handle,
     effects: Effects,
 ) -> None:
-    """JoinGroup. The response may have to wait for other members."""
+    """Handle a JoinGroup request. The response may have to wait for other members."""
     error = _check_join(group, request)
     if error:
         if error is ErrorCode.GROUP_MAX_SIZE_REACHED and request.member_id in group.members:
@@ -175,7 +175,9 @@ def _join_known(
     member = group.members[member_id]
     protocols = _protocols(request)
     same = member.protocols == protocols
-    # A leader that rejoins wants a rebalance, because something that it monitors has changed.
+    # A member with unchanged protocols gets the current generation without a rebalance. The
+    # exception is the leader of a stable group, which rejoins to request a rebalance because
+    # something that it monitors has changed.
     lost_answer = group.state is State.COMPLETING_REBALANCE and same
     up_to_date = group.state is State.STABLE and same and member_id != group.leader_id
     if lost_answer or up_to_date:
@@ -238,9 +240,10 @@ def _rejoin_without_rebalance(
 ) -> None:
     """Let a static member keep its assignment; respond once its new member id is committed.
 
-    A leader that supports ``skip_assignment`` continues to monitor the group (KIP-814). An older
-    leader is told that the previous member id is the leader, so that it does not compute an
-    assignment, which nobody would accept.
+    A returning leader that supports ``skip_assignment`` is told to skip the assignment, and
+    continues to monitor the group (KIP-814). An older client is told that its previous member id is
+    the leader. It then acts as a follower, and does not compute an assignment that nobody would
+    accept.
     """
     knows = waiting.version >= KNOWS_SKIP_ASSIGNMENT
     group.wait_join(now, member, waiting, effects)
@@ -257,7 +260,11 @@ def _rejoin_without_rebalance(
 def static_rejoin_committed(
     group: ClassicGroup, now: Moment, context: StaticRejoin, effects: Effects
 ) -> None:
-    """Respond, unless the member was replaced meanwhile or a new rebalance will respond."""
+    """Answer a static member's JoinGroup request, now that its new member id is committed.
+
+    Does nothing if the member was replaced meanwhile, or if a new rebalance has begun, which will
+    answer the request.
+    """
     member = group.members.get(context.member_id)
     if member is None or member.joining is None or group.state is not State.STABLE:
         return
@@ -293,7 +300,7 @@ def sync(
     handle: Handle,
     effects: Effects,
 ) -> None:
-    """SyncGroup. The response waits until the leader's assignment is committed."""
+    """Handle a SyncGroup request. The response waits until the assignment is committed."""
     error = _check_sync(group, request)
     if error:
         effects.reply(handle, SyncGroupResponse(error_code=error))
@@ -354,7 +361,10 @@ def heartbeat(group: ClassicGroup, now: Moment, request: HeartbeatRequest) -> Er
 def leave(
     group: ClassicGroup, now: Moment, leaving: list[MemberIdentity], effects: Effects
 ) -> list[ErrorCode]:
-    """One result for each leaving member, given by member id or (by admins) just by instance id."""
+    """Remove the leaving members, and return an error code for each.
+
+    A member is identified by its member id. Admin clients may give only the instance id.
+    """
     before = len(group.members)
     errors = [_leave_one(group, now, identity, effects) for identity in leaving]
     if len(group.members) < before:
@@ -378,7 +388,10 @@ def _leave_one(
 
 
 def may_commit(group: ClassicGroup, now: Moment, request: OffsetCommitRequest) -> ErrorCode:
-    """Whether this request may commit offsets. If so, it also counts as a sign of life."""
+    """Check that the request may commit offsets, and return NONE or the error.
+
+    An accepted commit from a member also restarts that member's session timeout.
+    """
     generation, member_id = request.generation_id_or_member_epoch, request.member_id
     if group.state is State.DEAD:
         return ErrorCode.COORDINATOR_NOT_AVAILABLE
@@ -400,10 +413,11 @@ def may_commit(group: ClassicGroup, now: Moment, request: OffsetCommitRequest) -
 
 
 def may_commit_in_transaction(group: ClassicGroup, request: TxnOffsetCommitRequest) -> ErrorCode:
-    """Whether offsets may be committed in this producer's transaction (KIP-447).
+    """Check that offsets may be committed in a transaction (KIP-447); return NONE or the error.
 
-    A member may do that while its generation lasts, even during a rebalance: the partition's next
-    owner waits until the transaction has ended. Before version 3 a request has no member id.
+    A member may commit as long as its generation lasts, even during a rebalance. That is safe
+    because the partition's next owner waits until the transaction has ended. Before version 3, a
+    request has no member id.
     """
     generation, member_id = request.generation_id, request.member_id
     if group.state is State.DEAD:

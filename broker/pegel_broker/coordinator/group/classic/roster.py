@@ -68,7 +68,7 @@ class Roster:
                 del self._votes[name]
         self.metadata_bytes += sign * member.size
 
-    # -- questions
+    # -- queries
 
     @property
     def rebalance_timeout(self) -> float:
@@ -76,7 +76,7 @@ class Roster:
         return max((m.rebalance_timeout_ms for m in self.members.values()), default=0) / 1000
 
     def check(self, member_id: str, instance_id: str | None) -> ErrorCode:
-        """Whether this is a member, and the current one for its instance id."""
+        """Return an error if the member is unknown, or if another member has its instance id."""
         if instance_id is not None:
             current = self.static_ids.get(instance_id)
             if current is None:

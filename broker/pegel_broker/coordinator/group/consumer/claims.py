@@ -20,7 +20,8 @@ class Claims(dict[K, str]):
 
     def __init__(self) -> None:
         super().__init__()
-        self._contested: dict[K, set[str]] = {}  # all claimants, where there are several
+        # All claimants of each key that has more than one.
+        self._contested: dict[K, set[str]] = {}
 
     def claim(self, keys: Iterable[K], member_id: str) -> None:
         for key in keys:

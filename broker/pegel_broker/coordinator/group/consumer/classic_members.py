@@ -52,7 +52,11 @@ from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
 def check_join(
     work: GroupOperation, group: ConsumerGroup, request: JoinGroupRequest
 ) -> JoinGroupResponse | None:
-    """Return a response if the client must rejoin with a member id. Raises GroupRequestError."""
+    """Check a JoinGroup request, and return None if the member may join.
+
+    If the client must first rejoin with a member id, returns the response that tells it so. Raises
+    GroupRequestError if the request is refused.
+    """
     assert work.caller is not None
     if not work.options.may_upgrade and not work.options.may_downgrade:
         raise GroupRequestError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
@@ -79,7 +83,8 @@ def joining_member(
     assert work.caller is not None
     subscription = subscription_of(request.protocols[0].metadata)
     known = _known(work, group, request)
-    timeout_ms = request.rebalance_timeout_ms  # not in version 0
+    # Version 0 of the request has no rebalance timeout, and the field is then negative.
+    timeout_ms = request.rebalance_timeout_ms
     updated = replace(
         known,
         instance_id=request.group_instance_id or known.instance_id,
@@ -161,7 +166,7 @@ def partitions_by_id(partitions: Iterable[TopicPartition], topics: TopicIndex) -
 def encode_partitions_of(
     partitions: Mapping[UUID, Iterable[int]], topics: TopicIndex, subscription: bytes
 ) -> bytes:
-    """An assignment in the version of the member's subscription."""
+    """Encode the partitions as a classic assignment, in the same version as ``subscription``."""
     named = [
         TopicPartition(topic.name, partition)
         for topic_id, numbers in partitions.items()

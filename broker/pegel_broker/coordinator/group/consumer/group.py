@@ -55,8 +55,8 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
         self.assignors: Counter[str] = Counter()
         self.classic_members = 0
         self.classic_protocols: Counter[str] = Counter()
-        # Whether the log has a partition metadata record, which Kafka wrote before 4.1. The next
-        # group epoch deletes that record.
+        # Whether the log has a partition metadata record for this group, as Kafka wrote before 4.1.
+        # The record is deleted when the group's topics are next checked for changes.
         self.has_partition_metadata = False
 
     # -- records
@@ -102,7 +102,7 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
             names = {protocol.name for protocol in member.classic.supported_protocols}
             add_up(self.classic_protocols, names, sign)
 
-    # -- questions
+    # -- queries
 
     def stored(self) -> list[tuple[int, str]]:
         members = sorted(self.members)
@@ -118,7 +118,7 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
 
     @property
     def state(self) -> str:
-        """Named as in Kafka's tools."""
+        """The group's state, named as in Kafka's tools."""
         if not self.members:
             return "Empty"
         if self.epoch > self.assignment_epoch:
@@ -128,7 +128,7 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
         return "Reconciling"
 
     def is_reconciled(self, member: ConsumerMember) -> bool:
-        """Whether the member has its part of the target."""
+        """Whether the member has reached its target assignment."""
         return member.state is MemberState.STABLE and member.epoch == self.assignment_epoch
 
     @property

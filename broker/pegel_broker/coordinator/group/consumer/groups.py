@@ -137,7 +137,7 @@ class ConsumerGroups:
         handle: Handle,
         may_describe: Callable[[str], bool] = lambda _topic: True,
     ) -> Effects:
-        """Responds with a ConsumerGroupHeartbeatResponse."""
+        """Handle a ConsumerGroupHeartbeat request, and respond through the returned effects."""
         effects, changes, group_id = Effects(), Changes(), request.group_id
         work = self._work(now, changes, group_id, caller, may_describe)
         try:
@@ -179,7 +179,10 @@ class ConsumerGroups:
     def _group_to_join(
         self, work: GroupOperation, request: ConsumerGroupHeartbeatRequest, effects: Effects
     ) -> ConsumerGroup:
-        """Return the group, created or migrated if the member joins. Raises GroupRequestError."""
+        """Return the request's consumer group. Raises GroupRequestError.
+
+        If the member is joining, a missing group is created, and a classic group is migrated.
+        """
         group_id = request.group_id
         group = self.get(group_id)
         if group is not None:
@@ -246,7 +249,7 @@ class ConsumerGroups:
     def join(
         self, now: Moment, request: JoinGroupRequest, caller: Caller, handle: Handle
     ) -> Effects:
-        """Responds with a JoinGroupResponse."""
+        """Handle a classic member's JoinGroup request; respond with a JoinGroupResponse."""
 
         def failed(error: ErrorCode) -> JoinGroupResponse:
             return join_refused(error, request.member_id, caller.version)
@@ -282,7 +285,7 @@ class ConsumerGroups:
         return response
 
     def sync(self, now: Moment, request: SyncGroupRequest, handle: Handle) -> Effects:
-        """Responds with a SyncGroupResponse."""
+        """Handle a classic member's SyncGroup request; respond with a SyncGroupResponse."""
         return self._classic_request(
             now,
             request.group_id,
@@ -292,7 +295,7 @@ class ConsumerGroups:
         )
 
     def classic_heartbeat(self, now: Moment, request: HeartbeatRequest, handle: Handle) -> Effects:
-        """Responds with an ErrorCode."""
+        """Handle a classic member's Heartbeat request; respond with an ErrorCode."""
         return self._classic_request(
             now,
             request.group_id,
@@ -304,7 +307,7 @@ class ConsumerGroups:
     def leave(
         self, now: Moment, group_id: str, identities: list[MemberIdentity], handle: Handle
     ) -> Effects:
-        """Responds with a list of one ErrorCode for each leaving member."""
+        """Handle a LeaveGroup request; respond with a list of one ErrorCode per member."""
 
         def decide(work: GroupOperation, group: ConsumerGroup, effects: Effects) -> list[ErrorCode]:
             member_ids, errors = classic_members.leaving(group, identities)
@@ -361,7 +364,8 @@ class ConsumerGroups:
         changes = Changes()
         work = self._work(now, changes, group.group_id)
         late = dict.fromkeys(member_id for _, member_id in due if member_id in group.members)
-        # Remove the rest right afterwards, in another batch.
+        # Only ``MAX_REMOVED`` members fit into one batch. The others get a timer that is due at
+        # once, so they are removed in the next batch.
         for member_id in list(late)[MAX_REMOVED:]:
             work.set_timer(TimerKind.MEMBER, group_id, member_id, 0)
             del late[member_id]

@@ -33,7 +33,7 @@ from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
 
 JOINS = 0
 LEAVES = -1
-# From this version on, members choose their ids.
+# From this version of ConsumerGroupHeartbeat on, members choose their own member ids.
 _HAS_ID_FROM = 1
 # The longest heartbeat interval for a member that has not reached its target assignment yet.
 SOON_MS = 1_000
@@ -85,7 +85,7 @@ def _check_text(value: str | None, name: str) -> None:
 
 
 def new_member_id(random: Random) -> str:
-    """Like Kafka's: a UUID in 22 characters."""
+    """Return a random member id in Kafka's format: a UUID as 22 base64 characters."""
     number = uuid.UUID(int=random.getrandbits(128), version=4)
     return urlsafe_b64encode(number.bytes).rstrip(b"=").decode()
 

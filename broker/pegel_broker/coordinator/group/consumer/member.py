@@ -14,10 +14,10 @@ from pegel_broker.coordinator.group.consumer.records import (
 )
 from pegel_broker.coordinator.group.modern.group import NO_EPOCH, MemberState, ModernMember
 
-# By topic id and partition: the member epoch in which the partition was assigned to the member.
+# Maps a topic id and a partition to the member epoch in which the member got that partition.
 Owned = Mapping[UUID, Mapping[int, int]]
 NOTHING: Owned = {}
-# The epoch of a static member that is away but keeps its place.
+# The member epoch of a static member that has left temporarily and keeps its assignment.
 AWAY = -2
 
 
@@ -95,7 +95,7 @@ class ConsumerMember(ModernMember):
             partitions_pending_revocation=_listed(self.revoking),
         )
 
-    # -- questions
+    # -- queries
 
     def holds(self) -> Iterator[tuple[UUID, int]]:
         """Yield the partitions that the member may be reading."""
@@ -111,7 +111,10 @@ class ConsumerMember(ModernMember):
 
 
 def _owned(listed: Iterable[OwnedPartitions], epoch: int) -> Owned:
-    """Convert a record's partitions. ``epoch`` is used if the record has no epoch for each."""
+    """Convert a record's partitions to ``Owned``.
+
+    If the record lacks the assignment epochs, every partition gets ``epoch``.
+    """
     owned = {}
     for each in listed:
         epochs = each.assignment_epochs

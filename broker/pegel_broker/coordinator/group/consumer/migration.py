@@ -52,7 +52,7 @@ def _stays(group: ClassicGroup, problem: str) -> GroupRequestError:
 
 
 def from_classic(work: GroupOperation, old: ClassicGroup, group: ConsumerGroup) -> None:
-    """``group`` gets the members of ``old``, with their partitions. Raises GroupRequestError."""
+    """Copy the members of ``old`` and their partitions to ``group``. Raises GroupRequestError."""
     members = [_migrated(work, old, member) for member in old.members.values()]
     work.changes.add(group_record(old.group_id, None))
     for member in members:

@@ -44,7 +44,8 @@ ASSIGNORS: Mapping[str, Assignor] = {"uniform": assign_uniform, "range": assign_
 class GroupOperation(NamedTuple):
     """One request to a group, or a timer that is due, with everything that it needs.
 
-    ``caller`` is None for a timer. ``may_describe``: whether the caller may see a topic.
+    ``caller`` is None for a timer. ``may_describe(topic)`` returns whether the caller may see that
+    topic.
     """
 
     now: Moment
@@ -70,7 +71,10 @@ _MEMBER_TIMERS = (
 
 
 def forget_timers(work: GroupOperation, group_id: str, member_id: str) -> None:
-    """Cancel a removed member's timers. If the log refuses the removal, its session restarts."""
+    """Cancel the timers of a member that is being removed.
+
+    If the log refuses the removal, the member's session timeout starts again.
+    """
     for kind in _MEMBER_TIMERS:
         work.timers.cancel(TimerKey(kind, group_id, member_id))
     session_ms = work.options.session_timeout_ms
@@ -108,7 +112,10 @@ def subscribe(
 
 
 def _resolve(work: GroupOperation, group: ConsumerGroup, pattern: str) -> bool:
-    """Find the pattern's topics, if there may be new ones. Returns whether they have changed."""
+    """Match ``pattern`` against the topics again, if the stored result may be outdated.
+
+    Returns whether the set of matching topics has changed.
+    """
     known = group.resolved.get(pattern)
     now_ms = work.now.wall_ms
     if (
@@ -149,7 +156,10 @@ def follow_topics(work: GroupOperation, group: ConsumerGroup, *, changed: bool =
 
 
 def update_target(work: GroupOperation, group: ConsumerGroup) -> None:
-    """Compute the target for a new group epoch, unless the last one is too recent."""
+    """Compute the target assignment for a new group epoch.
+
+    If the previous target was computed too recently, this only sets a timer.
+    """
     if group.assignment_epoch >= group.epoch:
         return
     due = group.assignment_time_ms + work.options.assignment_interval_ms
@@ -170,7 +180,7 @@ def update_target(work: GroupOperation, group: ConsumerGroup) -> None:
 
 
 def preferred_assignor(group: ConsumerGroup, offered: Sequence[str]) -> str:
-    """Return the assignor that most members ask for, or else the first."""
+    """Return the assignor that most members ask for. Ties go to the first in ``offered``."""
     return max(offered, key=lambda name: (group.assignors[name], -offered.index(name)))
 
 

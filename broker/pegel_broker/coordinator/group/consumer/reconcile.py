@@ -20,7 +20,7 @@ from pegel_broker.coordinator.group.modern.group import MemberState
 
 
 class ReportedPartitions(NamedTuple):
-    """Partitions that a member says it has; ``partitions`` None: it did not say."""
+    """The partitions that a member reports owning; ``partitions`` is None if it sent no list."""
 
     partitions: Partitions | None
 
@@ -62,7 +62,7 @@ def reconcile(
 ) -> ConsumerMember:
     """Return the member after its next step, or unchanged if there is no step to take.
 
-    ``resubscribed``: its subscription has just changed.
+    ``resubscribed`` is true if the member's subscription has just changed.
 
     Raises:
         GroupRequestError: its state was written by a newer release, and it has to start again.

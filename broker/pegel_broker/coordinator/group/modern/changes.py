@@ -19,15 +19,15 @@ from pegel_broker.coordinator.runtime.effects import Effects, Handle, Record
 
 
 class Changes:
-    """The records of one request, in order; each has taken effect.
+    """The records that one request has produced, in order. They are already applied in memory.
 
-    As a context manager, it undoes them if the request fails, for whatever reason.
+    Used as a context manager, this undoes the changes if the block raises any exception.
     """
 
     def __init__(self) -> None:
         self.records: list[Record] = []
-        # How many of the records belong to consumer or share groups, and so have taken effect ahead
-        # of the log.
+        # How many of the records belong to consumer or share groups. Such records are applied
+        # before they are committed.
         self.ahead = 0
         self._undo: list[Undo] = []
 
@@ -46,7 +46,7 @@ class Changes:
         group.apply(record)
 
     def add(self, record: Record, undo: Undo | None = None) -> None:
-        """Add a record of another kind, with the function that undoes the caller's change."""
+        """Add a record that the caller applies itself, and optionally a function to undo it."""
         self.records.append(record)
         if undo is not None:
             self._undo.append(undo)
@@ -74,7 +74,8 @@ def deletion(group: ModernGroup[Any], first: Iterable[Record]) -> Changes:
 class Reply(NamedTuple):
     """A response that waits for a write.
 
-    ``failed`` makes the response if the records cannot be committed.
+    If the records cannot be committed, ``failed(error)`` builds the response to send instead of
+    ``answer``.
     """
 
     handle: Handle
@@ -123,7 +124,11 @@ class CommitOrder:
                 waiting[-1].replies.append(Reply(handle, answer, failed))
 
     def replayed(self, group_id: str) -> bool:
-        """Count a committed record of the group. Return False if another coordinator wrote it."""
+        """Note that one of the group's records was committed.
+
+        Returns True if this coordinator wrote the record, and so has applied it already. Returns
+        False if another coordinator wrote it.
+        """
         waiting = self._writes.get(group_id)
         if waiting is None:
             return False

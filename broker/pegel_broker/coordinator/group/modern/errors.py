@@ -15,7 +15,10 @@ class GroupRequestError(Exception):
 
 
 def missing_group(group_id: str, kind: str, *, exists: bool) -> GroupRequestError:
-    """Return the error for a missing group. ``exists``: another kind of group has the name."""
+    """Return the error for a group that was not found.
+
+    ``exists`` is true if a group of another kind has this id.
+    """
     why = f"{kind.capitalize()} group {group_id} not found."
     if exists:
         why = f"Group {group_id} is not a {kind} group."

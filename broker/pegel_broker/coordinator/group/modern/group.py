@@ -35,14 +35,14 @@ NO_EPOCH = -1
 class MemberState(IntEnum):
     """A member's progress towards its target assignment. The values are stored in the log.
 
-    A member in ``UNREVOKED_PARTITIONS`` has to give up partitions first. One in
-    ``UNRELEASED_PARTITIONS`` waits for some that others still have.
+    A member in ``UNREVOKED_PARTITIONS`` has to give up partitions first. A member in
+    ``UNRELEASED_PARTITIONS`` is waiting for partitions that other members still own.
     """
 
     STABLE = 0
     UNREVOKED_PARTITIONS = 1
     UNRELEASED_PARTITIONS = 2
-    # Written by a newer release.
+    # Stands for any state that a newer release has written and this release does not know.
     UNKNOWN = 127
 
     @classmethod
@@ -54,7 +54,8 @@ class MemberState(IntEnum):
 class ModernMember(ABC):
     """A member of a consumer or share group.
 
-    ``epoch``: of the target that it follows; 0 while it joins. ``topics``: subscribed names.
+    ``epoch`` is the epoch of the target assignment that the member follows, or 0 while it joins.
+    ``topics`` are the names of the topics that it subscribes to.
     """
 
     member_id: str
@@ -167,7 +168,7 @@ class ModernGroup(ABC, Generic[M]):
 
     @abstractmethod
     def stored(self) -> list[tuple[int, str]]:
-        """Return the type and ``part`` of each of the group's records, in the order of deletion."""
+        """Return the type and ``part`` of each of the group's records, in deletion order."""
 
     @property
     def is_deleted(self) -> bool:
@@ -181,7 +182,7 @@ class ModernGroup(ABC, Generic[M]):
             self.target[member_id] = partitions
 
     def _put_member(self, member_id: str, member: M | None) -> None:
-        """Replace or (None) remove a member."""
+        """Add or replace a member, or remove it if ``member`` is None."""
         old = self.members.get(member_id)
         if old is not None:
             self._count(old, -1)
@@ -195,12 +196,12 @@ class ModernGroup(ABC, Generic[M]):
     def _count(self, member: M, sign: int) -> None:
         add_up(self.subscribed, member.topics, sign)
 
-    # -- questions
+    # -- queries
 
     @property
     @abstractmethod
     def state(self) -> str:
-        """Named as in Kafka's tools."""
+        """The group's state, named as in Kafka's tools."""
 
     @property
     @abstractmethod

@@ -37,11 +37,10 @@ class TargetAssignmentValue(Struct):
 
 
 class ModernRecord(NamedTuple):
-    """A decoded record of such a group.
+    """A decoded record of a consumer or share group.
 
-    ``part``: the member or regular expression that it is about; empty if it is the group.
-
-    ``value`` None: a tombstone.
+    ``part`` is the member id or regular expression that the record is about, and is empty for a
+    record about the whole group. ``value`` is None for a tombstone.
     """
 
     kind: int
@@ -51,7 +50,10 @@ class ModernRecord(NamedTuple):
 
 
 class RecordFormat(NamedTuple):
-    """The layout of one type of record. ``has_part``: whether keys have a second name."""
+    """The layout of one type of record.
+
+    ``has_part`` is true if the key has a member id or regular expression after the group id.
+    """
 
     value: StructType
     has_part: bool = False

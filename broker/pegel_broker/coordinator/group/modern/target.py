@@ -19,8 +19,8 @@ from pegel_broker.coordinator.group.modern.topics import TopicIndex
 
 M = TypeVar("M", bound=ModernMember)
 
-# For each assignor, the function that makes its target rack-aware. ``shared`` has none, because it
-# ignores racks, as in Kafka.
+# For each assignor, the function that makes its target rack-aware. The assignor of share groups has
+# no entry, because it ignores racks, as in Kafka.
 _TRADES: Mapping[
     Assignor, Callable[[Sequence[Subscriber], Mapping[str, Numbered], Racks], dict[str, Numbered]]
 ] = {assign_uniform: trade_for_racks, assign_range: trade_numbers_for_racks}
@@ -62,9 +62,9 @@ def next_target(
 def changed_parts(
     group: ModernGroup[Any], target: Mapping[str, Partitions]
 ) -> dict[str, Partitions]:
-    """Return the members' parts of a new target that need a record.
+    """Return the new target assignments that have to be written, by member id.
 
-    These are the parts that have changed, and each member's first part, even if it is empty.
+    These are the assignments that have changed, and each member's first one, even if it is empty.
     """
     return {
         member_id: partitions

@@ -12,7 +12,7 @@ from pegel_broker.coordinator.regex import Pattern, PatternError
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 from pegel_controller.metadata.image import TopicState
 
-# Patterns whose matches are kept.
+# The cache of matching topics holds at most this many patterns.
 _PATTERNS_MAX = 1_000
 
 
@@ -41,7 +41,7 @@ class TopicIndex:
         self._image = image or MetadataImage()
         self.index = self.created_at = self._image.index
         self._hashes: dict[str, _Hash] = {}
-        # By pattern: all names that it matches.
+        # Caches the compiled form of each pattern, and all topic names that it matches.
         self._matches: dict[str, tuple[Pattern, set[str]]] = {}
 
     def follow(self, delta: MetadataDelta, image: MetadataImage) -> None:
@@ -57,7 +57,9 @@ class TopicIndex:
             for text, (pattern, names) in list(self._matches.items()):
                 try:
                     names.update(filter(pattern.matches, created))
-                except PatternError:  # the next use of the pattern matches anew and gets the error
+                except PatternError:
+                    # Drop the pattern from the cache. Its next use matches all topics again and
+                    # gets the error.
                     del self._matches[text]
 
     def named(self, name: str) -> TopicState | None:
@@ -77,7 +79,7 @@ class TopicIndex:
         return sorted(found, key=lambda topic: topic.topic_id)
 
     def matching(self, pattern: str, may_describe: Callable[[str], bool]) -> frozenset[str]:
-        """The names that the pattern matches as a whole, without those that must not be seen.
+        """Return the topic names that fully match ``pattern`` and that ``may_describe`` allows.
 
         Raises:
             PatternError: the pattern is invalid or too complex.
@@ -96,8 +98,8 @@ class TopicIndex:
     def hash_of(self, names: Iterable[str]) -> int:
         """Return a hash of the ids, partitions and racks of these topics.
 
-        Topics that do not exist do not count. All brokers compute the same number, though not
-        Kafka's: groups only compare it with their last one.
+        Topics that do not exist are ignored. All Pegel brokers compute the same hash. It differs
+        from Kafka's, which does no harm because a group only compares it with its previous hash.
         """
         found = [topic for name in sorted(names) if (topic := self.named(name)) is not None]
         return _hash(list(map(self._topic_hash, found))) if found else 0
@@ -115,7 +117,9 @@ class TopicIndex:
         racks = {node_id: broker.rack for node_id, broker in brokers.items()}
         hosts = [sorted(filter(None, map(racks.get, p.replicas))) for p in topic.partitions]
         if known is not None and (known.topic.topic_id, known.racks) == (topic.topic_id, hosts):
-            value = known.value  # something else has changed, such as a leader
+            # The hash stays valid, because the change was to something that it ignores, such as a
+            # leader.
+            value = known.value
         else:
             value = _hash([topic.topic_id.hex, hosts])
         self._hashes[topic.name] = _Hash(topic, brokers, hosts, value)
