@@ -24,7 +24,10 @@ _DEFAULTS: Mapping[str, Value] = {
 
 @dataclass(frozen=True, slots=True)
 class LogConfig:
-    """Sizes are in bytes and times in ms. A retention limit of -1 means no limit."""
+    """The settings of one log.
+
+    Sizes are in bytes and times in ms. A retention limit of -1 means no limit.
+    """
 
     flush_messages: int
     flush_ms: int

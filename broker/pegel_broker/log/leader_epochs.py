@@ -47,11 +47,13 @@ class LeaderEpochs:
         self.dirty = True
 
     def end_offset_for(self, epoch: int, log_end_offset: int) -> tuple[int, int]:
-        """The largest known epoch <= ``epoch``, and its end offset.
+        """Return the largest known epoch <= ``epoch``, and its end offset.
 
-        ``(-1, -1)`` if the epoch is above all known ones, or none is known. If it is below all
-        known ones, the result is the epoch itself and the start of the first one, so that a
-        follower from before the log start truncates to it (like Apache Kafka).
+        Returns ``(-1, -1)`` if ``epoch`` is above all known epochs, or if no epoch is known.
+
+        If ``epoch`` is below all known epochs, the result is ``epoch`` itself and the start offset
+        of the first known epoch. A follower whose log is that old then truncates to this offset, as
+        in Apache Kafka.
         """
         if epoch < 0 or not self._epochs:
             return NO_EPOCH, NO_OFFSET

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 @dataclass(slots=True)
 class LoadProgress:
-    """Written by the thread that loads, and read by the event loop."""
+    """Counts the progress of loading. The loading thread writes it; the event loop reads it."""
 
     logs: int = 0
     logs_loaded: int = 0

@@ -58,8 +58,10 @@ class LogState:
         cleaned_offset: everything below it is compacted.
         aborted: aborted transactions whose markers are in the segments; see
             ``aborted_transactions.py``.
-        tail_cost: of recovering what was appended since the last save; see ``write/saving.py``.
-        transactions_known_from: see ``write/gaps.py``; None if no file says it.
+        tail_cost: the cost of recovering what was appended since the last save; see
+            ``write/saving.py``.
+        transactions_known_from: the offset from which aborted transactions are known, or None if
+            the log has no marker file; see ``write/gaps.py``.
     """
 
     __slots__ = (

@@ -85,7 +85,7 @@ class TopicStats:
 
 
 class LogStats:
-    """One log directory."""
+    """Counters and timings of one log directory."""
 
     __slots__ = ("append", "corrupt", "deleted", "flush", "recovery_seconds", "rolled")
 
@@ -100,7 +100,7 @@ class LogStats:
 
 @dataclass(slots=True)
 class ReplicationStats:
-    """All replicas of one broker, as leaders and as followers."""
+    """Replication counters for all replicas of one broker, both leaders and followers."""
 
     isr_shrinks: int = counter(
         "isr_shrinks_total", "Times that replicas left the ISR of a partition led here."

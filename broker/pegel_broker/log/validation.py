@@ -92,7 +92,8 @@ def check_if_quick(
     header = read_header(records)
     codec = header.attributes & CODEC_MASK
     if check is not None or codec != _CODECS.get(config.compression_type, codec):
-        most_sent = most_decompressed = SMALL_BYTES  # decoding and compressing are much slower
+        # Use lower limits, because decoding the records or recompressing them is much slower.
+        most_sent = most_decompressed = SMALL_BYTES
     else:
         most_sent = _QUICK_COMPRESSED_BYTES if codec else _QUICK_PLAIN_BYTES
         most_decompressed = _QUICK_DECOMPRESSED_BYTES

@@ -42,8 +42,8 @@ class CleanupStep:
 
     Attributes:
         expired: how many of the tombstones are for expired offsets.
-        checks: how many groups and offsets it has looked at.
-        is_done_with_some: whether it found a group in which nothing is left to remove.
+        checks: how many groups and offsets the step has looked at.
+        is_done_with_some: whether the step found a group in which nothing is left to remove.
     """
 
     tombstones: list[Record] = field(default_factory=list)

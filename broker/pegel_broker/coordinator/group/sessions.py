@@ -18,9 +18,10 @@ class Session(NamedTuple):
     """The timing of a member's session, in seconds.
 
     Attributes:
-        silence: since its last heartbeat.
-        left: until the group removes it; None while it waits for a response, as in a rebalance.
-        interval: between two heartbeats; 0 if the member chooses it.
+        silence: the time since the member's last heartbeat.
+        left: the time until the group removes the member. It is None while the member waits for a
+            response, as in a rebalance.
+        interval: the time between two heartbeats, or 0 if the member chooses its own.
     """
 
     silence: float

@@ -163,7 +163,8 @@ class LoadedShard(Generic[S]):
         self.use(machine)
         self.log = log
         self.ready = False
-        # Why it could not be loaded: the log contains an invalid record.
+        # The reason why loading failed, such as an invalid record in the log; empty if it has not
+        # failed.
         self.failed = ""
         self.pending: deque[_Pending] = deque()
         # How many writes at the front of ``pending`` have already timed out.
@@ -225,7 +226,7 @@ class CoordinatorRuntime(Generic[S]):
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = float("inf")
 
-    # -- what there is
+    # -- queries
 
     def shard(self, partition: int) -> LoadedShard[S] | None:
         return self._shards.get(partition)
@@ -504,7 +505,8 @@ class CoordinatorRuntime(Generic[S]):
                 self._arm_at(pending.deadline)
                 return
             shard.given_up += 1
-            if pending.told:  # a marker, for which no requester waits here
+            if pending.told:
+                # This is a transaction marker, and no requester is waiting for it here.
                 continue
             pending.told = True
             error = coordinator_error(ErrorCode.REQUEST_TIMED_OUT)

@@ -21,7 +21,8 @@ from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
 from pegel_broker.coordinator.transaction.records import by_topic
 from pegel_broker.coordinator.transaction.states import State
 
-# Results of ``leader`` for a partition without a leader, and for a deleted one.
+# The lookup of a partition's leader returns these in place of a node id if the partition has no
+# leader, or was deleted.
 NO_LEADER = -1
 DELETED = -2
 # The most markers in one request.

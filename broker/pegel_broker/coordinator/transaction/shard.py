@@ -42,8 +42,8 @@ from pegel_broker.coordinator.transaction.records import read_record, write_reco
 from pegel_broker.coordinator.transaction.states import IDLE, PREPARED, State
 from pegel_broker.coordinator.transaction.table import TransactionTable
 
-# How long a request waits for the one in progress, in seconds. Responses on a connection are sent
-# in order, so requests behind it wait too.
+# How many seconds a request waits for the previous request with the same transactional id.
+# Responses on a connection are sent in order, so later requests on that connection wait too.
 WAIT_TIMEOUT = 1.0
 # At most this many requests wait for one transactional id. Clients have to retry further ones.
 MAX_WAITING = 16
@@ -98,7 +98,7 @@ _Refuse = Callable[[ErrorCode], object]
 
 
 class _Join(NamedTuple):
-    """Partitions to add to a transaction; ``version`` as in ``TransactionMetadata``."""
+    """Partitions to add to a transaction, and the transaction version that the producer uses."""
 
     producer: ProducerIdAndEpoch
     version: int

@@ -141,11 +141,11 @@ class Cleaner:
                 log.roll(now_ms)
 
     def _first_write(self, active: Segment) -> int:
-        """When the first record was written to the segment, in ms.
+        """Return when the first record was written to the segment, in ms.
 
         If the segment was created since this process started, its creation time counts even if the
-        record's timestamp is older. Otherwise a copy of old records would be split into a new
-        segment at every check.
+        record's timestamp is older. Otherwise a log that is receiving records with old timestamps
+        would get a new segment at every check.
         """
         stamp, made = active.first_timestamp, active.created_ms
         if not 0 <= stamp <= self._world.clock.wall_ms():

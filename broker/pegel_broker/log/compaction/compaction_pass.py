@@ -161,7 +161,9 @@ class CompactionPass:
                 self._check()
                 chunk, producer_ids = read
                 if not writer.is_open and read_header(chunk).base_offset >= self._keys.end_offset:
-                    return  # nothing can change from here on
+                    # Nothing has changed so far, and the remaining batches are beyond the range of
+                    # the key map.
+                    return
                 of_chunk = self._with_producers(rules, producer_ids)
                 ends = is_last and reader.is_at_end
                 judge = partial(_filter, chunk, self._keys, of_chunk, ends, reader)

@@ -215,7 +215,8 @@ class DirectoryCheckpoints:
         """
         self._files_handle = None
         if self._batches_in_flight and self._marked(FILES_AT_ONCE + 1) > FILES_AT_ONCE:
-            return  # this method is called again when the files in flight are written
+            # This method is called again once the files in flight are written.
+            return
         began = self._loop.time()
 
         def written(_result: None) -> None:

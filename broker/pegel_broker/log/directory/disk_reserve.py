@@ -42,9 +42,9 @@ class DiskReserve:
 
     Attributes:
         reserve: bytes that clients' records may not use.
-        free: in bytes.
-        spare: batches up to this size are accepted from everybody without calling ``admits``; below
-            0 there are none.
+        free: the free space in bytes.
+        spare: batches up to this size are accepted from everybody without calling ``admits``. If
+            it is negative, every batch needs that call.
         exhausted: the disk has rejected a write, whatever free space it reports (quotas do not show
             there). Nothing is accepted until that is over.
     """

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 
 class FlushTimer:
-    """Calls each ``sync`` when it is due. A log must always pass the same function."""
+    """Calls each log's ``sync`` function when it is due. A log must always pass the same one."""
 
     def __init__(self) -> None:
         self._due: dict[Callable[[], None], float] = {}

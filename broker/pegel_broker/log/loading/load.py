@@ -256,7 +256,8 @@ class _Loader:
             )
         if options.log_start_offset > first:
             self._check_start()
-        if self._log_end_offset < start:  # the leader has deleted all of this log meanwhile
+        if self._log_end_offset < start:
+            # The leader has meanwhile deleted all records that this log has, so start empty.
             contents = start_empty(self._disk, self._segments, start, options.now_ms)
             self._epochs.clear()
         else:
@@ -307,7 +308,8 @@ class _Loader:
 
     def _contents(self) -> Contents:
         end, replay = self._log_end_offset, self._replay
-        if replay.start > end:  # the snapshot belongs to a longer log
+        if replay.start > end:
+            # The snapshot lies beyond the log end, so use an older one.
             replay = self._replay_from(at_most=end)
         producers = replay.finish(end)
         replay.remove_unusable()
@@ -396,7 +398,8 @@ class _Loader:
         """
         options, end = self._options, self._log_end_offset
         if end == self._segments[0].base_offset:
-            return  # there is no batch that a wrong start could hide
+            # The log is empty, so a wrong start offset cannot hide any batch.
+            return
         start, mark = options.log_start_offset, options.high_watermark
         torn = options.page_cache_lost or not (options.recovery_point or mark)
         if start > mark if options.clean else start > end and not torn:
@@ -551,7 +554,8 @@ class _Loader:
             file.read, segment.size, end.position, end.next_offset
         ) is not None or self._has_batches(self._segments[number + 1 :], end.next_offset)
         next_offset = end.next_offset
-        if number == 0 and end.position == 0:  # nothing below the log start is missing
+        if number == 0 and end.position == 0:
+            # The very first batch is invalid. Offsets below the log start do not count as missing.
             next_offset = max(next_offset, self._log_start_offset)
         if recovery.is_damage(
             next_offset=next_offset,

@@ -95,7 +95,8 @@ def aborted_within(entries: Entries, start: int, end: int) -> list[tuple[int, in
         _, producer_id, first_offset, _, stable = _ENTRY.unpack_from(entries, at)
         if first_offset < end:
             found.append((producer_id, first_offset))
-        if stable >= end:  # transactions that were aborted later began at or after ``end``
+        if stable >= end:
+            # All transactions that were aborted later began at or after ``end``.
             break
     return found
 

@@ -18,7 +18,7 @@ class OpenTransactions:
     So the oldest is always the first, and each change takes constant time.
 
     Attributes:
-        first_offset: of the oldest transaction, or None. Every fetch needs it.
+        first_offset: where the oldest transaction starts, or None. Every fetch needs this value.
     """
 
     __slots__ = ("_markers", "_oldest_before", "_open", "first_offset")

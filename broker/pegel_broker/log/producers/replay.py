@@ -48,9 +48,9 @@ class ProducerReplay:
     Attributes:
         start: the offset up to which the snapshot describes the log.
         snapshots: offsets of that snapshot and the older ones.
-        unusable: offsets of the others, which are invalid or do not describe this log.
+        unusable: offsets of the other snapshots, which are invalid or do not describe this log.
         aborted: the transactions whose abort markers are at or after ``start``.
-        cost: of the batches after ``start``; see ``recovery.BATCH_COST``.
+        cost: the cost of recovering the batches after ``start``; see ``recovery.BATCH_COST``.
     """
 
     def __init__(

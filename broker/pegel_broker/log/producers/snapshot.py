@@ -65,7 +65,8 @@ class Snapshot:
         ids = column(data, _HEAD.size, ENTRY.size, entries, "q")
         repeated = 0
         for entry in positions_after(ids, operator.ge):
-            if ids[entry - 1] > ids[entry]:  # Kafka's entries are not sorted
+            if ids[entry - 1] > ids[entry]:
+                # Kafka does not sort the entries, so sort them and decode again.
                 order = sorted(range(entries), key=ids.__getitem__)
                 pieces = [data[_position(n) : _position(n + 1)] for n in order]
                 return cls.decode(_with_head(pieces, entries))

@@ -58,7 +58,8 @@ class FileSlice:
             self._directory.let_file_go(self._file)
 
     def __del__(self) -> None:
-        self.close()  # the response was never sent, because the client had disconnected
+        # A slice is still open here if its response was never sent because the client disconnected.
+        self.close()
 
     def fill_nowait(self, start: int, buffer: memoryview) -> bool:
         """Fill ``buffer`` from ``start`` of the slice.

@@ -142,7 +142,8 @@ async def _largest_in_file(state: LogState, reads: ReadQueue, segment: Segment) 
             return newest_in_file(file.read, at, end, start, STEP_BATCHES)
 
     while position == _UNKNOWN or end - position >= HEADER_SIZE:
-        if not state.segments.has(segment):  # the segment's positions mean nothing any more
+        if not state.segments.has(segment):
+            # The segment was removed or replaced, so ``position`` is no longer valid.
             return None
         newest, position = await reads.run(partial(look, position), lambda found: found)
         largest = max(largest, newest)

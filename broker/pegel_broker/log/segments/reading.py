@@ -271,7 +271,9 @@ def _find_in_batch(
         for offset, record_timestamp in iter_times(buffer, position):
             if record_timestamp >= timestamp and offset >= start_offset:
                 return TimestampOffset(offset, record_timestamp, header.partition_leader_epoch)
-    except CorruptBatchError:  # an earlier release has accepted invalid records: use the header
+    except CorruptBatchError:
+        # An earlier release accepted batches with invalid records. For such a batch, use the
+        # timestamp in the header.
         if header.newest_ms >= timestamp:
             first = max(header.base_offset, start_offset)
             return TimestampOffset(first, header.newest_ms, header.partition_leader_epoch)

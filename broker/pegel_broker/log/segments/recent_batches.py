@@ -18,7 +18,7 @@ def _end_of(batch: Buffer) -> int:
 
 
 class RecentBatches:
-    """Batches by base offset, up to the log end. ``first_offset`` is -1 if there are none."""
+    """Caches the batches at the end of a log. ``first_offset`` is -1 if the cache is empty."""
 
     __slots__ = ("_buffers", "_head", "_offsets", "first_offset")
 

@@ -192,7 +192,8 @@ class SegmentWriter:
         removed too.
         """
         if is_deleted():
-            return  # the folder may belong to a new log now
+            # The log was deleted, and its folder may belong to a new log by now.
+            return
         disk, path, folder = self._disk, self.segment.path, self.segment.folder
         try:
             for suffix in self._suffixes:

@@ -83,7 +83,8 @@ class Segment:
         self.index: SegmentIndex | None = None
         self.first_timestamp = -1  # the largest timestamp of the first batch
         self.max_timestamp = -1
-        self.jitter_ms = -1  # subtracted from segment.ms; chosen when first needed
+        # A random amount that is subtracted from segment.ms. It is chosen when first needed.
+        self.jitter_ms = -1
         self.writer: File | None = None
         self.reader: File | None = None
 
@@ -144,7 +145,8 @@ def write_tail(disk: Disk, path: str, saved: int, data: bytes, *, sync: bool) ->
     file = disk.open(path, create=True)
     try:
         size = file.size()
-        if size < saved:  # not expected: a crash cannot lose the ``saved`` bytes
+        if size < saved:
+            # This should never happen, because the ``saved`` bytes were synced.
             raise OSError(f"{path} has {size} bytes where {saved} were written")
         if size > saved:
             file.truncate(saved)

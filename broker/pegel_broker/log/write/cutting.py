@@ -66,7 +66,8 @@ class Cut:
         aborted = entries_below(self.aborted, self.offset)
         end = self._cut_segment(disk, last, len(entries_from(aborted, last.base_offset)))
         segments = [*whole, last]
-        if end < self.log_start_offset:  # the log started within the first removed batch
+        if end < self.log_start_offset:
+            # The log start offset was within the first removed batch, so nothing readable is left.
             return start_empty(disk, segments, self.log_start_offset, self.now_ms)
         replay = ProducerReplay(
             disk,

@@ -35,7 +35,8 @@ def replace_segments(
     stale = segments.replace(old, compacted.segment)
     if aborted is not None:
         state.aborted = replaced_between(state.aborted, old[0].base_offset, next_base, aborted)
-    tail.drop_below(next_base)  # the batches in the files have changed
+    # Drop the cached copies of the batches that compaction may have changed.
+    tail.drop_below(next_base)
     for segment in old:
         directory.drop_reader(segment)
 

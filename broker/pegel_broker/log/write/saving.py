@@ -65,7 +65,8 @@ class SavePoint:
         """
         active = state.segments.all[-1]
         assert active.index is not None
-        active.index.add_time_entry()  # completes the index, in case nothing more is appended
+        # Complete the time index now, in case nothing more is appended to the segment.
+        active.index.add_time_entry()
         return cls(
             segment=active,
             size=active.size,
@@ -148,7 +149,8 @@ class LogSaver:
         """Request a save from ``SaveTurns`` if the tail is long."""
         self._due_at = self._worthwhile_cost()
         if self._state.tail_cost >= self._due_at:
-            self._due_at += self._state.tail_cost  # so that the next append does not ask again
+            # Raise the threshold, so that the next append does not request a save again.
+            self._due_at += self._state.tail_cost
             self._checkpoints.saves.request(self)
         else:
             self._checkpoints.saves.forget(self)
@@ -226,7 +228,9 @@ class LogSaver:
         """Forget the producers that wrote nothing after this time, in the background."""
         producers = self._state.producers
         producers.expire_verifications(until_ms)
-        store = producers.store  # a truncation may replace the log's store meanwhile
+        # Hold on to this store, because a truncation may give the log a new one before the packing
+        # is done.
+        store = producers.store
         if len(store):
             pack = partial(store.freeze().packed, expire_until_ms=until_ms)
             self._checkpoints.directory.run("background", pack, store.adopt)

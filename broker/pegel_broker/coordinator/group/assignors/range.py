@@ -20,8 +20,8 @@ class _TopicClass(NamedTuple):
     """Topics that are divided in the same way.
 
     Attributes:
-        size: how many partitions each of them has.
-        takers: their subscribers, in Kafka's order.
+        size: how many partitions each of the topics has.
+        takers: the topics' subscribers, sorted as by ``in_order``.
     """
 
     topics: list[int]

@@ -23,9 +23,9 @@ class Subscriber(NamedTuple):
     """A member as its group's assignor sees it.
 
     Attributes:
-        topics: existing topics that it subscribes to.
-        assigned: its part of the current target.
-        rack: where it runs, if it says so.
+        topics: the existing topics that the member subscribes to.
+        assigned: the member's partitions in the current target assignment.
+        rack: the member's rack, if the member has reported one.
     """
 
     member_id: str

@@ -36,7 +36,8 @@ from pegel_broker.coordinator.runtime.timers import Timers
 class ClassicGroup:
     """A group whose members compute the assignment themselves.
 
-    See ``states`` for the legal transitions; only ``_become`` changes the state.
+    See ``states`` for the legal transitions. Apart from ``restore``, only ``_become`` changes the
+    state.
     """
 
     def __init__(
@@ -82,7 +83,7 @@ class ClassicGroup:
         # committed.
         self._writing = 0
 
-    # -- what there is
+    # -- queries
 
     @property
     def is_vacant(self) -> bool:

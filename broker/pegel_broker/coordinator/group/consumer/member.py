@@ -28,9 +28,9 @@ class ConsumerMember(ModernMember):
     Invariant: no partition is in both ``assigned`` and ``revoking``.
 
     Attributes:
-        assigned: what it has been told to read.
-        revoking: what it has to give up, and may still read.
-        classic: set if it uses the classic protocol.
+        assigned: the partitions that the member has been told to read.
+        revoking: the partitions that the member has to give up, but may still be reading.
+        classic: set if the member uses the classic protocol.
     """
 
     instance_id: str | None = None

@@ -13,9 +13,9 @@ class ConsumerOptions:
 
     Attributes:
         assignment_interval_ms: the minimum time between two target assignments of a group.
-        assignors: those that members may ask for; the first one is the default.
+        assignors: the assignors that members may ask for; the first one is the default.
         may_upgrade: whether a running classic group may become a consumer group.
-        may_downgrade: the reverse, once only classic members are left.
+        may_downgrade: whether a consumer group with only classic members becomes a classic group.
         max_classic_size: ``group.max.size``, for a group that becomes a classic one.
     """
 

@@ -45,9 +45,9 @@ class MemberTarget(NamedTuple):
     """A member's part of the target assignment, and what it takes to get there.
 
     Attributes:
-        epoch: of the target.
-        partitions: its part.
-        topic_ids: what it subscribes to now; the target may be older.
+        epoch: the epoch of the target assignment.
+        partitions: the member's partitions in the target assignment.
+        topic_ids: the topics that the member subscribes to now. The target may be older.
         is_free: whether no other member may be reading a partition.
     """
 

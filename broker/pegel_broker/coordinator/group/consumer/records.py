@@ -50,7 +50,7 @@ class ClassicProtocol(Struct):
 
 
 class ClassicMemberMetadata(Struct):
-    """What is stored about a member with the classic protocol; protocols in order of preference."""
+    """The stored data of a classic member. Its protocols are listed in order of preference."""
 
     session_timeout_ms: int = int32("0+")
     supported_protocols: list[ClassicProtocol] = array(ClassicProtocol, "0+")

@@ -85,7 +85,10 @@ class Reply(NamedTuple):
 
 @dataclass(slots=True, eq=False)
 class GroupWrite:
-    """Context of a consumer or share group's write; ``left`` counts its uncommitted records."""
+    """The context of a write by a consumer or share group.
+
+    ``left`` counts the write's records that are not committed yet.
+    """
 
     group_id: str
     changes: Changes

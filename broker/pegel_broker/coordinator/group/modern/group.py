@@ -92,7 +92,7 @@ class ModernGroup(ABC, Generic[M]):
         subscribed: how many members subscribe to each topic by its name.
         empty_since_ms: when this coordinator first found the group empty; -1 if it has members.
             This is not in the log, so a new coordinator starts again.
-        checked_at: ``TopicIndex.index`` for which ``metadata_hash`` has been compared; -1: not yet.
+        checked_at: the ``TopicIndex.index`` at which ``metadata_hash`` was last checked, or -1.
     """
 
     # The group type, as ListGroups reports it.
