@@ -24,12 +24,12 @@ class AppendCheck(Protocol[Found]):
     def read(self, batch: Buffer) -> Found:
         """Return what ``decide`` needs to know about the batch.
 
-        It must not use any other state, and may raise LogError.
+        This method must depend only on ``batch``. It may raise LogError.
         """
         ...
 
     def decide(self, found: Found, config: LogConfig) -> None:
-        """Refuse the batch by raising LogError.
+        """Accept the batch by returning, or refuse it by raising LogError.
 
         This is not called for the retry of a stored batch.
         """

@@ -23,8 +23,8 @@ LEADER_EPOCH_FILE = "leader-epoch-checkpoint"
 LEADER_EPOCH_CHECKSUM_FILE = "leader-epoch-checksum"
 FEW_EPOCHS = 8
 PARTITION_METADATA_FILE = "partition.metadata"
-# Only Pegel has this file. It marks a log that is or was compacted, because the cleanup policy is
-# not known yet at startup.
+# Only Pegel has this file. It marks a log that is or was compacted. Recovery needs this file
+# because the topic's cleanup policy is not known yet at startup.
 COMPACTED_FILE = "compaction"
 # Only Pegel has this file. It records up to which offset each log was written by an earlier
 # release, which did not verify the headers of clients' batches.
@@ -35,7 +35,8 @@ TIME_INDEX_SUFFIX = ".timeindex"
 TRANSACTION_INDEX_SUFFIX = ".txnindex"
 SNAPSHOT_SUFFIX = ".snapshot"
 DELETED_DIRECTORY_SUFFIX = "-delete"
-# Ends the name of a folder that was set aside, as for a topic that the metadata does not know.
+# The suffix of a folder whose records are kept but no longer used, for example because the metadata
+# does not know their topic.
 STRAY_DIRECTORY_SUFFIX = "-stray"
 
 _VERSION = "0"

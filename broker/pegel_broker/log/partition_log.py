@@ -55,8 +55,8 @@ from pegel_controller.metadata.image import INTERNAL_TOPICS
 # Copy a batch into memory of its own if the receive buffer that it would keep alive is this many
 # times larger.
 _PINNED_FACTOR = 4
-# The most bytes of one partition that a response holds in memory, once ``MAX_SENDING_FILES`` files
-# are open for responses.
+# Large responses are normally sent from their files. Once ``MAX_SENDING_FILES`` files are open for
+# that, further reads go into memory instead, and are limited to this many bytes per partition.
 _BYTES_WITHOUT_FILE = 16 << 10
 # Up to this size, records are read into memory at once, even if the caller would accept them as a
 # slice of the file.
@@ -447,8 +447,8 @@ class PartitionLog:
         if first_offset < state.log_end_offset:
             begin_at(state, self._writer, self.checkpoints, first_offset)
         first = state.log_end_offset
-        # If much of ``records`` is left out, ``_own`` copies the rest, so that the unused part does
-        # not stay in memory.
+        # If only a small part of ``records`` is appended, ``_own`` copies that part, so that the
+        # whole buffer does not stay in memory.
         view = _own(memoryview(records)[:size])
         now_ms = self._directory.clock.wall_ms()
         count = 0
@@ -579,9 +579,9 @@ class PartitionLog:
         cases. A read from a file ends with that file, even if more batches would fit.
 
         Args:
-            memory_bytes: for callers that only pass the batches on: if there may be more than this,
-                data in files stays there; see ``ReadResult.stored``. None: read everything into
-                memory.
+            memory_bytes: a limit for callers that only pass the batches on. If the result may be
+                larger, the batches stay in their file and are returned as ``ReadResult.stored``. If
+                this is None, everything is read into memory.
 
         Raises:
             LogError: OFFSET_OUT_OF_RANGE below the log start or above the log end,
@@ -661,7 +661,7 @@ class PartitionLog:
     def end_offset_for_epoch(self, leader_epoch: int) -> tuple[int, int]:
         """The largest known epoch <= ``leader_epoch``, and its end offset (KIP-279).
 
-        (-1, -1) if there is none.
+        Returns (-1, -1) if there is no such epoch.
         """
         return self.state.epochs.end_offset_for(leader_epoch, self.state.log_end_offset)
 

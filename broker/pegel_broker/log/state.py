@@ -44,9 +44,9 @@ class LogState:
         offline: why the log has failed.
         truncation: while it is set, nothing is appended, deleted or compacted, and no file is read.
         cuts: number of completed truncations; see ``is_cut_since``.
-        replacement: completes when the files of compacted segments are in place. They must not be
-            truncated before.
-        removals: removals of old segments whose files still exist.
+        replacement: completes when the files of compacted segments are in place. A truncation has
+            to wait for that.
+        removals: how many removals of old segments have not deleted their files yet.
         gaps: whether a leader has sent batches with missing offsets between them.
         log_start_offset: offset of the first record that may be read.
         log_end_offset: offset of the next record.

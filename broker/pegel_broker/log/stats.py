@@ -50,7 +50,7 @@ class ApiStats:
 class TopicStats:
     """Counters of one topic on one broker.
 
-    ``produced`` has one count for each value of acks: 0, 1 and all. Index -1 selects the last.
+    ``produced`` has three counts, and is indexed by the value of acks: 0, 1 or -1 (all).
     """
 
     name: str
@@ -131,7 +131,9 @@ class ReplicationStats:
     )
 
     def on_isr(self, before: PartitionState, now: PartitionState) -> None:
-        """Count a change of the ISR of a partition led here, by its leader or by fencing a broker.
+        """Count a change in the ISR of a partition that this broker leads.
+
+        The change may come from this broker, or from the fencing of another broker.
 
         A replica that a reassignment removes does not count as having left the ISR.
         """

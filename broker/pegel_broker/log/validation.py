@@ -59,7 +59,8 @@ _CODECS = {
     "lz4": Codec.LZ4,
     "zstd": Codec.ZSTD,
 }
-# Kafka's default lz4 level, which selects the fast compressor, and the range of the slow ones.
+# Kafka's default lz4 level, 9, selects the fast compressor. Any other level is clamped to the range
+# of the slow, high-compression levels, 3 to 12.
 _LZ4_FAST, _LZ4_SLOW_MIN, _LZ4_SLOW_MAX = 9, 3, 12
 
 

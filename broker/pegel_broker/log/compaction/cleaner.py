@@ -89,8 +89,8 @@ class Cleaner:
         # A round gives one pass to each log that needs compaction. These logs are still waiting for
         # their pass in the current round.
         self._round: deque[PartitionLog] = deque()
-        # A long pass is interrupted to compact small logs one interval after this time. The time is
-        # set when a round begins, and after each such interruption.
+        # Once an interval has passed since this time, a long pass pauses so that small logs can be
+        # compacted. The time is set when a round begins, and after each such pause.
         self._turn_at = 0.0
         # Logs whose compaction failed with an unexpected error, and when it did.
         self._failed_at: dict[PartitionLog, float] = {}
@@ -118,7 +118,7 @@ class Cleaner:
                     await self._configs_changed.wait()
 
     def on_configs_changed(self) -> None:
-        """Take note that the interval and the limits may have changed."""
+        """Wake the cleaner from any pause, so that it reads its interval and limits again."""
         self._configs_changed.set()
 
     def close(self) -> None:

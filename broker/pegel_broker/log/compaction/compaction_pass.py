@@ -73,8 +73,8 @@ class CompactionPass:
         """Run the pass, and return the offset up to which the log is clean afterwards.
 
         Raises:
-            GivenUpError: completed steps are valid, but the log does not count as cleaner than
-                before.
+            GivenUpError: the log was truncated, deleted or failed. Segments that were already
+                rewritten stay valid, but the log's cleaned offset does not advance.
             CorruptLogError: a batch is damaged.
             OSError: the disk failed.
         """

@@ -92,11 +92,11 @@ class Transactions:
 class KeyMap:
     """The last offset of each key in the dirty part of a log, as far as it was read.
 
-    The map covers the offsets from ``start_offset`` to before ``end_offset``. Later records may
-    replace or delete anything, so nothing after that end can be judged yet.
+    The map covers the offsets from ``start_offset`` to before ``end_offset``. Records beyond that
+    range have not been read, so they cannot be compacted yet.
 
     Args:
-        table_bytes: the memory that the keys may take. It is allocated with the first of them.
+        table_bytes: the memory that the keys may take. It is allocated when the first key is added.
         records_max: the dirty part has no more records than this.
     """
 
@@ -266,8 +266,8 @@ def _compact_batch(
     # If the batch is in the dirty part, this pass is the first to remove the records that its
     # tombstones delete.
     is_dirty = header.last_offset >= keys.start_offset
-    # If the batch is not known to be committed, its tombstones remove no older records. They must
-    # then not expire either, or they would be gone before the records that they delete.
+    # Tombstones take effect only if their batch is known to be committed. Other tombstones must not
+    # expire, or they could disappear while the older records of their keys remain.
     counts = keys.transactions.counts(header)
     expired = counts and _has_expired(header, keys, rules)
     horizon_ms = rules.horizon_ms if counts else None

@@ -40,17 +40,18 @@ _HUGE_PAGES: Final[int] = getattr(mmap, "MADV_HUGEPAGE", 0)
 
 
 class KeyTable:
-    """Open addressing: each slot holds the position of an entry, or 0 if it is free.
+    """A hash table with open addressing. A slot holds an entry's position, or 0 if it is free.
 
     The bits of a slot that the position does not need hold a part of the key's hash. So a search
     rarely has to read the entries of other keys, each of which would be a cache miss.
 
     An entry is an offset (relative to ``base_offset``), the length of the key, and the key. The
-    memory is mapped, so only the pages in use count, and they return to the system with the table.
+    memory comes from ``mmap``, so only the pages in use take up RAM, and they are returned to the
+    system when the table is freed.
 
     Args:
         size: at most this many bytes are used; at least ``size_for(0, 0)``.
-        keys_max: no more keys will be added. It makes the table smaller if there are few.
+        keys_max: the most keys that will be added. A low value makes the table smaller.
 
     Raises:
         OSError: there is not enough memory.
@@ -158,7 +159,7 @@ def survivors(table: KeyTable | None, *, keep_tombstones: bool) -> Keep:
 
 
 def _slots_for(count: int) -> int:
-    """Return the smallest power of two that ``count`` keys fill to less than three quarters."""
+    """Return the fewest slots (a power of two) that keep the load factor below 3/4."""
     return 1 << (4 * count // 3).bit_length()
 
 

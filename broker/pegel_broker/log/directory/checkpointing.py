@@ -148,7 +148,7 @@ class DirectoryCheckpoints:
         self.write_checkpoints(written)
 
     def offline_logs(self) -> list[tuple[str, int]]:
-        """Damaged logs, whether that was found at startup or later."""
+        """Return the logs that are offline, including those that could not be loaded."""
         failed = [key for key, log in self.logs.items() if log.offline is not None]
         return sorted([*failed, *self.refused])
 
@@ -344,7 +344,8 @@ class DirectoryCheckpoints:
 def write_epoch_files(disk: Disk, folder: str, entries: list[tuple[int, int]]) -> None:
     """Write the leader epochs and their checksum.
 
-    The checksum needs no sync: without it, the next start merely compares all entries.
+    The checksum file is not synced. If it is lost, the next start merely has to compare all epochs
+    with the log's batches.
     """
     data = encode_epochs(entries)
     disk.write_file(f"{folder}/{LEADER_EPOCH_FILE}", data)

@@ -15,8 +15,8 @@ from pegel.runtime.reserved_space import AUTOMATIC, reserve_of
 class _Gate:
     """Refuses writes when free space would fall below ``floor``.
 
-    Writes are admitted again once free space reaches ``floor + margin``. Without the margin, each
-    removed segment would let a few records in.
+    Writes are admitted again once free space reaches ``floor + margin``. Without the margin, the
+    gate would open whenever a segment is removed, and close again after a few records.
     """
 
     __slots__ = ("closed", "floor", "margin")
@@ -45,8 +45,8 @@ class DiskReserve:
         free: the free space in bytes.
         spare: batches up to this size are accepted from everybody without calling ``admits``. If
             it is negative, every batch needs that call.
-        exhausted: the disk has rejected a write, whatever free space it reports (quotas do not show
-            there). Nothing is accepted until that is over.
+        exhausted: whether the disk has rejected a write for lack of space. Under a quota, that can
+            happen although the disk reports free space. Nothing is accepted while this is true.
     """
 
     __slots__ = ("_clients", "_exhausted", "_own", "_setting", "free", "reserve", "spare")

@@ -7,7 +7,10 @@ from collections.abc import Callable
 
 
 class FlushTimer:
-    """Calls each log's ``sync`` function when it is due. A log must always pass the same one."""
+    """Calls each log's ``sync`` function when it is due.
+
+    The function identifies the log, so a log must always pass the same function.
+    """
 
     def __init__(self) -> None:
         self._due: dict[Callable[[], None], float] = {}

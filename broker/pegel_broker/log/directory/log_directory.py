@@ -1,7 +1,7 @@
 """One log directory: writes and syncs for all of its logs, other file work, and disk failures.
 
-Appends of one event loop turn, and all that arrive during a write, are written together by the next
-one: one ``writev`` per log, then one sync for each log that needs it.
+Appends are collected for one iteration of the event loop, or until the write in progress ends. They
+are then written together, with one ``writev`` per log and one sync for each log that needs it.
 """
 
 from __future__ import annotations
@@ -44,12 +44,12 @@ TAIL_CACHE_BYTES = 8 << 20
 # This many bytes are added to the size of each cached batch, to account for its Python objects. A
 # small batch takes several times its own size in memory.
 CACHED_BATCH_BYTES = 512
-# Writes up to this size that need no sync are done by the event loop itself while the write queue
-# is idle: writing to the page cache takes microseconds, while handing over to a thread and back
-# takes a hundred. After a slow write on the event loop, all writes go to the queue for a fixed
-# multiple of that write's duration, so a slow disk blocks the event loop for at most a fiftieth of
-# the time. A disk that hangs can block the event loop once. This broker then falls silent, which
-# the other nodes notice.
+# The event loop itself does a write within these limits, if no sync is needed and the write queue
+# is idle. Writing to the page cache takes a few microseconds, whereas handing the write to a thread
+# and back takes a hundred. After a slow write on the event loop, all writes go to the queue for a
+# fixed multiple of that write's duration, so a slow disk blocks the event loop for at most a
+# fiftieth of the time. A disk that hangs can block the event loop once. This broker then falls
+# silent, which the other nodes notice.
 AT_ONCE_BYTES, AT_ONCE_PIECES = 64 << 10, 32
 LONG_WRITE, LONG_WRITE_PAUSES = 0.002, 50
 # At most this many files are kept open because responses are being sent from them, even if their
@@ -276,8 +276,9 @@ class LogDirectory:
     def check_writable(self, size: int, *, own: bool = False) -> None:
         """Raise LogError if a batch of ``size`` bytes cannot be accepted.
 
-        KAFKA_STORAGE_ERROR if the directory is offline or full, REQUEST_TIMED_OUT if the disk is
-        ``MAX_UNWRITTEN_BYTES`` behind. (If nothing is waiting, one batch of any size is accepted.)
+        The code is KAFKA_STORAGE_ERROR if the directory is offline or full, and REQUEST_TIMED_OUT
+        if the disk is ``MAX_UNWRITTEN_BYTES`` behind. (If nothing is waiting, one batch of any size
+        is accepted.)
 
         Args:
             own: see ``DiskReserve.admits``.
@@ -310,9 +311,10 @@ class LogDirectory:
             self.enqueue(log)
 
     def enqueue(self, log: WritableLog) -> None:
-        """Ask ``log`` for its writes after the next event loop turn or the write in progress.
+        """Schedule the pending writes of ``log``.
 
-        The extra turn lets waiting followers get the new records first, so that they write them in
+        They begin after the next iteration of the event loop, or when the write in progress ends.
+        The delay lets waiting followers get the new records first, so that they write them in
         parallel with this broker.
         """
         self._dirty[log] = None
@@ -428,7 +430,7 @@ class LogDirectory:
     # --- room ---
 
     def look(self) -> None:
-        """Check the free disk space. Clients are rejected or accepted accordingly."""
+        """Measure the free disk space, which decides whether clients' records are accepted."""
         self._looked_at = self.clock.monotonic()
         disk, path, held = self.disk, self.path, self.reserved_space
         wanted = self.room.exhausted and not self._short

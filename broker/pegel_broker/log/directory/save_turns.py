@@ -15,8 +15,8 @@ from pegel_broker.log.directory.log_directory import LogDirectory
 
 # Seconds between two saves.
 INTERVAL = 2.0
-# If a log has appended ``URGENT`` times as much as makes a save due, saves are only
-# ``URGENT_INTERVAL`` seconds apart.
+# A save is urgent once the log's tail is ``URGENT`` times the length at which a save becomes due.
+# While any save is urgent, saves are only ``URGENT_INTERVAL`` seconds apart.
 URGENT, URGENT_INTERVAL = 8, 0.1
 
 

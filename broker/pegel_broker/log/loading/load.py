@@ -242,8 +242,9 @@ class _Loader:
         first = self._segments[0].base_offset
         self._load_segments()
         end = self._log_end_offset
-        # An empty log may have a start offset within a batch that it never received. No records are
-        # missing then, so the log ends at its start offset.
+        # An empty log ends at its start offset. That offset may be above the segment's base offset,
+        # if it lies within a batch that this replica never received. No records are missing in that
+        # case.
         if end == first:
             end = start
         if end < options.recovery_point:
@@ -329,7 +330,7 @@ class _Loader:
         that snapshot. Later entries come from ``replay``, which has just read the log.
 
         Raises:
-            CorruptLogError: a file that has to be right is damaged.
+            CorruptLogError: a ``.txnindex`` file from before the snapshot is damaged.
         """
         pieces: list[bytes] = []
         segments = self._segments
@@ -357,7 +358,7 @@ class _Loader:
     # --- leader epochs ---
 
     def _read_epochs(self) -> tuple[LeaderEpochs, bool]:
-        """The content of the file, and whether a checksum shows that it is as it was written."""
+        """Read the leader epoch file; return the epochs, and whether a checksum confirms them."""
         path = f"{self._folder}/{LEADER_EPOCH_FILE}"
         data = read_if_there(self._disk, path)
         if data is None:
@@ -410,8 +411,8 @@ class _Loader:
     def _load_segments(self) -> None:
         options = self._options
         segments = self._segments
-        # The recovery point alone does not show that the indexes are complete, because a flush
-        # moves it too. Only a producer snapshot shows that.
+        # The indexes are known to be complete only up to the newest producer snapshot. The recovery
+        # point may be higher, because a flush advances it without writing the indexes.
         saved = min(options.recovery_point, self._replay.start)
         for number, segment in enumerate(segments):
             following = segments[number + 1] if number + 1 < len(segments) else None
@@ -471,7 +472,7 @@ class _Loader:
     def _scan_segment(
         self, number: int, segment: Segment, following: Segment | None, file: File
     ) -> bool:
-        """Scan the part after the recovery point. True if the next segment has to be loaded too."""
+        """Scan the segment beyond the recovery point; return whether to load the next one too."""
         options, replay, epochs = self._options, self._replay, self._epochs
         read = self._progress.counting(file.read)
         index = saved_index(self._disk, segment)
@@ -484,9 +485,9 @@ class _Loader:
             segment.first_timestamp = read_header(read(0, HEADER_SIZE)).newest_ms
         replay.catch_up(resumed.offset)
         newest = NO_EPOCH
-        # Assigning an epoch drops all later epochs, which come back only if all later batches are
-        # scanned too. That is certain only in the tail of the log. So in the tail every epoch found
-        # is assigned, and elsewhere only epochs newer than the latest known one.
+        # ``epochs.assign`` drops all later epochs. That is safe in the tail of the log, where all
+        # later batches are scanned too and restore those epochs. Earlier in the log, an epoch is
+        # assigned only if it is newer than all known ones.
         is_tail = following is None or (
             not options.clean and following.base_offset > options.recovery_point
         )

@@ -359,10 +359,10 @@ class LogManager:
         """Write, sync and checkpoint everything, and mark the directories as cleanly shut down.
 
         Directories that are offline or fail now are not marked. ``broker_epoch`` is that of the
-        current registration, or -1 if no controller has registered this broker. In that case
-        nothing was written in this run, and the outcome of the previous run is preserved. If that
-        run lost data and no controller knows yet, a clean-shutdown file without an epoch does not
-        hide the loss, because the controller compares broker epochs (KIP-966).
+        current registration, or -1 if no controller has registered this broker. An unregistered
+        broker has written nothing, so it keeps the previous run's epoch if that run ended cleanly.
+        Otherwise the clean-shutdown file gets no epoch. The controller compares broker epochs
+        (KIP-966), so it still learns that the previous run may have lost data.
         """
         if self._closed:
             return

@@ -188,8 +188,8 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
     _lower_high_watermarks(disk, path, checkpoints[HIGH_WATERMARK_FILE], opened.logs)
     _doubt_old_segments(disk, path, opened.logs)
     if mark is not None:
-        # The logs change from now on, so the removal of the clean-shutdown file must survive a
-        # crash of the host.
+        # Remove the clean-shutdown file before the logs change, and sync the removal. Otherwise the
+        # file could reappear after a crash of the host, and the next start would skip recovery.
         disk.remove(f"{path}/{CLEAN_SHUTDOWN_FILE}")
         disk.sync_directory(path)
     return opened

@@ -50,12 +50,15 @@ def intact_entries(data: bytes, base_offset: int) -> bytes:
 
 
 def entries_below(entries: Entries, end_offset: int) -> bytes:
-    """Entries with markers below ``end_offset``, without an incomplete one at the end."""
+    """Return the entries whose markers are below ``end_offset``.
+
+    An incomplete entry at the end of ``entries`` is left out.
+    """
     return entries_between(entries, 0, end_offset)
 
 
 def entries_between(entries: Entries, start: int, end: int) -> bytes:
-    """Entries whose markers are from ``start`` to before ``end``."""
+    """Return the entries whose marker offset is at least ``start`` and below ``end``."""
     first, last = _count_below(entries, start), _count_below(entries, end)
     return bytes(entries[_ENTRY.size * first : _ENTRY.size * last])
 
@@ -72,7 +75,7 @@ def decode_entries(entries: Entries) -> Iterator[AbortedTransaction]:
 
 
 def without_markers(entries: Entries, removed: Collection[int]) -> bytes:
-    """Entries except those whose markers were at these offsets."""
+    """Return the entries, leaving out those whose marker offset is in ``removed``."""
     return b"".join(
         one.encode() for one in decode_entries(entries) if one.marker_offset not in removed
     )

@@ -188,7 +188,7 @@ class ProducerTable:
     ) -> VerificationState | None:
         """Start verifying a transaction before its first batch: the coordinator has to confirm it.
 
-        None if the transaction is already open here, and no verification is needed.
+        Returns None if the transaction is already open in this log, and so needs no verification.
 
         Raises:
             LogError: INVALID_PRODUCER_EPOCH.
@@ -269,9 +269,9 @@ class ProducerTable:
 
         Returns the transaction if it was aborted.
 
-        ``marker`` is None if compaction has removed the record from the marker's batch, which
-        happens once none of the transaction's records are left. If this replica still has some of
-        those records, they are treated as aborted.
+        ``marker`` is None if compaction has emptied the marker's batch. A broker does that once its
+        log has none of the transaction's records left. If this replica still has some of those
+        records, they are treated as aborted.
         """
         producer_id = header.producer_id
         producer = self._take_epoch(header)
@@ -299,7 +299,10 @@ class ProducerTable:
         return producer
 
     def refill(self, producer_id: int, headers: Sequence[BatchHeader]) -> None:
-        """Restore batches of a producer that a snapshot lacks, from headers in offset order."""
+        """Restore the producer's earlier batches, which the snapshot did not contain.
+
+        ``headers`` are the headers of the producer's batches, in offset order.
+        """
         producer = self.store.get(producer_id)
         if producer is None or not 0 < len(producer.batches) < KEPT_BATCHES:
             return

@@ -42,8 +42,8 @@ class ProducerReplay:
 
     All methods block.
 
-    Recovery passes it the batches that it reads anyway (``take``), so that none is read twice. It
-    reads the others itself (``catch_up``).
+    Recovery calls ``take`` with each batch that it reads anyway, so that no batch is read twice.
+    ``catch_up`` reads the batches that recovery skips.
 
     Attributes:
         start: the offset up to which the snapshot describes the log.

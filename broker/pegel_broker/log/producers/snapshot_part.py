@@ -1,8 +1,9 @@
 """A part of a producer snapshot: the entries of some neighbouring producer ids.
 
 Kafka writes one entry for each producer, with its last batch. Pegel writes one for each of its kept
-batches, oldest first, so that all retries are recognized after a restart or a truncation. Readers
-that expect one entry keep the last of an id, which is the one that Kafka would have written.
+batches, oldest first, so that all retries are recognized after a restart or a truncation. A reader
+that expects one entry per producer ends up with the producer's last entry, which is the one that
+Kafka would have written.
 """
 
 from __future__ import annotations
@@ -135,7 +136,8 @@ def _decode_producer(entries: bytes) -> Producer:
     for entry in ENTRY.iter_unpack(entries):
         _, epoch, sequence, offset, delta, timestamp, coordinator_epoch, transaction = entry
         if offset > (batches[-1].last_offset if batches else -1):
-            # A coordinator's batches have no sequence numbers; others wrap around.
+            # A batch that a coordinator has written has no sequence numbers. In other batches, the
+            # sequence numbers may wrap around.
             first = NO_SEQUENCE if sequence == NO_SEQUENCE else (sequence - delta) & LAST_SEQUENCE
             batches.append(ProducedBatch(first, sequence, offset - delta, offset, timestamp))
     return Producer(epoch, batches, timestamp, coordinator_epoch, transaction)

@@ -27,8 +27,8 @@ from pegel_broker.log.state import LogState
 
 _UNKNOWN = -1
 # How many bytes are read at a time to find the end of a response whose records stay in the file.
-# The window is much larger when reading from the device: that takes no longer than reading only the
-# headers, and leaves the data to be sent in the page cache.
+# Only the batch headers are needed. Still, a read from the device uses a much larger window. That
+# takes no longer, and it loads the records into the page cache before they are sent.
 _WINDOW_BYTES = 16 << 10
 _DEVICE_WINDOW_BYTES = 1 << 20
 
@@ -71,8 +71,8 @@ class FileReader:
         """Read batches from one segment file. ``offset`` must be below ``written_offset``.
 
         Args:
-            to_send: the caller only passes the batches on, so all but a few stay in the file, as
-                ``stored``.
+            to_send: whether the caller only passes the batches on. If so, they stay in the file and
+                are returned as ``ReadResult.stored``, unless they are few.
             read_from: repeats the read at a later offset. It is called if the file has no batch
                 from ``offset`` on: the next batch is in another file, or only in memory.
 

@@ -36,7 +36,7 @@ class FileSlice:
     def __init__(
         self, directory: LogDirectory, segment: Segment, position: int, size: int, end_offset: int
     ) -> None:
-        """The reader of ``segment`` must be open."""
+        """Create the slice. ``segment.reader`` must be an open file."""
         self._closed = True
         assert segment.reader is not None
         self._directory = directory

@@ -105,8 +105,9 @@ async def find_newest(
 ) -> TimestampOffset | None:
     """The first record with the largest timestamp, or None if no record has a timestamp.
 
-    Segments know their largest timestamp. But that record may be gone: the log may start after it,
-    or compaction may have left only the header of its batch. Then the segment is searched.
+    Each segment knows its largest timestamp, but the record with that timestamp may be gone. The
+    log start may have passed the record, or compaction may have emptied its batch. In that case the
+    segment is scanned.
 
     Raises:
         LogError: KAFKA_STORAGE_ERROR.

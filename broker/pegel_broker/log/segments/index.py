@@ -191,7 +191,7 @@ class SegmentIndex:
     def add_time_entry(self) -> None:
         """Add an entry for the largest timestamp so far, if there is none.
 
-        Also called for each save.
+        This is also called whenever the index is saved to its files.
         """
         if self.max_timestamp > last_time_entry(self.times)[0]:
             self.times += TIME_ENTRY.pack(self.max_timestamp, self.max_timestamp_offset)

@@ -28,7 +28,8 @@ def saved_index(disk: Disk, segment: Segment) -> SegmentIndex:
     """The content of the index files, as far as it is valid."""
     offsets = read_if_there(disk, segment.path(OFFSET_INDEX_SUFFIX))
     times = read_if_there(disk, segment.path(TIME_INDEX_SUFFIX))
-    if offsets is None or times is None:  # the two are always written and rebuilt together
+    # If either index file is missing, rebuild both, because they are always written together.
+    if offsets is None or times is None:
         return SegmentIndex()
     return SegmentIndex.decode(offsets, times, segment.size)
 

@@ -31,7 +31,7 @@ class MisreadError(Exception):
 
 
 class FileRead(NamedTuple):
-    """The result, and the byte position after it, where the next read continues.
+    """The result of a read from a file, and the byte position for the next read.
 
     If no batch of the segment ends after the offset, the result is empty and the position is the
     end.
@@ -42,7 +42,10 @@ class FileRead(NamedTuple):
 
 
 def _place(chunk: Buffer, at: int, position: int) -> tuple[int, int, int]:
-    """Base offset, offset after the batch, and size. Raises MisreadError if they are impossible."""
+    """Return a batch's base offset, the offset after the batch, and its size.
+
+    Raises MisreadError if the header has impossible values.
+    """
     base, length, delta = _PLACE.unpack_from(chunk, at)
     if length < HEADER_SIZE - 12 or delta < 0 or base < 0:
         raise MisreadError(position + at, f"length {length}, base offset {base}, delta {delta}")
@@ -50,7 +53,7 @@ def _place(chunk: Buffer, at: int, position: int) -> tuple[int, int, int]:
 
 
 def _read_header_at(read: Reader, position: int, size: int = HEADER_SIZE) -> Buffer:
-    """Up to ``size`` bytes, with at least a whole header."""
+    """Read up to ``size`` bytes. Raises MisreadError if they are less than a whole header."""
     data = read(position, size)
     if len(data) < HEADER_SIZE:
         raise MisreadError(position, f"{len(data)} bytes where a batch must be")
@@ -211,7 +214,7 @@ def _gather(
 def find_timestamp(
     read: Reader, position: int, end: int, timestamp: int, start_offset: int, most_bytes: int
 ) -> TimestampOffset | int | None:
-    """The first record at or after ``start_offset`` with at least ``timestamp``, in file order.
+    """Find the first record from ``start_offset`` on whose timestamp is >= ``timestamp``.
 
     If ``most_bytes`` were searched without finding one, returns the offset at which to continue.
     """
@@ -230,7 +233,7 @@ def find_timestamp(
                 return found
         position += size
         if next_offset > start_offset:
-            # Of a large batch, count only the chunk that was read for its header.
+            # A large batch counts as only one chunk, because no more was read to get its header.
             most_bytes -= min(size, _TIME_CHUNK_BYTES)
             if most_bytes <= 0:
                 return next_offset
@@ -323,9 +326,9 @@ def newest_in(batches: Sequence[Buffer], start_offset: int) -> int:
 
 
 def find_batch_end(read: Reader, position: int, end: int, offset: int) -> tuple[int, int]:
-    """Byte position of the first batch that extends to ``offset``, and its base offset.
+    """Return the byte position and base offset of the first batch that reaches ``offset``.
 
-    ``(end, offset)`` if all batches before ``end`` are below ``offset``.
+    Returns ``(end, offset)`` if all batches before ``end`` are below ``offset``.
     """
     while end - position >= HEADER_SIZE:
         base, next_offset, size = _place(_read_header_at(read, position), 0, position)

@@ -58,9 +58,9 @@ def scan_batches(
 ) -> ScanEnd:
     """Read the batches of a segment of ``size`` bytes, starting at ``position``.
 
-    ``next_offset`` is the expected offset of the first one. With ``gaps`` it may be higher, as
-    after compaction. Without ``checksums`` only the headers are checked. The scan ends before
-    the first batch that begins at ``end_offset`` or later.
+    ``next_offset`` is the expected base offset of the first batch. If ``gaps`` is true, a batch may
+    start later than expected, as after compaction. If ``checksums`` is false, only the headers are
+    checked. The scan ends before the first batch that begins at ``end_offset`` or later.
     """
     chunk_size = SCAN_CHUNK_BYTES if checksums else HEADER_SCAN_CHUNK_BYTES
     chunk: Buffer = b""
@@ -182,9 +182,9 @@ def is_damage(
     survive a crash of the host (``page_cache_lost``), but after such a crash the broker may not
     lead until it has caught up.
 
-    A crash of only the process leaves the start of the last write (``cut_short``). A batch that is
-    complete but invalid was changed by something else, and may have been acknowledged since the
-    last high watermark checkpoint.
+    If only the process crashes, its last write may be incomplete (``cut_short``), but the bytes
+    that were written are correct. A batch that is complete but invalid was changed by something
+    else, and may have been acknowledged since the last high watermark checkpoint.
     """
     if next_offset < recovery_point:
         return True

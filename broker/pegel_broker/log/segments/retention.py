@@ -9,7 +9,7 @@ from typing import NamedTuple
 class SegmentFacts(NamedTuple):
     """What retention needs to know of a segment.
 
-    ``next_base`` is the next one's base offset, or the log end.
+    ``next_base`` is the base offset of the next segment, or the log end for the last segment.
     """
 
     next_base: int

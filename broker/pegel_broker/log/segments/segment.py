@@ -75,7 +75,8 @@ class Segment:
         # written by an earlier release, which accepted batch headers that lacked the largest
         # timestamp.
         self.doubtful = False
-        self.looked_at = False  # whether a doubtful segment's batches were checked
+        # Whether a scan for the true largest timestamp of a ``doubtful`` segment has begun.
+        self.looked_at = False
         self.size = 0
         self.written = 0
         self.cut_at = _NOT_CUT
@@ -111,7 +112,7 @@ class Segment:
     def largest_timestamp(self) -> int:
         """The largest timestamp in ms.
 
-        Without timestamps, the time of the last write, as in Kafka.
+        If the records have no timestamps, this is the time of the last write, as in Kafka.
         """
         return self.max_timestamp if self.max_timestamp >= 0 else self.changed_ms
 

@@ -65,7 +65,8 @@ class SegmentList:
 
         The newest snapshot stays, and so do those at the start of a segment. Two snapshots below
         the high watermark stay as well, because a truncation needs a snapshot below its target
-        offset. That offset is above the high watermark, unless the new leader has lost records.
+        offset. A truncation does not go below the high watermark unless the new leader has lost
+        records.
         """
         snapshots, last = self.snapshots, self.all[-3:]
         first = bisect_right(snapshots, last[0].base_offset)

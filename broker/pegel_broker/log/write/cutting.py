@@ -34,7 +34,7 @@ from pegel_broker.log.segments.segment import (
 
 @dataclass(frozen=True, slots=True)
 class Cut:
-    """Removes the batches whose last offset is at least ``offset`` from a log.
+    """Truncates a log's files, removing each batch whose last offset is at least ``offset``.
 
     Nothing else may change the log meanwhile. The other attributes describe the log, as in
     ``LogState``.
@@ -50,7 +50,7 @@ class Cut:
     now_ms: int
 
     def apply(self, disk: Disk) -> Contents:
-        """Returns what is left, in new ``Segment`` objects.
+        """Truncate the files, and return what is left of the log, in new ``Segment`` objects.
 
         Raises:
             CorruptLogError: the log is damaged near the cut.

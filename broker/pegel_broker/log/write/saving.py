@@ -129,7 +129,7 @@ class LogSaver:
     # --- when ---
 
     def on_loaded(self) -> None:
-        """Request a save if the tail is long, or a crash interrupted a closed segment's save.
+        """Request a save if much is unsaved, or if a crash interrupted a closed segment's save.
 
         The save of a closed segment matters because compaction waits for the recovery point to pass
         the segment, and retention needs the producer snapshot.
@@ -193,8 +193,8 @@ class LogSaver:
     def _write(self, point: SavePoint) -> FrozenProducers | None:
         """Write one save point.
 
-        After a save has failed for good, later ones are skipped, because recovery would then trust
-        the files that the failed save left incomplete.
+        Once a save has failed permanently, later saves are skipped. A successful later save would
+        make recovery trust the incomplete files of the failed one.
         """
         if self._state.deleted or (self._writing or point) is not point:
             return None

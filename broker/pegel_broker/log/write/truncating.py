@@ -46,7 +46,7 @@ class LogTruncation:
         self._writer.when_idle(self._await_replacement)
 
     def _await_replacement(self) -> None:
-        """Do not truncate files while compaction is replacing them."""
+        """Wait until compaction has finished replacing files, then go on to the next step."""
         replacement = self._state.replacement
         if replacement is None:
             self._keep_copy()
