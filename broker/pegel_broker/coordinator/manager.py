@@ -1,4 +1,4 @@
-"""The coordinators of one broker, and where a key is coordinated."""
+"""Runs the coordinators of one broker, and finds the broker that coordinates a key."""
 
 from __future__ import annotations
 
@@ -136,7 +136,8 @@ class CoordinatorManager:
             new_machine: creates the state machine for a partition.
             commit_timeout: seconds that a request waits for its write.
             forget_topics: removes what a machine knows about deleted topics. A new coordinator
-                checks all topics: some may have been deleted while there was none.
+                checks all topics: some may have been deleted while the partition had no
+                coordinator.
         """
 
         def forget(partition: int, deleted: DeletedTopics = None) -> None:
@@ -170,7 +171,10 @@ class CoordinatorManager:
                     self._forget_topics[runtime.topic](partition, deleted)
 
     def _drop_partitions(self, runtime: CoordinatorRuntime[Any]) -> None:
-        """Unload partitions that this broker no longer leads, and standbys without a replica."""
+        """Unload partitions that this broker no longer leads.
+
+        Also remove the standbys whose local replica is gone or offline.
+        """
         for partition in runtime.partitions():
             shard = runtime.shard(partition)
             assert shard is not None

@@ -58,7 +58,10 @@ class _PendingVerification(NamedTuple):
 
 
 class TransactionVerification:
-    """Verifies the first batch of a transaction in each log: ``log/producers/verification.py``."""
+    """Asks the coordinator to confirm a transaction before its first batch in a partition.
+
+    ``log/producers/verification.py`` explains why.
+    """
 
     def __init__(self, coordinators: CoordinatorManager, peers: InterBrokerClient) -> None:
         self._coordinators = coordinators
@@ -76,9 +79,9 @@ class TransactionVerification:
     ) -> ErrorCode | None:
         """Start verifying the producer's transaction for this partition, if that is necessary.
 
-        Returns NONE if no verification is needed (any more), or an error if the epoch is too old.
-        Returns None if the coordinator is being asked; ``on_answer`` is then called with its
-        response.
+        Returns ``ErrorCode.NONE`` if no further verification is needed, or an error if the epoch is
+        too old. Returns None if the coordinator is being asked; ``on_answer`` is then called with
+        its response.
         """
         _, producer_id, epoch, joins = producer
         try:

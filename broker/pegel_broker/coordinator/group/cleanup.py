@@ -38,7 +38,7 @@ class _Topic(NamedTuple):
 
 @dataclass(slots=True)
 class CleanupStep:
-    """What one step has done; the context of its write.
+    """The results of one cleanup step. This object is the ``context`` of the step's write.
 
     Attributes:
         expired: how many of the tombstones are for expired offsets.
@@ -62,9 +62,9 @@ class CleanupStep:
 class Cleanup:
     """Removes the obsolete offsets and groups of one ``GroupShard`` in the background.
 
-    A group stays on the list of work until a step finds nothing to remove in it. As a result,
-    tombstones that the log refuses are written again. A new coordinator continues from the state
-    that it has replayed.
+    The work is done in short steps. A group is checked again and again until a step finds nothing
+    to remove in it. So if the log refuses a tombstone, a later step writes the tombstone again. A
+    new coordinator continues from the state that it has replayed.
     """
 
     def __init__(

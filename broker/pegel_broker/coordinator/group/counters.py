@@ -20,9 +20,9 @@ class GroupCounters:
     # Counts rebalances of classic groups, and new epochs of groups with the protocol of KIP-848.
     rebalances: int = counter("group_rebalances_total", "Rebalances started.")
     offset_commits: int = counter("offset_commits_total", "Partitions whose offset was committed.")
-    # A member that is removed while it is not waiting for a response learns of the removal from its
-    # next request. That request gets UNKNOWN_MEMBER_ID, as do the requests of members that were
-    # evicted or have left.
+    # Counts members whose session timed out. Unless such a member is waiting for a response, it
+    # learns of its removal only when its next request gets UNKNOWN_MEMBER_ID. Members that were
+    # evicted or have left get the same error.
     heartbeat_expirations: int = counter(
         "group_heartbeat_expirations_total",
         "Members removed because they sent no heartbeats.",

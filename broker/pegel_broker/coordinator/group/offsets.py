@@ -112,8 +112,8 @@ class _TopicOffsets:
 class OffsetTable:
     """Offsets by topic and partition.
 
-    Offsets in open transactions are stored separately. Log order decides: when a transaction
-    commits, its offset does not replace one that was written later.
+    Offsets in open transactions are stored separately. The offset that comes later in the log wins.
+    So when a transaction commits, its offset does not replace an offset that was written after it.
     """
 
     __slots__ = ("_by_topic", "_count", "_open", "_written_by")

@@ -196,7 +196,7 @@ def _read_offset(data: bytes) -> CommittedOffset:
     """Decode an ``OffsetCommitValue``. Raises RecordError.
 
     A broker reads every committed offset when it starts, and the generic decoder would take most of
-    that time. A test compares the two.
+    that time. A test checks that this function and the generic decoder agree.
     """
     epoch, expires, topic_id = -1, NO_EXPIRY, NULL_UUID
     try:

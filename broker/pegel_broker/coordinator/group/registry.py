@@ -89,10 +89,10 @@ class Groups(dict[str, Group]):
         if order.replayed(found.group_id):
             return True  # this coordinator applied the record when it wrote it
         group = self.get(found.group_id)
-        # Create a new object instead of reusing a deleted group. A group counts as deleted until it
-        # has an epoch, and in a compacted log the record with the new epoch may come after the
-        # members' records. In between, a standby could drop the old object together with its new
-        # members.
+        # If the group was deleted, create a new object for it. The old object would count as
+        # deleted until the record with the new group epoch is replayed. In a compacted log, that
+        # record may come after the records of the new members. A standby replica drops deleted
+        # groups, so it could lose those members in the meantime.
         if not isinstance(group, kind) or group.is_deleted:
             if found.value is None:
                 return True

@@ -1,4 +1,4 @@
-"""How long ago members of groups were last heard, and which of them have lost their connection."""
+"""Tracks each group member's last heartbeat, and whether its connection has closed."""
 
 from __future__ import annotations
 
@@ -48,8 +48,9 @@ class MemberConnections:
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
         self._peers: dict[Owner, str] = {}
-        # Both map members to the time when they were first heard. ``_members`` has one mapping for
-        # each open connection. ``_lost`` has the members whose connection has closed.
+        # ``_members`` and ``_lost`` store the time of each member's first request. ``_members`` has
+        # one mapping for each open connection. ``_lost`` has the members whose connection has
+        # closed.
         self._members: dict[str, OrderedDict[Owner, float]] = {}
         self._lost: OrderedDict[Owner, float] = OrderedDict()
 
@@ -84,7 +85,7 @@ class MemberConnections:
         return (group_id, member_id) in self._lost
 
     def age(self, group_id: str, member_id: str) -> float | None:
-        """Seconds since this broker first heard the member, if it has."""
+        """Return the seconds since the member's first request to this broker; None if unknown."""
         owner = group_id, member_id
         peer = self._peers.get(owner)
         began = self._lost.get(owner) if peer is None else self._members[peer][owner]

@@ -85,7 +85,7 @@ class OffsetToCommit(NamedTuple):
 
 
 class _Answer(NamedTuple):
-    """Context of a write with a waiting requester: the response to send once it is committed.
+    """The response to send once a write is committed. It is stored as the write's context.
 
     If the write fails, the response has ``error`` in place of each NONE.
     """
@@ -228,8 +228,9 @@ class GroupShard:
             if group is not None:
                 group.persisted = None
         elif group_id not in self._order:
-            # Skip the record if the group has uncommitted writes as a consumer or share group. It
-            # has then changed its kind since this record, and may even have changed back.
+            # Apply the record only if the group has no uncommitted writes as a consumer or share
+            # group. Such writes mean that the record is outdated: the group was converted after the
+            # record was written, and may even have been converted back.
             (group or self._make_classic(group_id)).persisted = value
 
     def _replay_offset(self, record: OffsetRecord) -> None:
@@ -604,7 +605,7 @@ class GroupShard:
         handle: Handle,
         transaction: Transaction | None = None,
     ) -> Effects:
-        """Write the offsets, unless ``refusal`` is an error, which every offset then gets."""
+        """Write the offsets. If ``refusal`` is an error, respond with it for every offset."""
         effects = Effects()
         if not refusal and len(group_id) * len(offsets) > WRITE_MAX_BYTES:
             # Each record repeats the group id, so a small request could produce gigabytes of
@@ -727,7 +728,8 @@ class GroupShard:
 
         Args:
             live: returns the id of a topic by name, or None if it does not exist.
-            deleted: the topics that have just been deleted. None: any topic may have been.
+            deleted: the topics that have just been deleted. If this is None, all topics are
+                checked.
         """
         return self._cleanup.forget_topics(live, deleted)
 

@@ -13,7 +13,7 @@ from typing import NamedTuple, Protocol, runtime_checkable
 
 from pegel.protocol.errors import ErrorCode
 
-# Why the log refuses a write that does not fit into one batch, even compressed.
+# The errors with which the log refuses a write that is too large for one batch, even compressed.
 TOO_LARGE = (ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
 # Larger writes are refused even if they would fit when compressed: a coordinator that loads the log
 # decompresses a batch as a whole, and fails if it has more than 100 MiB.
@@ -79,7 +79,7 @@ class Effects:
 
 
 class StateMachine(Protocol):
-    """Everything that one partition of an internal topic coordinates. Pure.
+    """The coordinator's state and logic for one partition of an internal topic. It does no I/O.
 
     Anything that was promised (assignments, committed offsets) changes only in ``replay``, unless
     the state machine is ``AheadOfLog``. Temporary state (who is waiting, and until when) may change

@@ -1,10 +1,10 @@
 """Reduces a part of a coordinator's log to the newest record of each key, in log order.
 
 The topic is compacted, so only the last record of each key counts, whether or not the log cleaner
-has run. A group that commits every second has thousands of records with the same key, and one that
-commits in transactions has a marker after each of them. A record in a transaction takes effect once
-a marker commits it, but as of its own position in the log. Until then it replaces only records of
-its own producer.
+has run. A group that commits offsets every second writes thousands of records with the same key. If
+it uses transactions, each of these records is also followed by a marker. A record in a transaction
+takes effect once a marker commits it, but as of its own position in the log. Until then it replaces
+only records of its own producer.
 
 The last tombstone of each key is kept as well, because a tombstone also deletes what open
 transactions have written for its key.
@@ -30,8 +30,9 @@ class Stretch:
 
     Attributes:
         count: number of records added.
-        ended: producers whose transactions from before this part have ended, and whether they were
-            committed. They are older than any record here.
+        ended: for each producer, whether its first marker in this part is a commit. That marker
+            ends any transaction that was open before this part, whose earlier records are older
+            than all records here.
     """
 
     __slots__ = ("_open", "_plain", "_tombstones", "count", "ended")

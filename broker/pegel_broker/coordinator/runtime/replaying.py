@@ -51,7 +51,7 @@ async def replay_batches(machine: StateMachine, pieces: Sequence[memoryview]) ->
         elif (marker := marker_of(columns)) is not None:
             stretch.end(marker.producer_id, committed=marker.committed)
         elif header.is_transactional and not header.record_count:
-            # This is a marker whose record compaction has removed, because none of the
+            # This batch held a transaction marker. Compaction has emptied it, because none of the
             # transaction's records were left. Treat it as an abort.
             stretch.end(header.producer_id, committed=False)
     if open_to is not None:

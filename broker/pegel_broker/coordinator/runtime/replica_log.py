@@ -101,7 +101,7 @@ class LocalReplicaLog:
 
 
 class ReplicaLog(LocalReplicaLog):
-    """A ``CoordinatorLog``, valid while this broker has led the partition since ``epoch``."""
+    """A ``CoordinatorLog``, valid until the leadership that began in ``epoch`` ends."""
 
     def __init__(self, replicas: ReplicaManager, replica: LocalReplica) -> None:
         state = replica.core.state

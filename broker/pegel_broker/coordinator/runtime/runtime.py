@@ -50,8 +50,8 @@ from pegel_broker.coordinator.runtime.standby import Standbys
 
 _log = logging.getLogger("pegel.broker")
 
-# Seconds until timers are checked again if this broker may have been replaced as coordinator. In
-# that state it must not expire any member or transaction.
+# A broker that may have been replaced as coordinator must not expire any member or transaction. It
+# postpones its timers, and checks again after this many seconds.
 NO_LEASE_RETRY = 0.1
 # The timers of at most this many state machines run in one iteration of the event loop.
 TIMERS_AT_ONCE = 4
@@ -89,12 +89,12 @@ class CoordinatorLog(Protocol):
 
     @property
     def may_serve(self) -> bool:
-        """Whether nothing suggests that another broker is the coordinator."""
+        """Whether this broker may answer requests: it has no sign of having been replaced."""
         ...
 
     @property
     def may_act(self) -> bool:
-        """Whether there is recent evidence that no other broker is the coordinator."""
+        """Whether timers may run, which takes recent evidence that this broker still leads."""
         ...
 
     @property
@@ -112,7 +112,7 @@ class CoordinatorLog(Protocol):
         ...
 
     async def read(self, offset: int, max_bytes: int) -> tuple[list[memoryview], int]:
-        """Whole batches below the high watermark, and the offset to continue from.
+        """Read whole batches below the high watermark; return them and the next offset.
 
         Raises LogError.
         """
@@ -123,7 +123,7 @@ class CoordinatorLog(Protocol):
         ...
 
     def watch(self, on_high_watermark: Callable[[], None] | None) -> None:
-        """Call this function whenever the high watermark has advanced; None stops that."""
+        """Register a callback for each advance of the high watermark; None removes it."""
         ...
 
     def delete_before(self, offset: int) -> None:

@@ -4,8 +4,9 @@ A standby replays what is committed in the local log, about once a second. It ta
 has no timers. When its broker becomes the leader, only the records since then are left to replay,
 however large the state is.
 
-Only a broker that starts has to replay whole logs. These stay short, because they are rolled early:
-the log cleaner never touches the active segment.
+A whole log is replayed only when a standby starts or starts over, as after a restart of the broker.
+To keep the logs short, their active segments are rolled early, because the log cleaner compacts
+only closed segments.
 """
 
 from __future__ import annotations
@@ -73,7 +74,7 @@ class Standby(Generic[S]):
     Attributes:
         is_preferred: this broker is the preferred leader of the partition.
         is_taken: the coordinator has the state machine now.
-        retry_at: set while the log cannot be replayed: do not try again before this time.
+        retry_at: the earliest time for the next attempt if replaying has failed, or else None.
     """
 
     def __init__(self, log: LocalLog, clock: Clock, make: Callable[[], S]) -> None:

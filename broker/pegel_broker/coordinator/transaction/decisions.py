@@ -64,8 +64,8 @@ def old_end_decision(
 ) -> ErrorCode | None:
     """Decide an EndTxn request before transaction version 2.
 
-    Returns None if the transaction has to be ended now, NONE if it has already ended with this
-    outcome, or else an error.
+    Returns None if the transaction has to be ended now. Returns ``ErrorCode.NONE`` if it has
+    already ended with the requested outcome. Any other result is the error for the producer.
     """
     if error := check_producer(known, producer):
         return error

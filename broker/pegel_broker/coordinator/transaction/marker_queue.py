@@ -37,7 +37,7 @@ _DONE = {
 
 
 class EndedTransaction(NamedTuple):
-    """The decided outcome of a transaction, and the coordinator that decided it or took over."""
+    """A transaction whose outcome is decided, and the coordinator that sends its markers."""
 
     transactional_id: str
     known: TransactionMetadata

@@ -42,8 +42,8 @@ class TransactionMetadata(NamedTuple):
         previous_id: the producer id before the last change.
         next_id: the producer id to be used once the markers are written.
         version: the ``transaction.version`` of the producer that made the last change.
-        last_epoch: the previous epoch, with which its producer may repeat a request; not in the
-            log.
+        last_epoch: the previous producer epoch, which is still accepted in a retried request. It is
+            not stored in the log.
     """
 
     producer_id: int

@@ -19,7 +19,7 @@ class TransactionOptions:
 
     @classmethod
     def from_numbers(cls, number: Callable[[str], int]) -> TransactionOptions:
-        """From the values of the broker configs with the same names."""
+        """Build the options from broker configs; ``number(name)`` returns a config's value."""
         return cls(
             max_timeout_ms=number("transaction.max.timeout.ms"),
             id_expiration_ms=number("transactional.id.expiration.ms"),

@@ -174,8 +174,9 @@ class MarkerSender:
 class MarkersOfPartition(NamedTuple):
     """Sends markers for the transactions in one partition of ``__transaction_state``.
 
-    The partition cannot be computed from the transactional id: an earlier release allowed adding
-    partitions to the topic, and transactions that were open at that time have to end too.
+    The partition is stored here because the transactional id may hash to another one. An earlier
+    release allowed adding partitions to the topic, and transactions that were open at that time
+    still have to be ended in their old partition.
     """
 
     sender: MarkerSender

@@ -15,10 +15,11 @@ from pegel_broker.coordinator.group.assignors.spec import Numbered, Subscriber
 
 # By topic and partition, the racks that have a replica.
 Racks = Mapping[int, Sequence[Sequence[str]]]
-# Each round takes linear time, and usually the third one finds nothing more to trade.
+# The most rounds of swapping partitions. Each round takes linear time, and usually the third one
+# finds nothing more to swap.
 MAX_ROUNDS = 16
-# The most offers that are examined for one trade. If members subscribe to different topics, an
-# offer may not fit, because one side does not subscribe to the topic that it would get.
+# The most candidate partitions that are examined for one swap. A candidate is unsuitable if either
+# member would get a partition of a topic that it does not subscribe to.
 _MOST_LOOKS = 16
 
 _Place: TypeAlias = tuple[int, int]

@@ -1,8 +1,8 @@
-"""The assignor ``range``: members get the same partition numbers of each topic, for joins.
+"""The assignor ``range``: a member gets the same partition numbers in each of its topics.
 
-This holds for topics with the same subscribers and the same number of partitions, which are divided
-as if they were one. A new group gets consecutive partitions; later, members keep what they have as
-long as balance allows.
+That lets consumers join the records of several topics. The numbers match only for topics with the
+same subscribers and the same number of partitions, which are divided as if they were one. A new
+group gets consecutive partitions; later, members keep what they have as long as balance allows.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ def assign_range(members: Sequence[Subscriber], counts: Mapping[int, int]) -> di
 def trade_numbers_for_racks(
     members: Sequence[Subscriber], target: Mapping[str, Numbered], racks: Racks
 ) -> dict[str, Numbered]:
-    """Like ``trade_for_racks``, for a target of ``assign_range``.
+    """Make a target of ``assign_range`` rack-aware, as ``trade_for_racks`` does for ``uniform``.
 
     Topics that are divided in the same way must stay aligned, so members trade a partition number
     for all of these topics at once. The trades are kept only if more partitions end up in their
@@ -133,7 +133,11 @@ def _divide(
 
 
 def _nearest_racks(near: Counter[str], read_in: set[str | None]) -> list[str]:
-    """Return the racks with replicas of the most topics, preferring racks that have a reader."""
+    """Return the racks that have a replica of this partition number in the most topics.
+
+    ``near`` counts those topics by rack. If any of its racks has a consumer (``read_in``), only
+    such racks are considered.
+    """
     where = {rack: count for rack, count in near.items() if rack in read_in} or near
     most = max(where.values(), default=0)
     return sorted(rack for rack, count in where.items() if count == most)

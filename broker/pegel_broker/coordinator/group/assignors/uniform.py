@@ -1,8 +1,8 @@
 """The assignor ``uniform``: members get equally many partitions, and keep those that they have.
 
 If all members subscribe to the same topics, the result is balanced, and no partition moves without
-need. Otherwise, partitions go to the subscribers with the fewest, and are moved as long as that
-narrows the gap between the partition counts of a topic's subscribers.
+need. Otherwise, each unassigned partition goes to the subscriber with the fewest partitions.
+Partitions are then moved between a topic's subscribers for as long as that improves the balance.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ def _size(held: _Held) -> int:
 
 
 def _share_equally(held: Mapping[str, _Held], free: Mapping[int, list[int]]) -> None:
-    """Each member gets the same number of partitions; some get one more."""
+    """Divide the partitions so that the members' counts differ by at most one."""
     left = [(topic, p) for topic, partitions in free.items() for p in partitions]
     sizes = {member_id: _size(own) for member_id, own in held.items()}
     least, extra = divmod(len(left) + sum(sizes.values()), len(held))

@@ -71,8 +71,9 @@ class ClassicGroup:
         self._joining = 0
         # Whether the group was empty when the rebalance began. If so, it waits for more members.
         self._initial = False
-        # The initial rebalance delay in seconds, as configured when this wait began, and the time
-        # by which the wait can still be extended.
+        # ``_initial_delay`` is the initial rebalance delay, as configured when the rebalance began.
+        # ``_initial_left`` is how much longer the group may wait if new members keep arriving. Both
+        # are in seconds.
         self._initial_delay = 0.0
         self._initial_left = 0.0
         self._rebalance_began = 0.0
@@ -180,7 +181,10 @@ class ClassicGroup:
     def wait_join(
         self, now: Moment, member: Member, waiting: PendingRequest, effects: Effects
     ) -> None:
-        """Let the member wait for the rebalance, and fail its earlier request."""
+        """Hold this JoinGroup request until the join phase ends.
+
+        If an earlier request of the member is still waiting, that request fails.
+        """
         self.answer_join(member, effects, ErrorCode.REBALANCE_IN_PROGRESS)
         self.answer_sync(member, effects, ErrorCode.REBALANCE_IN_PROGRESS)
         member.joining = waiting
@@ -375,7 +379,7 @@ class ClassicGroup:
         effects.write([record], GroupAssignment(self.group_id, self.generation))
 
     def assign(self, effects: Effects, assignments: dict[str, bytes]) -> None:
-        """Write the leader's assignment, unless this generation's is already being written."""
+        """Write the leader's assignment, unless that write has already begun in this generation."""
         if self._assigning != self.generation:
             self._assigning = self.generation
             self._write(effects, assignments)

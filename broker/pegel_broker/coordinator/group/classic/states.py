@@ -1,4 +1,4 @@
-"""The states of a classic group, and the contexts of its writes."""
+"""The states of a classic group, and the context objects attached to its log writes."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
-"""Members with the classic protocol in a consumer group of KIP-848, while it is migrated.
+"""Serves members that still use the classic protocol while their group migrates to KIP-848.
 
-To them, the group looks like a classic one without a leader: JoinGroup returns the member's epoch
-as the generation, and SyncGroup returns its partitions. A rebalance involves only the members whose
-partitions change.
+To these members, the group looks like a classic one without a leader: JoinGroup returns the
+member's epoch as the generation, and SyncGroup returns its partitions. A rebalance involves only
+the members whose partitions change.
 """
 
 from __future__ import annotations
@@ -233,8 +233,9 @@ def sync(
 def heartbeat(work: GroupOperation, group: ConsumerGroup, request: HeartbeatRequest) -> ErrorCode:
     """Handle a heartbeat; return REBALANCE_IN_PROGRESS if the member has to join again.
 
-    A member joins again to give up partitions or to get some. A new target is computed here too,
-    because the group may have no other member whose request would trigger that.
+    A member joins again to give up partitions or to get some. This function also computes a new
+    target assignment if one is due, because the group may have no other member whose request would
+    do so.
     """
     member, classic = _classic_member(
         group, request.member_id, request.group_instance_id, request.generation_id

@@ -21,7 +21,10 @@ from pegel_broker.coordinator.group.offsets import OffsetTable
 
 
 class ResolvedRegex(NamedTuple):
-    """The topics that a regular expression matched, at which metadata version and wall time."""
+    """The topics that matched a regular expression.
+
+    ``version`` and ``time_ms`` are the metadata version and the wall-clock time of the match.
+    """
 
     topics: frozenset[str]
     version: int

@@ -118,7 +118,8 @@ class ConsumerGroups:
     def timing(self, group: ConsumerGroup) -> dict[str, tuple[int, int]]:
         """Return each member's session timeout and heartbeat interval in ms, by member id.
 
-        Members with the classic protocol choose both, and the interval is not known (0).
+        A member with the classic protocol chooses both values itself. It does not report its
+        heartbeat interval, so 0 is returned for that.
         """
         options = self._options(group.group_id)
         own = options.session_timeout_ms, options.heartbeat_interval_ms

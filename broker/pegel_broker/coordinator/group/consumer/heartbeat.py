@@ -265,7 +265,7 @@ def leaving_member(group: ConsumerGroup, request: ConsumerGroupHeartbeatRequest)
 
 
 def leave_temporarily(work: GroupOperation, group: ConsumerGroup, member: ConsumerMember) -> None:
-    """Keep the place of a static member that will be back before its session times out."""
+    """Mark a static member as away. It keeps its partitions until its session times out."""
     kept = {t: dict.fromkeys(partitions, 0) for t, partitions in member.assigned.items()}
     away = replace(member, epoch=AWAY, state=MemberState.STABLE, assigned=kept, revoking=NOTHING)
     work.timers.cancel(TimerKey(TimerKind.REVOCATION, group.group_id, member.member_id))

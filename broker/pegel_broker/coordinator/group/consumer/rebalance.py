@@ -1,4 +1,4 @@
-"""The steps of a rebalance, which requests with both protocols share.
+"""The steps of a rebalance in a consumer group, for members of either protocol.
 
 A changed subscription starts a new group epoch. The coordinator computes a target assignment for
 that epoch, and each member then moves towards its part of the target. Each function writes records,

@@ -1,4 +1,4 @@
-"""Moves a member towards its part of the target, one step for each heartbeat.
+"""Moves a member towards its target assignment, one step for each heartbeat.
 
 The member gives up partitions first, and confirms that with its next heartbeat. Only then does it
 enter the target's epoch, and get those new partitions that nobody else may be reading. So every
@@ -65,7 +65,8 @@ def reconcile(
     ``resubscribed`` is true if the member's subscription has just changed.
 
     Raises:
-        GroupRequestError: its state was written by a newer release, and it has to start again.
+        GroupRequestError: a newer release has written a member state that this release does not
+            know, so the member has to rejoin.
     """
     match member.state:
         case MemberState.STABLE if member.epoch == aim.epoch:

@@ -98,7 +98,10 @@ class CurrentAssignmentValue(Struct):
 
 
 class RegularExpressionValue(Struct):
-    """The topics that matched, at which version of the metadata and at what time (ms)."""
+    """The topics that matched a regular expression.
+
+    ``version`` and ``timestamp`` (ms) are the metadata version and the time of the match.
+    """
 
     topics: list[str] = array("string", "0+")
     version: int = int64("0+")

@@ -62,7 +62,11 @@ class Changes:
 
 
 def deletion(group: ModernGroup[Any], first: Iterable[Record]) -> Changes:
-    """Return tombstones for all of the group's records, preceded by the records ``first``."""
+    """Delete the group in memory, and return the changes to write.
+
+    The changes are the records in ``first``, followed by a tombstone for each of the group's
+    records.
+    """
     changes = Changes()
     for record in first:
         changes.add(record)

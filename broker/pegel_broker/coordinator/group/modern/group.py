@@ -1,7 +1,7 @@
 """The state of a group whose coordinator assigns the partitions: members, epochs and the target.
 
-Each change of subscriptions or topics starts a new *group epoch*. For it, the coordinator computes
-a *target assignment*, and then each member moves towards its part at its own pace.
+Each change of subscriptions or topics starts a new *group epoch*. For each epoch, the coordinator
+computes a *target assignment*, and then each member moves towards its part at its own pace.
 
 Records take effect when the coordinator writes them, before they are committed, so that it can
 decide the next request at once (``changes.py``). Responses wait until they are committed.
@@ -90,8 +90,8 @@ class ModernGroup(ABC, Generic[M]):
             and when.
         target: the partitions of each member id. In a consumer group, no two members share one.
         subscribed: how many members subscribe to each topic by its name.
-        empty_since_ms: when this coordinator first found the group empty; -1 if it has members.
-            This is not in the log, so a new coordinator starts again.
+        empty_since_ms: when this coordinator first found the group empty; -1 if it has members. The
+            time is not stored in the log, so a new coordinator measures it anew.
         checked_at: the ``TopicIndex.index`` at which ``metadata_hash`` was last checked, or -1.
     """
 

@@ -29,8 +29,8 @@ class TopicIndex:
     """The cluster's topics as all groups of a broker see them; ``follow`` keeps them up to date.
 
     Attributes:
-        index: the index of the current metadata. Anything derived at an earlier index may be
-            outdated.
+        index: the position of the current metadata in the metadata log. Anything derived at an
+            earlier index may be outdated.
         created_at: the index of the last metadata with a new topic.
     """
 
@@ -105,7 +105,7 @@ class TopicIndex:
         return _hash(list(map(self._topic_hash, found))) if found else 0
 
     def racks_of(self, topic: TopicState) -> list[list[str]]:
-        """By partition, the racks that have a replica."""
+        """Return, for each partition of the topic, the racks that have a replica."""
         self._topic_hash(topic)
         return self._hashes[topic.name].racks
 
