@@ -70,10 +70,13 @@ T = TypeVar("T")
 class ReplicaManager:
     """Entry point for handlers and the node. Call everything on the event loop.
 
-    ``alter_partition`` sends to the active controller. ``broker_epoch`` returns the epoch of the
-    current registration. ``on_offline()`` is called each time the log of a replica fails.
-    ``new_append_check`` creates an add-on's rule for the batches of clients. ``ask_broker`` sends
-    to another broker. ``on_slow_broker()`` is called when a broker is found to be slow.
+    Args:
+        alter_partition: sends an AlterPartition request to the active controller.
+        broker_epoch: returns the epoch of this broker's current registration.
+        on_offline: called each time the log of a replica fails.
+        new_append_check: creates the check that an add-on applies to clients' batches.
+        ask_broker: sends a request to another broker.
+        on_slow_broker: called when a broker is found to be slow.
     """
 
     def __init__(
@@ -125,7 +128,7 @@ class ReplicaManager:
             lag_time_max=options.lag_time_max,
             links=links,
             pace=self._pace,
-            heard_at=lambda: self.follower_fetches.heard_at(),  # noqa: PLW0108 (it is made below)
+            heard_at=lambda: self.follower_fetches.heard_at(),  # noqa: PLW0108 (created below)
         )
         # These components serve the partitions that this broker leads.
         self._without_lease = WithoutLease(
@@ -178,7 +181,7 @@ class ReplicaManager:
         self.offline = partitions.offline  # replicas whose log failed, and why
         self.topic_stats = partitions.topic_stats
 
-    # -- what there is
+    # -- replicas and their state
 
     @property
     def image(self) -> MetadataImage:
@@ -232,10 +235,11 @@ class ReplicaManager:
     def hand_over(
         self, asked: Iterable[tuple[UUID, int, int]]
     ) -> tuple[tuple[UUID, int, int], ...]:
-        """Accept no more writes for these partitions (topic id, partition, leader epoch).
+        """Stop accepting writes for the ``asked`` partitions, to hand over their leadership.
 
-        Returns every partition that this broker has given up and that has no new leader yet. The
-        caller reports these to the controller repeatedly until the epoch has ended.
+        Each partition is given as (topic id, partition, leader epoch). Returns every partition that
+        this broker has given up and that has no new leader yet. The caller keeps reporting each one
+        to the controller until its leader epoch has ended.
         """
         for topic_id, number, epoch in asked:
             replica = self._partitions.get_by_id(topic_id, number)
@@ -246,9 +250,10 @@ class ReplicaManager:
     async def acknowledge(self, given_up: Iterable[tuple[UUID, int, int]], timeout: float) -> None:
         """Wait up to ``timeout`` seconds until the ISR has everything written to these partitions.
 
-        Otherwise, records that only this broker has would be lost when the leader changes. Also, a
-        producer with acks=all could learn of the new leader before it gets its response. It would
-        consider its writes rejected, and librdkafka may resend them under a new producer epoch.
+        Without this wait, records that only this broker has would be lost when the leader changes.
+        Also, a producer with acks=all could learn of the new leader before it gets its response.
+        The producer would then consider its writes rejected, and librdkafka may resend them under a
+        new producer epoch.
         """
         found = [self._partitions.get_by_id(topic_id, number) for topic_id, number, _ in given_up]
         await self._catch_up([(h, h.log.log_end_offset) for h in found if h is not None], timeout)
@@ -269,7 +274,7 @@ class ReplicaManager:
         await followed_up_to(asked, self.clock.monotonic() + timeout)
 
     def holds_lease(self, now: float) -> bool:
-        """Whether the lease is valid, so that no other broker can have replaced a leader here."""
+        """Whether the lease is valid, which proves that no partition led here has a new leader."""
         return self._lease.holds(now)
 
     def accepts_writes(self, replica: LocalReplica) -> bool:
@@ -295,7 +300,7 @@ class ReplicaManager:
         return has_lease or self._without_lease.is_confirmed(replica, now)
 
     def confirmation(self) -> asyncio.Future[bool] | None:
-        """Ask other brokers to confirm that this one had not been replaced as leader by now.
+        """Ask other brokers to confirm that this broker was still leader at the time of the call.
 
         Returns a future with the outcome, or None if the lease is valid or this broker already
         knows that it may not continue to lead.
@@ -309,7 +314,7 @@ class ReplicaManager:
         return self._fetchers.unanswered(now)
 
     def lease_lapsed_for(self, now: float) -> float:
-        """Seconds since the lease expired; 0 if it is valid, or this broker has given it up."""
+        """Seconds since the lease expired; 0 if the lease is still valid or was given up."""
         return self._lease.lapsed_for(now)
 
     # -- slow brokers
@@ -359,7 +364,10 @@ class ReplicaManager:
             self._fetchers.close_idle()
 
     def apply_extension(self, image: MetadataImage) -> None:
-        """Apply metadata in which only an add-on's state has changed, for ``append_check``."""
+        """Apply metadata in which only an add-on's state has changed.
+
+        ``append_check`` needs the new state.
+        """
         self._metadata.image = image
 
     # -- requests
@@ -378,7 +386,7 @@ class ReplicaManager:
         return self._producing.produce(topic, partition, records, acks, timeout_ms, peer)
 
     def is_checking(self, replica: LocalReplica) -> bool:
-        """Whether a thread checks a batch for this partition, which will be appended later."""
+        """Whether a batch for this partition is being checked in a thread before its append."""
         return replica in self.compression_queue.lines
 
     def end_transaction(
@@ -398,18 +406,22 @@ class ReplicaManager:
     async def restore(
         self, topic: str, partition: int, records: memoryview, timeout_ms: int
     ) -> PartitionProduceResult | DelayedProduce:
-        """Append batches from a backup, which keep their offsets; completes once committed."""
+        """Append batches from a backup at their original offsets.
+
+        The returned operation completes once the batches are committed.
+        """
         self.clients.on_records()
         return await self._producing.restore(topic, partition, records, timeout_ms)
 
     def append_for_all(self, replica: LocalReplica, records: memoryview) -> tuple[ErrorCode, int]:
-        """Append a coordinator's batch. Returns the offset after it, or an error."""
+        """Append a coordinator's batch. Returns an error code and the offset after the batch."""
         return self._appender.append_for_all(replica, records)
 
     def on_follower_request(self, follower: int, max_bytes: int) -> bool:
-        """Note whether a follower's disk has room, as each fetch reports (``NO_ROOM_BYTES``).
+        """Note whether a follower's disk has room, and return whether the follower is known.
 
-        Returns whether the follower is a broker of the cluster.
+        A follower reports a full disk by fetching with ``max_bytes`` set to ``NO_ROOM_BYTES``. A
+        follower is known if it is a broker of the cluster.
         """
         is_known = self.follower_fetches.knows(follower)
         if is_known:
@@ -459,7 +471,7 @@ class ReplicaManager:
         """Delete records below ``offset`` (-1: the high watermark) on every live replica."""
         return self._record_deletion.delete_records(topic, partition, offset, timeout_ms)
 
-    # -- what was answered
+    # -- statistics of responses
 
     def count_sent(self, item: FetchItem, size: int) -> None:
         """Count record bytes sent to a consumer."""

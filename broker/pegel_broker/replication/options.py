@@ -12,14 +12,15 @@ class ReplicationOptions:
 
     Times are in seconds unless the name says otherwise. Two defaults differ from Kafka's.
 
-    Fetches wait longer, because returning earlier without data only costs wake-ups. And followers
-    fetch four times as much from each partition: with 1 MB, the extra round trips raise the
-    brokers' total load by a fifth, and with acks=1 followers fall so far behind that the leader no
-    longer has their records in memory.
+    First, fetches wait longer, because returning earlier without data only costs wake-ups.
+
+    Second, followers fetch four times as much from each partition. With Kafka's 1 MB, the extra
+    round trips raise the brokers' total load by a fifth. With acks=1, followers also fall so far
+    behind that the records they fetch are no longer in the leader's memory.
     """
 
     lag_time_max: float = 30.0
-    # A follower that has been silent for this long can be removed from the ISR before
+    # A follower that has been silent for this long can be removed from the ISR without waiting for
     # ``lag_time_max``.
     silence_max: float = 2.5
     fetch_wait_max_ms: int = 2000

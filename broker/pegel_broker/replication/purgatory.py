@@ -12,7 +12,8 @@ from typing import Any, TypeVar
 
 from pegel.runtime.ticks import EARLY_MAX
 
-# Sweep finished entries out of the heap once there are this many and they outnumber the live ones.
+# Finished operations are removed from the heap once there are more than this many, and they
+# outnumber the operations that are still waiting.
 _SWEEP_AT = 1_024
 
 T = TypeVar("T")
@@ -77,12 +78,12 @@ class PromptFuture(asyncio.Future[Any]):
 class Purgatory:
     """Calls ``on_timeout`` of each operation that is not done by its deadline (loop time).
 
-    Event loop timers may fire slightly early, and so may this call: waiting for the exact deadline
-    would cost a second wake-up each time.
+    ``on_timeout`` may be called slightly before the deadline, because event loop timers may fire
+    early. Waiting for the exact deadline would cost a second wake-up each time.
 
     Attributes:
-        loop: the event loop, cached for code that runs on every request: in Python 3.11 asking
-            asyncio for it is a system call.
+        loop: the event loop. It is cached for code that runs on every request, because in Python
+            3.11 ``asyncio.get_running_loop`` makes a system call.
     """
 
     def __init__(self) -> None:
@@ -111,7 +112,8 @@ class Purgatory:
     def finished(self) -> None:
         """Note that an operation is done. Call this whenever one completes before its deadline.
 
-        Its entry is removed at its deadline or in a sweep.
+        The operation stays in the heap until its deadline, or until enough finished operations have
+        piled up to remove them together.
         """
         self._finished += 1
         if self._finished > _SWEEP_AT and self._finished * 2 > len(self._heap):

@@ -61,9 +61,9 @@ def refused(error: LogError, log_start_offset: int) -> PartitionProduceResult:
 class FetchItem(NamedTuple):
     """One partition of a fetch; epochs are -1 if the client does not send them.
 
-    Identified by ``topic`` or, if that is empty, by ``topic_id``. The one that the request omits is
-    not filled in, because a topic can be deleted and recreated under the same name while a fetch
-    session lives.
+    The topic is identified by its name (``topic``) or, if the name is empty, by ``topic_id``. The
+    broker does not fill in the missing field, because a topic can be deleted and recreated under
+    the same name during a fetch session.
     """
 
     topic: str
@@ -87,7 +87,7 @@ class FetchPlan(NamedTuple):
     replica_epoch: int = -1
     read_committed: bool = False
     rack: str = ""
-    # Clients that send a rack can be sent to a follower (Fetch v11, KIP-392).
+    # Clients that report their rack can be redirected to a follower (Fetch v11, KIP-392).
     allow_follower: bool = False
 
 
@@ -95,7 +95,8 @@ class FetchPlan(NamedTuple):
 class PartitionFetchResult:
     """What a fetch gets from one partition.
 
-    ``diverging`` is the largest epoch common to both logs and its end offset here (KIP-595).
+    ``diverging`` is set if the fetcher's log has diverged from this replica's log. It holds the
+    largest epoch common to both logs, and the offset at which that epoch ends here (KIP-595).
 
     ``aborted`` lists the producer id and first offset of each aborted transaction in these records,
     for ``read_committed`` consumers. It comes from ``find_aborted``.

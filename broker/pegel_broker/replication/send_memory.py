@@ -4,24 +4,25 @@ Records in log files stay there until the socket can take them, and are then rea
 time. A response therefore holds in memory only one such piece and the newest batches, which the log
 has in memory anyway. Both are limited per connection and for the whole node.
 
-Beyond the node's limit, every response continues with pieces of the smallest size. So clients that
-do read make progress even if other clients stall. Slow consumers do not hold up in-sync followers,
-which always get the newest batches from memory.
+Once the node's limit is reached, responses continue with pieces of the smallest size, so clients
+that are reading make progress even if other clients stall. Slow consumers do not hold up in-sync
+followers, which always get the newest batches from memory.
 """
 
 from __future__ import annotations
 
-# The most bytes of the newest batches in one response. None are sent from memory while half of the
-# node's limit is in use.
+# The most bytes that one response may take from the batches that the log has in memory. Once half
+# of the node's limit is in use, responses take nothing from those batches.
 MAX_ANSWER_MEMORY_BYTES = 4 << 20
 # Each connection reads this many bytes from a file at a time. With this size, a fetch costs no more
 # CPU than reading and writing everything at once; half the size would cost an eighth more. sendfile
-# would halve the cost, but if the data is not in the page cache it blocks the event loop, and so
-# all other clients.
+# would halve the cost, but it blocks the event loop, and with it all other clients, whenever the
+# data is not in the page cache.
 PIECE_BYTES = 512 << 10
 # The size of a piece while the node's limit is reached.
 LEAST_PIECE_BYTES = 16 << 10
-# The limit for all connections of a node together. Beyond it, each gets the smallest pieces.
+# The limit for all connections of a node together. Once it is reached, every connection reads
+# pieces of ``LEAST_PIECE_BYTES``.
 MAX_NODE_MEMORY_BYTES = 32 << 20
 
 

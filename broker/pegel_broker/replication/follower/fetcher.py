@@ -65,15 +65,15 @@ PARTITION_BACK_OFF = 0.020
 PARTITION_BACK_OFF_MAX = 0.500
 # Seconds to delay a partition if the local disk is full.
 NO_ROOM_BACK_OFF = 1.0
-# Minimum seconds between fetches that return nothing while this follower's disk is full. The
-# follower has to pause by itself, because leaders running release 0.2.0 answer such fetches at
-# once.
+# While this follower's disk is full, fetches that return nothing are at least this many seconds
+# apart. The follower has to pause by itself, because leaders running release 0.2.0 answer such
+# fetches at once.
 NO_ROOM_FETCH_INTERVAL = 0.5
-# Seconds to wait before a request is interrupted, so that partitions which are added together (a
-# new topic, a failover) are sent in one request.
+# When a partition is added, the fetch in flight is interrupted after this many seconds. The delay
+# lets partitions that are added together (a new topic, a failover) go into one request.
 INTERRUPT_DELAY = 0.002
-# The maximum wait of a throttled fetch. Only one throttled fetcher works at a time, so a leader
-# that has no records or hangs must not keep the other fetchers waiting for long.
+# The maximum wait of a throttled fetch. It is short because only one throttled fetcher works at a
+# time: a leader that hangs or has no records would otherwise keep the other fetchers waiting.
 THROTTLED_WAIT_MS = 20
 THROTTLED_REQUEST_TIMEOUT = 2.0
 # The longest sleep, in seconds, before the quota is checked again. A higher quota or a cancelled
@@ -118,9 +118,10 @@ class ThrottledFetchers:
 class ReplicaFetcher:
     """Replicates partitions led by ``leader_id`` until ``close``.
 
-    ``throttled`` is given if this fetcher is for replicas that a reassignment adds or that KIP-73
-    throttles. ``has_room`` returns whether this broker's disk can take more records. While the disk
-    is full, the fetcher reports that by asking for ``NO_ROOM_BYTES``.
+    ``throttled`` is None for a regular fetcher. It is set for a fetcher of throttled replicas:
+    those that a reassignment adds, and those under a replication quota (KIP-73). ``has_room``
+    returns whether this broker's disk can take more records. While the disk is full, the fetcher
+    reports that by asking for ``NO_ROOM_BYTES``.
     """
 
     def __init__(
@@ -184,8 +185,8 @@ class ReplicaFetcher:
         key = (replica.topic_id.int, replica.core.partition)
         following = FetchedPartition(replica, replica.core.state.epoch)
         self._followed.add(key, following)
-        # Records that were appended for another leader or fetcher must not be acknowledged before
-        # they are written.
+        # The log may have unwritten records from an earlier leader or another fetcher. The first
+        # fetch must wait until they are written, because it would acknowledge them.
         self._appended[key] = following
         replica.on_copied = self._changed.set
         self._changed.set()
@@ -434,7 +435,7 @@ class ReplicaFetcher:
             was_incremental = self._followed.session_id != 0
             self._interrupting_answer = None
             self._followed.reset()
-            if not was_incremental:  # even the full fetch has failed, so back off before the next
+            if not was_incremental:  # a full fetch failed too, so back off before retrying
                 await asyncio.sleep(BACK_OFF_MAX)
             return
         self._followed.on_answered(response.session_id)
@@ -481,9 +482,9 @@ class ReplicaFetcher:
     def _interrupt_request(self) -> None:
         """Make the leader respond to the request in flight now, with what it has.
 
-        A session has one request at a time, so the leader answers a waiting request as soon as the
-        next one arrives. The interrupting request names no partitions, so both responses cover the
-        partitions that were already in the session.
+        This is done by sending another request. A session has one request at a time, so the leader
+        answers the waiting request as soon as the next one arrives. The interrupting request names
+        no partitions, so both responses cover the partitions that were already in the session.
         """
         connection, followed = self._connection, self._followed
         if self._answer is None or connection is None or connection.closed:
@@ -502,8 +503,8 @@ class ReplicaFetcher:
         topics, forgotten = followed.next_request()
         # The leader may delay its response only after it has been sent all changed partitions.
         # Until then, requests follow each other without waiting. The response to the first request
-        # of a session must not be delayed either, because interrupting a request takes a session
-        # id.
+        # of a session must not be delayed either: that request cannot be interrupted, because the
+        # session has no id yet.
         self._may_wait = not followed.dirty and not begins
         wait = self._options.fetch_wait_max_ms if self._throttled is None else THROTTLED_WAIT_MS
         wait = wait if self._may_wait else 0
@@ -624,7 +625,8 @@ class ReplicaFetcher:
         if replica.core.on_leader_high_watermark(data.high_watermark, log.log_end_offset):
             replica.on_high_watermark()
         if self._throttled is not None and log.log_end_offset >= data.high_watermark:
-            # The replica joins the ISR with its next fetch, and from then on writes wait for it.
+            # Stop throttling the replica: it joins the ISR with its next fetch, and from then on
+            # writes wait for it.
             self._throttled.on_caught_up(replica)
         if data.log_start_offset > log.log_start_offset:
             start = min(data.log_start_offset, replica.core.high_watermark)
@@ -680,9 +682,9 @@ class ReplicaFetcher:
             self._truncate(key, following, offset, restart=False)
 
     def _truncation_offset(self, replica: LocalReplica, data: PartitionData) -> int:
-        """Return where the logs diverge, as far as one response tells.
+        """Return the offset at which this log diverges from the leader's, judging by one response.
 
-        The next round may truncate further.
+        The next response may show that the logs diverge even earlier.
         """
         epoch, end = data.diverging_epoch.epoch, data.diverging_epoch.end_offset
         own_epoch, own_end = replica.log.end_offset_for_epoch(epoch)

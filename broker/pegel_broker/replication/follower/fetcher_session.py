@@ -36,7 +36,7 @@ class FetchedPartition:
         asked: the values last sent: fetch offset, leader epoch, epoch of the last batch, log start
             offset, maximum bytes.
         lacks_room: the replica's disk is full. The partition is still fetched, without records,
-            because a new log start offset may be what frees the disk.
+            because a higher log start offset from the leader may free disk space.
     """
 
     replica: LocalReplica
@@ -121,8 +121,8 @@ class FetcherSession:
         """Stop fetching a partition for now, or discard what the leader sent for it.
 
         The next request removes the partition from the session. When fetching resumes, the
-        partition is included in the request even if its offset is the same; otherwise the leader
-        would assume that this follower has the records.
+        partition is sent again even if its fetch offset is unchanged. Otherwise the leader would
+        assume that this follower has the discarded records.
         """
         following = self.partitions.get(key)
         if following is not None and following.asked is not None:

@@ -1,8 +1,8 @@
 """All replica fetchers of a broker: one for each leader, and a second one for throttled replicas.
 
-A replica that a reassignment adds has to copy everything. It uses a connection of its own, so that
-in-sync replicas do not wait behind the bulk of its data, and is throttled (``throttle.py``). Once
-it has caught up it moves to the regular fetcher.
+A replica that a reassignment adds has to copy everything. It is throttled (``throttle.py``) and
+uses a separate connection, so that its large responses do not delay in-sync replicas. Once it has
+caught up it moves to the regular fetcher.
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ class ReplicaFetchers:
         }
 
     def follow(self, replica: LocalReplica) -> None:
-        """Replicate from the current leader, throttled or not as the replica requires now."""
+        """Assign the replica to its current leader's fetcher, the throttled one if necessary."""
         assert isinstance(replica.core.state, Follower)
         self.forget(replica)
         key = (replica.core.state.leader_id, replica.throttled)

@@ -52,7 +52,7 @@ class Appender:
         self._stats = stats
 
     def check_for(self, config: LogConfig) -> AppendCheck[Any] | None:
-        """Return the add-on's rule for client batches, if it covers a topic with this config."""
+        """Return the add-on's check of client batches, if it covers a topic with this config."""
         check = self._check
         return check if check is not None and check.covers(config) else None
 
@@ -64,7 +64,8 @@ class Appender:
         """Return the acks to use for a write with acks=1: acks=all if this broker has no lease.
 
         With acks=all, a leader that has been replaced cannot acknowledge anything. It would have to
-        wait for all in-sync replicas, but one of them is the new leader and has stopped fetching.
+        wait for all in-sync replicas, but one of them is the new leader and no longer fetches from
+        it.
         """
         return ACKS_LEADER if self._lease.holds(now) else ACKS_ALL
 
@@ -194,8 +195,8 @@ class Appender:
     def _may_append_without_lease(self, replica: LocalReplica) -> bool:
         """Whether this replica may append although the broker has no lease.
 
-        A topic whose batches an add-on checks always needs a lease, because the check depends on
-        current metadata.
+        If an add-on checks the topic's batches, a lease is always required, because that check
+        depends on current metadata.
         """
         has_rule = self.check_for(replica.log.config) is not None
         return not has_rule and self._without_lease.may_go_on(replica)

@@ -11,8 +11,8 @@ import asyncio
 # Seconds that one turn of the event loop may spend on checks. The limit is far above what ordinary
 # requests need, so that their batches stay off the worker thread, where a check costs more.
 TURN_SECONDS = 0.02
-# The budget is reset in the next turn of the event loop, but only if checks have taken at least
-# this many seconds. A small request therefore does not have to schedule a callback.
+# Once checks have taken this many seconds, a callback is scheduled to reset the budget in the next
+# turn of the event loop. Below this threshold, small requests are spared the cost of the callback.
 _NOTICEABLE_SECONDS = 0.002
 
 

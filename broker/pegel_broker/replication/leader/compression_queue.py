@@ -1,9 +1,9 @@
 """A queue for batches that are too expensive for the event loop to check.
 
 Decompressing a large batch, reading its records, or recompressing it for ``compression.type`` takes
-milliseconds. A worker thread does it, one batch at a time. Other batches for the same partition
-wait behind it: idempotent producers depend on the order of their batches. Connections take turns
-at the thread, however many partitions they write to.
+milliseconds. A worker thread does this work, one batch at a time. Later batches for the same
+partition wait until the check is done, because idempotent producers depend on the order of their
+batches. Connections take turns at the thread, however many partitions they write to.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ class _Waiting(NamedTuple):
     ``checked`` is the data to append, or None if the worker thread has yet to check the batch.
 
     ``sender`` identifies the connection. If the connection is unknown, as for a transactional
-    batch, it is the producer id.
+    batch, ``sender`` is the producer id instead.
     """
 
     records: memoryview

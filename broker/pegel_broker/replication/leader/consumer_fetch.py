@@ -39,9 +39,9 @@ def fetch(
 
     ``respond`` builds the response from the results, which are in the order of the items.
 
-    Acknowledged records may have been held back from followers, so that a consumer cannot see them
-    yet. If ``is_first`` is true, a consumer's fetch waits briefly until those records are
-    replicated, and then reads again with ``is_first`` false.
+    The leader may delay sending records with acks=1 to its followers, so records can be
+    acknowledged but not yet visible to consumers. If ``is_first`` is true, a consumer's fetch waits
+    briefly until those records are replicated, and then reads again with ``is_first`` false.
     """
     reader = (FollowerReader if plan.replica_id >= 0 else ConsumerReader)(source, plan)
     results: Results = []
@@ -143,8 +143,8 @@ class DelayedFetch(FetchWaiter):
             self._kept_bytes -= self._results[item].size
         self._at_once |= wake is WakeUrgency.ANYWAY
         if wake and not self._scheduled and not self.done:
-            # Respond after this turn of the event loop, so that one response covers all of its
-            # changes.
+            # Respond after this turn of the event loop, so that one response covers everything that
+            # changes in the turn.
             self._scheduled = True
             self._purgatory.loop.call_soon(self._respond_if_ready)
 

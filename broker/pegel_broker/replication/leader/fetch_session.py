@@ -127,8 +127,8 @@ class SessionRequest(NamedTuple):
     def items(self) -> Sequence[FetchItem]:
         """Every partition of the session.
 
-        This takes time proportional to their number, so followers with thousands of partitions use
-        ``FollowerFetch`` instead.
+        Building the list takes time for each partition. Followers may have thousands of partitions,
+        so ``FollowerFetch`` serves them without this list.
         """
         if self.session is None or not self.incremental:
             return self.named
@@ -152,8 +152,8 @@ class SessionRequest(NamedTuple):
             if changed or not self.incremental:
                 chosen.append((item, result))
             if known is not None and result.size:
-                # Partitions with data move to the end, so that the next response starts with the
-                # others.
+                # Move a partition that returned data to the end, so that the other partitions come
+                # first in the next response.
                 partitions[key] = partitions.pop(key)
         return chosen
 
@@ -191,7 +191,7 @@ class FetchSessionCache:
         ``by_id`` is true if the request identifies topics by id (KIP-516).
 
         Raises:
-            SessionError: unknown session, or a request with the wrong epoch.
+            SessionError: the session is unknown, or the request does not match it.
         """
         if epoch in {FINAL_EPOCH, INITIAL_EPOCH}:
             if session_id != NO_SESSION:

@@ -6,15 +6,16 @@ that changes. The next request reads only the marked partitions and those that t
 Idle partitions therefore take no time, and do not slow down busy ones.
 
 If a partition changed without being marked, the wake-up would be lost: a producer could keep
-waiting for records that this follower has already acknowledged, or that it is never sent. As a
-safety net, all partitions are read every ``FULL_ROUND_SECONDS``. A change that only this full read
-finds is counted and logged, and every test campaign asserts that this never happens.
+waiting although the follower has acknowledged its records, or the records might never be sent to
+the follower. As a safety net, all partitions are read every ``FULL_ROUND_SECONDS``. A change that
+only this full read finds is counted and logged, and every test campaign asserts that this never
+happens.
 
 An idle follower's fetch waits for the requested time, or a little less, so that the wait ends at a
 moment when the leader wakes up anyway. After a response that was not empty, the high watermark will
 probably advance as the other replicas fetch the same records. A new high watermark does not wake a
-waiting fetch. So that the follower still learns of it soon, the next fetch waits for at most
-``NEWS_WAIT_SECONDS``.
+waiting fetch. The next fetch therefore waits for at most ``NEWS_WAIT_SECONDS``, so that the
+follower still learns of the change soon.
 """
 
 from __future__ import annotations
@@ -47,7 +48,8 @@ from pegel_broker.replication.results import FetchItem, FetchPlan, Found, Partit
 _log = logging.getLogger("pegel.broker")
 
 FULL_ROUND_SECONDS = 20.0
-# Kafka's replica.fetch.wait.max.ms.
+# The longest wait of a fetch that follows a non-empty response. The value is the default of Kafka's
+# replica.fetch.wait.max.ms.
 NEWS_WAIT_SECONDS = 0.5
 # The most sessions that a follower can have: one for each of its fetchers, and one from before it
 # reconnected.
@@ -202,11 +204,11 @@ class FollowerFetch(FetchWaiter):
         # The partitions whose records were sent, and for which the follower has not reported a new
         # fetch offset yet. With thousands of partitions, reporting them all takes several requests.
         self._sent: dict[int, None] = {}
-        # The results without records that were read since the last response.
+        # Results that were read since the last response and contain no records.
         self._results: dict[int, PartitionFetchResult] = {}
         self._wait: _Wait | None = None
-        # The response to the waiting request. It is sent the moment it is complete, so that one
-        # follower can work on it while the leader reads for the next.
+        # The response to the waiting request. It is sent the moment it is complete, so that this
+        # follower can process it while the leader is still reading for the next follower.
         self._response: PromptFuture | None = None
         self.heard_at = float("-inf")  # time of the last response; infinity while a request waits
         # The shortest time so far from a response to the follower's next fetch, in seconds.
@@ -298,7 +300,7 @@ class FollowerFetch(FetchWaiter):
             longest = min(longest, NEWS_WAIT_SECONDS)
         self._wait, self._response = _Wait(last_tick(now, longest), self, plan, respond), response
         self._purgatory.add(self._wait)
-        # Handling this fetch has itself changed a watched partition.
+        # If handling this fetch has itself changed a watched partition, read again soon.
         if self._woken:
             self._wake()
         return response
@@ -366,7 +368,8 @@ class FollowerFetch(FetchWaiter):
         if not goes and reader.size >= plan.min_bytes:
             goes = has_rest or self._woken or not self._hold(reader.size, with_records)
         if not goes:
-            # Records are read again for the response; results without records are kept.
+            # No response is sent yet. Partitions that returned records are marked again, to be read
+            # afresh for the response. Results without records are kept until then.
             self._changed = dict.fromkeys(with_records) | self._changed
             # Any marked partitions beyond ``READ_AT_ONCE`` are read for the same response, in the
             # next turn of the event loop.
@@ -421,7 +424,7 @@ class FollowerFetch(FetchWaiter):
         )
 
     def _may_wait(self, number: int) -> bool:
-        """Whether records may be held back, because nobody waits for this follower.
+        """Whether this partition's records may be sent later, as nobody is waiting for them.
 
         A follower outside the ISR gets its records at once, because it has to catch up before it
         can join.

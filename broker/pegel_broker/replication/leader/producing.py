@@ -118,7 +118,7 @@ class ProduceRequests:
     async def restore(
         self, topic: str, partition: int, records: memoryview, timeout_ms: int
     ) -> PartitionProduceResult | DelayedProduce:
-        """Append batches from a backup, which keep their offsets; waits for all replicas."""
+        """Append batches from a backup at their original offsets, as with acks=all."""
         try:
             await self._compression_queue.check_restored(records)
         except LogError as error:

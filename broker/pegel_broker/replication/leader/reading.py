@@ -25,8 +25,8 @@ from pegel_broker.replication.send_memory import SendMemory
 from pegel_controller.metadata import MetadataImage
 
 _ALL = 2**31
-# While a consumer waits at the log end, the leader sends each record to followers at once. One
-# fetch has this effect for at most this many seconds.
+# While a consumer waits at the log end, the leader sends each record to followers at once. A single
+# fetch counts as waiting for at most this many seconds, whatever wait it asks for.
 LONGEST_LOOK = 60.0
 # Reads from disk in progress, by the index of their result.
 Pending = dict[int, asyncio.Future[ReadResult]]
@@ -68,10 +68,11 @@ class FetchReader:
         self._source = source
         self.plan = plan
         self.size = size
-        self._in_memory = 0  # bytes that were read into the response, not left in their files
+        self._in_memory = 0  # bytes of records that the response holds in memory
         self.urgent = False  # set by an error or a divergence: respond without waiting
-        # The replicas that a consumer has read up to the high watermark, and whose newer, already
-        # acknowledged records were held back from followers until now.
+        # The replicas for which a consumer's fetch should wait briefly. The consumer has reached
+        # the high watermark, but there are newer, acknowledged records that had not been sent to
+        # followers yet.
         self.held: list[LocalReplica] = []
         # The replicas for which this fetch has a lower offset than the follower had acknowledged
         # before.

@@ -8,10 +8,10 @@ batches that other partitions have stored but not yet acknowledged. And if the p
 written anything yet, the log would even accept the second batch as the producer's first. So batches
 that follow a rejected one are rejected with the same error.
 
-The first batch of a new producer may also have gone to a previous leader that hangs. The client
-sends the batch here after that request has timed out. Until then, the batches that follow it are
-rejected too. This rule does not apply if the log has lost or deleted records, because the missing
-batch may have been among them.
+There is a second case. A new producer may have sent its first batch to the previous leader, which
+hangs. The client sends that batch here only after its request has timed out. Until then, this
+broker rejects the producer's later batches. It does not do so if the log has lost or deleted
+records, because the first batch may have been among those.
 """
 
 from __future__ import annotations

@@ -82,7 +82,7 @@ class WithoutLease:
     # -- what a leader may do
 
     def may_go_on(self, replica: LocalReplica) -> bool:
-        """Whether this replica may accept writes that all in-sync replicas will have to confirm."""
+        """Whether this replica may keep accepting writes without a lease, as if with acks=all."""
         state = replica.core.state
         if not isinstance(state, Leader) or state.resigned or self._is_replaced():
             return False
@@ -114,7 +114,7 @@ class WithoutLease:
         )
 
     def confirmation(self) -> asyncio.Future[bool] | None:
-        """Ask other brokers to confirm that this one had not been replaced as leader by now.
+        """Ask other brokers to confirm that this broker was still leader at the time of the call.
 
         Returns a future with the outcome, or None if this broker already knows that it may not
         continue to lead.

@@ -66,8 +66,8 @@ class MetadataApplier:
         self._clock = clock
         self._on_offline = on_offline
         self._closed = False
-        # The numbers of replicas created and changed, for the log message after the last pending
-        # change.
+        # How many replicas were created and changed. The totals are logged once no change is
+        # pending.
         self._made = self._changed = 0
         self._strays: deque[PartitionLog] | None = None  # logs that are still to be deleted
         self._next_slice: asyncio.Handle | None = None
@@ -252,7 +252,7 @@ class MetadataApplier:
     def _find_strays(self) -> None:
         """Delete logs of topics that were deleted while this broker was down.
 
-        This happens once, when all replicas that the broker had at startup are hosted.
+        This runs only once after startup, as soon as all replicas in the metadata have been opened.
         """
         if self._strays is None:
             hosts = self._partitions.get

@@ -34,7 +34,8 @@ class TopicConfigs:
 
         One delta may raise the minimum and then remove replicas from the ISR. Under the new
         minimum, the removed replicas remain eligible leaders, so the high watermark must not pass
-        them. Under the old minimum it would pass them.
+        their log ends. If the smaller ISR were applied first, the old minimum would let the high
+        watermark do so.
 
         This method does not advance the high watermark, because a lower minimum must not be
         combined with the old ISR.

@@ -48,9 +48,10 @@ class ReplicaRoles:
         state = replica.core.state
         self._fetchers.forget(replica)
         if isinstance(before, Leader) and isinstance(state, Leader):
-            # Records appended in the previous epoch stay and are committed in this one. Failing
-            # these requests would be wrong: librdkafka treats NOT_LEADER_OR_FOLLOWER as "not
-            # persisted" and would write the records again under a new producer epoch.
+            # This replica leads again in a new epoch, so the records that it appended stay and will
+            # be committed. Failing the produce requests that wait for them would be wrong:
+            # librdkafka treats NOT_LEADER_OR_FOLLOWER as "not persisted" and would write the
+            # records again under a new producer epoch.
             replica.wake_readers()
         else:
             replica.fail_waiting(ErrorCode.NOT_LEADER_OR_FOLLOWER)

@@ -32,8 +32,8 @@ from pegel_controller.rpc.messages import (
 _log = logging.getLogger("pegel.broker")
 
 RETRY_DELAY = 0.050
-# Seconds to pause after an unexpected error, which neither the controller nor the network has
-# caused.
+# Seconds to pause after an unexpected error, meaning one that does not come from the controller or
+# the network.
 FAILURE_DELAY = 1.0
 # Partitions checked in one turn of the event loop, and sent in one request.
 CONSIDERED_AT_ONCE = 500
@@ -81,7 +81,7 @@ class AlterPartitionManager:
         self._partitions = partitions
         self._alter = alter
         self._lag_time_max = lag_time_max
-        self._gone: set[int] = set()  # ineligible brokers: none of their replicas may be in an ISR
+        self._gone: set[int] = set()  # brokers that are fenced or shutting down
         self._considered: dict[LocalReplica, None] = {}
         self._wake = asyncio.Event()
         # The partitions with a follower that is behind. Only these are checked for lag.
@@ -257,8 +257,8 @@ class AlterPartitionManager:
                     await asyncio.sleep(FAILURE_DELAY)
                 if response is not None and not response.error:
                     break
-                # The change may have been made or not. Repeating it is safe, because it is a
-                # compare-and-set.
+                # It is unknown whether the controller has made the change. Repeating the request is
+                # safe, because it takes effect only if the partition epoch is unchanged.
                 await asyncio.sleep(RETRY_DELAY)
                 items = [(h, item) for h, item in items if _still_proposed(h, item)]
             if items:

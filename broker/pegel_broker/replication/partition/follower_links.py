@@ -2,7 +2,8 @@
 
 A broker may reach the controller but not the leader that it follows. Such a broker is not fenced,
 and acks=all would wait for it until ``replica.lag.time.max.ms``. So a silent follower is removed
-sooner than one that lags. Silence does not count if this process itself was paused.
+sooner than one that lags. Time in which the leader's own process was paused does not count as
+silence.
 
 A follower that reports a full disk is removed without any grace period. So is a slow follower,
 meaning one that has delayed writes again and again (``HoldUps``).
@@ -15,11 +16,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-# The first time, a removed follower rejoins as soon as it has caught up. After another failure it
-# has to wait this long first, and twice as long after each further one, up to
-# ``replica.lag.time.max.ms``.
+# After its first removal for silence, a follower rejoins the ISR as soon as it has caught up. After
+# the second, it has to wait this many seconds first. The wait doubles with each further removal, up
+# to ``replica.lag.time.max.ms``.
 REJOIN_PAUSE_MIN = 2.0
-# After this long without a failure, earlier ones no longer count.
+# If a follower is not removed again for this many seconds, its earlier removals are forgotten.
 FORGIVEN_AFTER = 600.0
 # The ``max_bytes`` with which a follower signals that its disk is full. Leaders that do not know
 # this convention treat the fetch like any other.

@@ -1,8 +1,9 @@
 """Decides which broker is slow, from the times at which replicas held up writes.
 
 A *hold-up* is a wait for one replica that lasted longer than ``replica.slow.threshold.ms``. A
-broker is slow if it causes hold-ups again and again, for a large share of the time, and the other
-replicas do not. So neither a single pause nor a machine on which everything is slow counts.
+broker is slow if it causes hold-ups again and again, for a large share of the time, while the other
+replicas do not. So a single pause does not make a broker slow, and neither does a delay that
+affects all replicas alike.
 
 This module is pure. Times are in seconds of the leader's monotonic clock.
 """
@@ -27,7 +28,8 @@ SHARE_MIN = 0.25
 # cannot see whether its followers stalled too, so the controller has to confirm the report. The
 # share is larger because the controller has less evidence than a leader has about a follower.
 OWN_SHARE_MIN = 0.5
-# A slow broker's hold-ups last this many times as long as those of a typical other replica.
+# A broker is slow only if its hold-ups add up to at least this many times the median of the other
+# replicas' totals.
 CONTRAST = 4.0
 # Seconds for which a slow broker has to keep up before it stops counting as slow. Each relapse
 # doubles the time, so that the ISR does not flap.
@@ -78,7 +80,7 @@ class HoldUps:
         self._busy += seconds
 
     def on_watched(self, now: float, broker: int) -> None:
-        """Note that producers wait for this broker, so that it can be compared with others."""
+        """Note that producers wait for this broker. Only such brokers are used for comparison."""
         self._records.setdefault(broker, _Record()).watched_at = now
 
     def on_overloaded(self, now: float, seconds: float) -> None:
@@ -145,7 +147,8 @@ class HoldUps:
             for other, record in self._records.items()
             if other != broker and record.watched_at > now - WINDOW
         ]
-        # With only one other replica, nobody can tell which of the two is unusual.
+        # The comparison needs at least two other replicas. With only one, it is impossible to tell
+        # which of the two brokers is the unusual one.
         if len(others) < 2 or self._total(broker) < CONTRAST * median_high(others):
             return ""
         longest = max(hold_up.seconds for hold_up in latest)

@@ -48,7 +48,7 @@ class Lease:
         self.resign()
 
     def holds(self, now: float) -> bool:
-        """Whether the lease is valid, so that no other broker can have replaced a leader here."""
+        """Whether the lease is valid, which proves that no partition led here has a new leader."""
         return now < self._until
 
     @property

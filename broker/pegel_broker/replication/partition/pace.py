@@ -192,7 +192,7 @@ class ReplicaPace:
                 self._samples[broker] = _Sample(replica, leader, end, now)
 
     def _watched(self, replica: LocalReplica, leader: Leader) -> Iterator[int]:
-        """Yield the in-sync replicas, and slow ones outside the ISR, which may have recovered."""
+        """Yield the brokers to measure: the ISR, and slow followers that may have recovered."""
         yield from leader.isr
         for broker in self._links.slow:
             if broker in leader.followers and broker not in leader.isr:

@@ -17,8 +17,8 @@ from pegel_broker.replication.partition.isr import UNKNOWN_END, UNKNOWN_EPOCH, R
 from pegel_controller.metadata.image import PartitionState
 
 _ALL_HEARD = FollowerLinks(float("inf"), 0.0)
-# Seconds for which a leader counts as new. Java clients wait this long for a response, and
-# librdkafka may wait twice as long.
+# Seconds after an election in which clients may still be waiting for the previous leader's
+# response. This is the request timeout of Java clients; librdkafka may wait twice as long.
 NEW_SECONDS = 30.0
 # A slow follower stays in the ISR if fewer replicas than this would remain, whatever
 # min.insync.replicas allows.
@@ -38,7 +38,8 @@ class Leader:
     replicas: tuple[int, ...]
     isr: tuple[int, ...]
     followers: dict[int, ReplicaProgress] = field(default_factory=dict)
-    # The ISR requested from the controller, until its response or the metadata tells the outcome.
+    # The ISR that was requested from the controller. It is reset to None once the response or the
+    # metadata shows the outcome.
     proposed: tuple[int, ...] | None = None
     # The regular number of replicas: a reassignment temporarily adds some (KIP-455).
     replication_factor: int = 0
@@ -245,8 +246,8 @@ class Partition:
     def on_append(self, now: float, end_before: int) -> None:
         """Note that the log has grown. Followers that had everything were caught up until now.
 
-        A follower of an idle partition therefore need not keep naming the partition in its fetches
-        to show that it is caught up.
+        Updating their ``caught_up_at`` here means that a follower need not list an idle partition
+        in every fetch just to show that it is still caught up.
         """
         state = self.state
         if isinstance(state, Leader):
@@ -327,11 +328,14 @@ class Partition:
         reject such an ISR. If removing those replicas is the only change, it is requested only if
         ``without_gone`` is true. The controller removes them anyway, though perhaps later.
 
-        ``links`` adds four rules, each of which applies only if ``min_insync_replicas`` remain in
-        sync. A silent follower leaves earlier than one that lags. A follower whose disk is full
-        leaves as soon as it lacks a record. A follower with an unstable connection joins later. A
-        slow follower leaves when a producer waits for it (``is_awaited``) and stays out, provided
-        that at least one other follower remains.
+        ``links`` adds four rules, each of which applies only if at least ``min_insync_replicas``
+        replicas remain in sync:
+
+        - A silent follower leaves earlier than one that lags.
+        - A follower whose disk is full leaves as soon as it lacks a record.
+        - A follower with an unstable connection joins later.
+        - A slow follower leaves when a producer waits for it (``is_awaited``) and stays out,
+          provided that at least one other follower remains.
 
         Returns None if the ISR is correct or a request is in flight. Also returns None while the
         metadata is older than the controller's last response. This leader may then be missing a new

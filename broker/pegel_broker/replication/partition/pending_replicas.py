@@ -18,9 +18,10 @@ FEW = 32
 # on both the broker and the controller.
 SLICE = 8
 # Changing the role or ISR of an existing replica is this many times cheaper than creating a
-# replica. Thousands of roles change when a broker fails, just when all clients need the event loop.
-# So the broker pauses for ``REST`` seconds after each slice of such changes.
+# replica.
 ROLES_FOR_ONE = 8
+# Seconds to pause after each slice of role or ISR changes. Thousands of roles change when a broker
+# fails, just when all clients need the event loop.
 REST = 0.005
 
 

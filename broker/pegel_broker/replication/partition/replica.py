@@ -34,16 +34,16 @@ from pegel_controller.metadata import PartitionState
 
 _log = logging.getLogger("pegel.broker")
 
-# How long a consumer may read from a follower before it asks the leader again. Clients do so when
-# their metadata is this old (metadata.max.age.ms in Kafka's clients).
+# Seconds for which a consumer may read from a follower before it asks the leader again. Clients go
+# back to the leader when their metadata is this old (metadata.max.age.ms in Kafka's clients).
 READ_ELSEWHERE_TIME = 300.0
 # A consumer that got a response fetches again within this time.
 LOOKS_AGAIN_SECONDS = 0.2
 # Seconds that a consumer's fetch, ListOffsets or DeleteRecords waits for followers to replicate
 # records that were already acknowledged.
 COUNTED_WITHIN = 0.1
-# A partition written to this recently will probably be written to again soon, and its producers
-# notice when a role change is slow.
+# A partition counts as in use for this long after a write. It will probably be written to again
+# soon, so its producers would notice a slow role change.
 IN_USE_MS = 5_000
 
 
@@ -89,12 +89,11 @@ class LocalReplica:
         self.purgatory = purgatory
         self.stats = stats
         self.min_insync_replicas = 1
-        # Whether a reassignment is adding this replica, and whether it is in the ISR, according to
-        # the metadata.
+        # Whether a reassignment is adding this replica, according to the metadata.
         self.adding = False
         # Whether this replica is a throttled follower that has reached the leader's high watermark.
         self.caught_up = False
-        self.in_sync = False
+        self.in_sync = False  # whether this replica is in the ISR, according to the metadata
         self.throttled_as_leader = False
         self.throttled_as_follower = False
         # Produce requests in offset order. Those in ``acks_all`` wait for the high watermark, and
@@ -111,11 +110,12 @@ class LocalReplica:
         self.watchers: dict[FetchWaiter, int] = {}
         # DeleteRecords requests waiting for every live replica.
         self.delayed_delete_records: list[DelayedDeleteRecords] = []
-        # Until this time, consumers may be reading from a follower, so followers are told of each
-        # new high watermark at once. Without such consumers, telling them would only cost an extra
+        # Until this time, consumers may be reading from a follower, so each new high watermark is
+        # sent to followers at once. At other times it is not, because that would cost an extra
         # fetch for each batch.
         self.read_elsewhere_until = float("-inf")
-        # End offset of the records that are acknowledged before followers have them (acks=0 and 1).
+        # The offset after the last batch with acks=0 or 1. Such batches are acknowledged before
+        # followers have them.
         self.alone_until = 0
         # Requests for the log end, waiting for the high watermark.
         self.delayed_list_offsets: list[DelayedListOffsets] = []
@@ -373,11 +373,12 @@ class LocalReplica:
         self.wake_readers()
 
     def ask_again(self, follower: int, but_for: FetchWaiter | None = None) -> None:
-        """Read this follower's other waiting fetches again, because one fetch contradicts them.
+        """Wake the follower's other waiting fetches, because one fetch has moved its offset back.
 
         A fetch from an old connection may arrive after the fetches of the follower's new
         connection, and set the follower's offset back. A follower reports each offset only once, so
-        without this the high watermark would wait for records that the follower already has.
+        the waiting fetches are read again to restore the newer offset. Otherwise the high watermark
+        would wait for records that the follower already has.
         """
         for waiter, item in list(self.watchers.items()):
             if waiter is not but_for and waiter.follower == follower:

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from pegel.runtime import Clock
 
 UNLIMITED = 2**63 - 1
-# A quota allows bursts of this many seconds' worth.
+# A burst may use as many bytes as the quota allows in this many seconds.
 BURST_SECONDS = 1.0
 # Clients count as present for this long after a request that wrote or read records.
 PRESENCE_SECONDS = 1.0
@@ -25,7 +25,7 @@ FLOOR_MIN = 1 / 64
 BUSY_FACTOR = 2.0
 BUSY_ANSWERS = 4
 QUICKEST_WINDOW_SECONDS = 30.0
-# Even if fetches are slow, a reassignment continues after at most this long.
+# The longest pause, in seconds, between two fetches of a reassignment, however slow they are.
 LONGEST_REST = 0.25
 # One fetch asks for about as much as the event loop can append in this many seconds. While clients
 # are present the shorter time applies, because they need the same event loop.
@@ -112,7 +112,7 @@ class ReassignmentPace:
     which adapts to the leader's response times, as in LEDBAT (RFC 6817). If responses take twice as
     long as the fastest recent one, clients are probably waiting too, and the share is halved.
     Otherwise the share grows again. A reassignment that spends most of its time keeping up with new
-    records would hardly ever complete, so it gets a larger share regardless.
+    records would hardly ever complete, so it gets a larger share even if clients have to wait.
 
     ``slice_bytes`` is how much one fetch may ask for: what the event loop can append within a few
     milliseconds, whether a batch has one record or a thousand.
@@ -176,8 +176,9 @@ class ReassignmentPace:
 class ResponseDelays:
     """Compares a leader's response times with its fastest recent one.
 
-    Only responses of about the same size are compared. The fastest is taken from the current time
-    window and the previous one, so a leader that has become slower for good sets the new baseline.
+    Only responses of about the same size are compared. The fastest is taken from only the current
+    time window and the previous one. So if a leader becomes permanently slower, its new response
+    time becomes the baseline.
     """
 
     __slots__ = ("_began_at", "_last", "_slow", "_this")

@@ -47,9 +47,9 @@ class Witnesses:
         self._missed_rounds = {b: self._missed_rounds.get(b, -1) + 1 for b in brokers}
         self.silent = {b for b, missed in self._missed_rounds.items() if missed >= SILENT_ROUNDS}
         self.objecting &= self._missed_rounds.keys()
-        # This broker's confirmation of itself is dated to the previous round. After a pause of the
-        # process, that confirmation is too old for one more round, which leaves time to read the
-        # requests that arrived during the pause.
+        # This broker is in the ISR too, so it records a confirmation of itself, with the time of
+        # the previous round. After a pause of the process, that time is too old to count as recent
+        # until the next round. This leaves time to read the requests that arrived during the pause.
         self._confirmed_at[self._node_id], self._last_round_at = self._last_round_at, now
 
     def on_answer(self, broker: int, question: int, asked_at: float, *, is_live: bool) -> None:
@@ -71,7 +71,7 @@ class Witnesses:
         return bool(self.objecting) or not self.silent.isdisjoint(brokers)
 
     def have_confirmed(self, brokers: Iterable[int], question: int) -> bool:
-        """Whether all of these brokers have confirmed this question or a later one."""
+        """Whether all of these brokers gave a positive answer to query ``question`` or later."""
         return all(self._confirmed.get(broker, -1) >= question for broker in brokers)
 
     def have_confirmed_recently(self, brokers: Iterable[int], now: float) -> bool:
