@@ -11,9 +11,9 @@ from pegel_controller.raft.ready import HardState, Ready
 class Durable:
     """Tracks each ``Ready`` of one node from when it is handed out until it is synced.
 
-    Up to ``index``, the synced log is the same as the log in memory. ``index`` stays below entries
-    that are being replaced, even if the disk already had identical ones. After a crash, the pending
-    truncation might have been written but not the entries that follow it.
+    Up to ``index``, the synced log is the same as the log in memory. While entries are being
+    replaced, ``index`` stays below them, even if the disk already had identical entries. The reason
+    is that a crash could come after the truncation is written but before the new entries are.
     """
 
     def __init__(self, hard: HardState, last_index: int) -> None:

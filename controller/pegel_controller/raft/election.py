@@ -1,7 +1,7 @@
 """Elections: campaigns and votes.
 
-The right to vote belongs to a server together with the id of its data directory (KIP-853). Each
-response has that id, so the candidate can check it against the voter set.
+A voter is identified by its node id together with the id of its data directory (KIP-853). Each vote
+response includes the directory id, so the candidate can check it against the voter set.
 
 A server with an empty log either belongs to a cluster that is still being formed, or has lost its
 disk. The server cannot tell which. Even a majority of empty servers cannot tell, because the one
@@ -111,7 +111,8 @@ class Election:
     def on_vote_request(self, sender: int, request: VoteRequest, now: float) -> None:
         server, role = self._server, self._role
         if request.is_formed and request.last_index:
-            # The cluster exists, so any request to form one is outdated from now on.
+            # The candidate knows of committed entries, so the cluster exists. From now on, this
+            # server must not help to form a new one.
             server.may_form = False
 
         def answer(term: int, *, granted: bool = False) -> VoteResponse:
@@ -128,8 +129,8 @@ class Election:
             )
 
         if not request.transfer and role.hears_leader(now) and request.term > server.term:
-            # A candidate must not raise terms while there is a leader (Ongaro, 2014, section
-            # 4.2.3).
+            # This server still hears from a leader, so it does not adopt the candidate's higher
+            # term (Ongaro, 2014, section 4.2.3).
             if request.pre_vote:
                 server.send_of_term(sender, answer(server.term))
             return
@@ -140,9 +141,10 @@ class Election:
         if request.directory == ANY_DIRECTORY:
             up_to_date &= forms or server.may_vote_for_any()
         elif request.directory != server.directory:
-            # The candidate's voter set has another directory id for this server. The candidate
-            # therefore does not take this vote as proof that its own log is complete, so the logs
-            # need not be compared. It relies only on this server voting once per term.
+            # The candidate's voter set lists a different directory id for this server. So the
+            # candidate knows that this server may have lost entries, and will not take the vote as
+            # proof that the candidate's log is complete. The logs need not be compared: the
+            # candidate relies only on this server voting once per term.
             up_to_date = True
         if request.last_index == 0 and not server.may_form:
             up_to_date = False  # the candidate would form a cluster that exists already
@@ -204,8 +206,8 @@ class Election:
     def _lacks_committed(self, response: VoteResponse) -> bool:
         """Whether this log lacks an entry that a voter knows to be committed.
 
-        Such a server normally cannot win an election. But it could if a voter's directory was
-        restored from an old copy and has lost entries that it had acknowledged.
+        A server with such a log normally cannot win an election. But it could win if a voter's
+        directory was restored from an old copy and has lost entries that it had acknowledged.
         """
         server, index = self._server, response.commit_index
         if not response.directory or not server.memberships.newest.directories:

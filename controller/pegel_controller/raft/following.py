@@ -68,14 +68,15 @@ class Following:
         self._acknowledge(sender, request, matched)
 
     def _lacks_confirmed(self, request: AppendRequest) -> bool:
-        """Whether this log lacks entries that this directory has acknowledged to the leader."""
+        """Whether entries that were acknowledged under this directory id are now missing."""
         confirmed = request.confirmed_index
         return request.previous_index <= confirmed or self._server.log.last_index < confirmed
 
     def _acknowledge(self, leader_id: int, request: AppendRequest, matched: int) -> None:
         """Acknowledge entries once they are synced, but answer a heartbeat at once.
 
-        Otherwise a server whose disk syncs slowly would look dead to its leader.
+        If heartbeats waited for the sync too, a server with a slow disk would look dead to its
+        leader.
         """
         server = self._server
         sequence, held = request.read_sequence, min(matched, server.disk.index)

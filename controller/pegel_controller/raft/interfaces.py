@@ -41,7 +41,7 @@ class RaftStateMachine(Protocol):
     def on_leader_change(self, leader_id: int | None, term: int, is_leader: bool) -> None:
         """Report a new leader.
 
-        ``is_leader`` is true only once an entry of this node's term is applied.
+        ``is_leader`` is true only once this node leads and has applied an entry of its own term.
         """
         ...
 

@@ -1,7 +1,7 @@
 """The log as the Raft core sees it: the entries in memory that follow a snapshot.
 
 Indexes start at 1. Entries up to ``snapshot_index`` are compacted; only the term of the last of
-them is still known. Truncating below the commit index is an error: it would break an invariant.
+them is still known. Committed entries must never be truncated; trying to is an error.
 """
 
 from __future__ import annotations
@@ -70,10 +70,11 @@ class LogView:
             self.last_index = entry.index
 
     def merge(self, entries: Sequence[Entry]) -> tuple[int | None, Sequence[Entry]]:
-        """Add a leader's entries, whose predecessor matches; truncate only at a mismatch.
+        """Add a leader's entries, and truncate this log only where it conflicts with them.
 
-        Truncating unconditionally would let a delayed, shorter message remove entries that this
-        node has acknowledged. Returns the first truncated index, or None, and the entries that were
+        The caller must have checked that the logs match just before ``entries``. Truncating
+        unconditionally would let a delayed, shorter message remove entries that this node has
+        acknowledged. Returns the first truncated index, or None, and the entries that were
         appended.
 
         Raises:
@@ -81,7 +82,7 @@ class LogView:
         """
         for position, entry in enumerate(entries):
             if entry.index <= self.snapshot_index:
-                continue  # this entry is committed and compacted, so it must be equal
+                continue  # already committed and compacted here, so it cannot conflict
             known = self.term_at(entry.index)
             if known == entry.term:
                 continue
@@ -92,7 +93,7 @@ class LogView:
         return None, ()
 
     def truncate_from(self, index: int) -> None:
-        """Drop the entries from ``index`` on. Raises RaftError below the commit index."""
+        """Drop the entries from ``index`` on. Raises RaftError if any of them is committed."""
         if index <= self.commit_index:
             raise RaftError(f"entry {index} is committed (up to {self.commit_index})")
         del self._entries[index - self.first_index :]

@@ -10,7 +10,10 @@ from pegel_controller.raft.voters import Membership
 
 
 class Memberships:
-    """The memberships by log index. ``newest`` is at ``newest_index``, even if uncommitted."""
+    """The memberships by log index.
+
+    ``newest`` is the last membership in the log, committed or not. ``newest_index`` is its index.
+    """
 
     def __init__(self, index: int, first: Membership) -> None:
         self._known: list[tuple[int, Membership]] = [(index, first)]  # in order, never empty
@@ -24,9 +27,9 @@ class Memberships:
     def deciding(self, commit_index: int) -> tuple[Membership, ...]:
         """Return the memberships that each need a quorum for a decision.
 
-        The result always includes ``newest``. It also includes the previous membership while
-        certain changes may be uncommitted: from two voters to three, from three to two, and from
-        two to one (see ``quorum.py``).
+        The result always includes ``newest``. While ``newest`` is not known to be committed, the
+        result also includes the previous membership if the number of voters changed from two to
+        three, from three to two, or from two to one (see ``quorum.py``).
         """
         if self.newest_index > commit_index:
             before = self.at(self.newest_index - 1)

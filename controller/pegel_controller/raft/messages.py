@@ -25,7 +25,8 @@ ENTRIES_MAX = 100_000
 class VoteRequest:
     """A request for a vote.
 
-    ``pre_vote`` asks without increasing anybody's term (Ongaro, 2014, section 9.6).
+    If ``pre_vote`` is true, the candidate only asks whether it would get the vote, and no server
+    increases its term (Ongaro, 2014, section 9.6).
 
     ``transfer`` is set by a candidate whose leader told it to take over. Only then may a voter that
     still hears a leader grant its vote. ``directory`` is the directory id that the candidate's
@@ -83,7 +84,8 @@ class AppendRequest:
 class AppendResponse:
     """A follower's answer.
 
-    ``index`` is the last entry known to match if ``success``, or else the conflict hint.
+    If ``success`` is true, ``index`` is the last entry that is known to match the leader's log.
+    Otherwise ``index`` and ``conflict_term`` tell the leader where to retry (``conflict_hint``).
 
     ``directory`` is the id of the follower's directory.
     """
@@ -154,7 +156,7 @@ _TYPES: tuple[type[Message], ...] = (
     TimeoutNow,
 )
 _NUMBERS = {message_type: number for number, message_type in enumerate(_TYPES)}
-# Annotations are strings here (PEP 563); the table below uses them as keys.
+# The name and annotation of each field. Annotations are strings (PEP 563), such as "int".
 _FIELDS = {t: [(field.name, str(field.type)) for field in fields(t)] for t in _TYPES}
 _VALUES = {t: attrgetter("__class__", *(field.name for field in fields(t))) for t in _TYPES}
 _DEFAULTS = {t: [f.default for f in fields(t) if f.default is not MISSING] for t in _TYPES}

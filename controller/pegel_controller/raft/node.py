@@ -179,8 +179,8 @@ class RaftNode:
             if leader.transfer_sent:
                 # The transfer has timed out, but its target may still campaign, and voters would
                 # elect the target even during this leader's lease. The target can only campaign in
-                # the next term. So this leader starts an election in that term itself before it
-                # relies on a lease again.
+                # the next term. By starting an election in that term itself, this leader rules out
+                # that late campaign before it relies on a lease again.
                 self._role.follow(self.term, None, now)
                 self._election.campaign(now, pre_vote=False, transfer=True)
                 return
@@ -266,7 +266,11 @@ class RaftNode:
         return leader
 
     def propose(self, data: bytes, now: float) -> int:
-        """Append a command and return its index. Raises NotLeaderError (also during a transfer)."""
+        """Append a command and return its index.
+
+        Raises:
+            NotLeaderError: this node does not lead, or is transferring its leadership.
+        """
         self._now = now
         self._free_leader()
         return self._server.append_own(EntryKind.COMMAND, data)
@@ -275,7 +279,7 @@ class RaftNode:
         """Change at most one voter. A new voter is added with the directory id that it reports.
 
         Raises:
-            NotLeaderError: also during a transfer.
+            NotLeaderError: this node does not lead, or is transferring its leadership.
             RaftError: the change is not allowed. The subclass ``ChangeUnderWayError`` means that it
                 may be allowed later.
         """
@@ -337,7 +341,7 @@ class RaftNode:
         return self._replication.begin_transfer(self._leader(), to, now)
 
     def step_down(self, now: float) -> None:
-        """Stop leading, so that another node is elected, or this one in a new term."""
+        """Stop leading, which causes an election. This node may win that election too."""
         if isinstance(self.state, Leader):
             self._role.follow(self.term, None, now)
 
@@ -348,9 +352,9 @@ class RaftNode:
         state = self._role.state
         if isinstance(state, Leader):
             if unknown_voters(self.membership, without_ids=()):
-                # Record the directory ids without waiting for the next tick. Until the voter set
-                # has them all, a voter that did not help to form the cluster cannot replace a
-                # leader that dies.
+                # Record the voters' directory ids now rather than at the next tick. A voter that
+                # did not help to form the cluster cannot be elected until its id is recorded, so it
+                # could not take over if this leader died.
                 self._name_directories(self._now)
             self._flush(state)
         return self._server.take_ready(self._now)
@@ -358,7 +362,7 @@ class RaftNode:
     def _flush(self, leader: Leader) -> None:
         """Send the followers what they lack, and step down if this leader's removal is committed.
 
-        The followers thus learn of that commit before the leader steps down.
+        Sending comes first, so that the followers learn that the removal is committed.
         """
         self._replication.flush(leader, self._now)
         server = self._server

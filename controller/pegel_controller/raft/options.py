@@ -17,9 +17,9 @@ class RaftOptions:
     heartbeat_interval: float = 0.200
     election_timeout_min: float = 0.600
     election_timeout_max: float = 0.900
-    # If a leader was silent for a while but came back, followers add that time to their election
-    # timeout. They add at most ``lull_max`` seconds, and do so for the next ``lull_remembered``
-    # seconds.
+    # If a leader was silent for a while but came back, followers extend their election timeout by
+    # the length of that silence. The extension is at most ``lull_max`` seconds, and applies for the
+    # next ``lull_remembered`` seconds.
     lull_max: float = 1.0
     lull_remembered: float = 60.0
     peer_lost_delay_min: float = 0.005
@@ -33,7 +33,7 @@ class RaftOptions:
     # A sole voter with an empty log waits this long before it forms a cluster, in case a node of an
     # existing cluster connects.
     forming_wait: float = 0.0
-    # Maximum extra time for voters whose disks sync slowly.
+    # The most time that is added to an election timeout because voters sync their votes slowly.
     vote_wait_max: float = 5.0
     # A leader steps down if its own sync takes longer than this. Until then, it commits what the
     # other voters have synced.

@@ -13,7 +13,8 @@ COMMITTED_MAX = 200
 class Outbox:
     """Collects effects for the next Ready.
 
-    Messages in ``now`` may be sent at once, those in ``after_sync`` once that Ready is durable.
+    Messages in ``now`` may be sent at once. Messages in ``after_sync`` must wait until the Ready is
+    durable.
     """
 
     def __init__(self, hard: HardState, last_index: int, applied_index: int) -> None:
@@ -31,7 +32,7 @@ class Outbox:
     def on_truncated(self, index: int) -> None:
         """Note that the log now ends before ``index``.
 
-        The shell is asked to truncate only if an earlier Ready has given it the entry at ``index``.
+        The stored log has to be truncated only if an earlier Ready included the entry at ``index``.
         """
         if index <= self._entries_to:
             known = self._truncate_from
@@ -39,7 +40,11 @@ class Outbox:
             self._entries_to = index - 1
 
     def on_installed(self, snapshot: Snapshot, *, keeps_suffix: bool) -> None:
-        """Note that ``snapshot`` replaces the whole log, or only its start if ``keeps_suffix``."""
+        """Note that a leader's ``snapshot`` was installed.
+
+        If ``keeps_suffix`` is true, the entries after the snapshot are kept. Otherwise the snapshot
+        replaces the whole log.
+        """
         if not keeps_suffix:
             self._truncate_from = snapshot.index + 1
         self._snapshot = snapshot

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import msgpack
 
-# A packer keeps the memory of the largest message that it has packed, so it is replaced after a
-# message of more bytes than this.
+# A packer keeps the memory of the largest message that it has packed, so the shared packer is
+# replaced after any message larger than this.
 KEPT_BYTES = 1 << 20
 
 _packer = msgpack.Packer()

@@ -19,8 +19,8 @@ class Progress:
 
     ``match_index < next_index``, and ``match_index`` never decreases within a term.
 
-    The progress applies to one ``directory`` id. If the follower reports another id, the leader
-    starts a new ``Progress``.
+    Each ``Progress`` is valid for only one of the follower's directory ids. If the follower reports
+    another id, the leader starts a new ``Progress``.
     """
 
     next_index: int

@@ -4,17 +4,17 @@ Membership changes one server at a time, so that any two quorums of consecutive 
 a voter (Ongaro, 2014, section 4.1). Decisions therefore need a quorum of only one configuration,
 with one exception.
 
-A voter whose disk was replaced has forgotten its entries and its votes. So that voter does not
-count: a quorum consists of voters that still have their directory, which the code calls
+A voter whose disk was replaced has forgotten its entries and its votes. Such a voter therefore does
+not count towards a quorum. Only voters that still have their directory count; the code calls them
 ``remembering`` voters. If there are two voters and one has lost its disk, this rule would block the
 cluster forever. But each of the two has everything that was committed, so one remembering voter is
 enough, provided that the other voter agrees.
 
 With this special case, quorums of consecutive configurations may no longer overlap, because the
-remembering voter need not be in a quorum of the next or the previous configuration. With the vote
-of an empty directory, a candidate could then win without knowing that a third voter was added, or
-that the candidate itself was removed. A server that alone knows of a removal could win in the same
-way. So until such a change is committed, each decision needs a quorum of both configurations
+remembering voter need not be in a quorum of the next or the previous configuration. Helped by the
+vote of an empty directory, two kinds of candidate could then win wrongly. One has missed a change
+that added a third voter or removed the candidate itself. The other is the only server that knows of
+a removal. So until such a change is committed, each decision needs a quorum of both configurations
 (``Memberships.deciding``).
 """
 
@@ -37,7 +37,7 @@ def quorum_size(voter_count: int) -> int:
 
 
 def remembering_size(voter_count: int) -> int:
-    """Return how many voters in a quorum must report the directory id that the voter set has."""
+    """Return how many voters in a quorum must still have their registered directory."""
     return 1 if voter_count == 2 else quorum_size(voter_count)
 
 
@@ -59,7 +59,7 @@ def quorum_time(
     heard_at: Mapping[int, float],
     remembering: Collection[int] | None = None,
 ) -> float:
-    """Latest time at or after which a quorum of ``voters`` was heard; -inf if none was."""
+    """Return the latest time since which a quorum of ``voters`` has been heard from, or -inf."""
     return _reached(voters, heard_at, remembering, float("-inf"))
 
 

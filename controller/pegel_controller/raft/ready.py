@@ -24,8 +24,8 @@ class HardState:
     this server had acknowledged.
 
     ``is_new`` is true if this directory may have replaced an earlier directory of the same server.
-    It may then lack entries that the server had acknowledged. ``is_new`` is None only while reading
-    a log that does not contain this value.
+    It may then lack entries that the server had acknowledged. ``is_new`` is None only during
+    recovery, if the stored log does not record the flag.
 
     ``knows_cluster`` is true if this server learned of an existing cluster while its own log was
     empty.
@@ -49,7 +49,10 @@ class Snapshot:
     data: bytes = field(repr=False)
 
     def head(self) -> bytes:
-        """Return the bytes that precede ``data`` in the encoded array of membership and data."""
+        """Return the start of the encoded snapshot, up to where ``data`` begins.
+
+        A snapshot is encoded as a msgpack array of the membership and ``data``.
+        """
         membership: bytes = msgpack.packb(self.membership.encode())
         return b"\x92" + membership + bytes_header(len(self.data))
 
@@ -96,9 +99,9 @@ class Ready:
     """One batch of effects. Handle each Ready completely, strictly in the order taken.
 
     1. Send ``messages``, which need no sync. Some only show that a server is alive, such as
-    responses to heartbeats. The rest are a leader's appends and snapshot chunks. These are safe to
-    send because the leader's term is already durable, and the leader counts its own copy of an
-    entry only after ``on_persisted``.
+    responses to heartbeats. The rest are a leader's appends and snapshot chunks, which are safe to
+    send early because the leader's term is already durable, and the leader counts its own copy of
+    an entry only after ``on_persisted``.
 
     2. Restore ``snapshot``, apply ``committed`` in order, and call ``on_applied(index)``. A quorum
     has synced these entries. It does not matter if this node's disk still lacks them, because a
@@ -107,8 +110,8 @@ class Ready:
 
     3. Make the following durable, in this order: ``snapshot`` (then drop log entries up to its
     index), ``truncate_from`` (drop the entries from that index on), ``entries``, and
-    ``hard_state``. One sync may cover them all. If ``must_sync`` is false, only the commit index
-    has changed, and no sync is needed.
+    ``hard_state``. One sync may cover them all. If ``must_sync`` is false, there is nothing to
+    store except a new commit index or ``is_new`` flag, and no sync is needed.
 
     4. Only then send ``messages_after_sync`` (votes, vote requests, acknowledgements of entries),
     and call ``on_persisted`` with this Ready. These messages must also wait for the syncs of all

@@ -38,7 +38,7 @@ class Replication:
         # If this process was paused, it could not hear its followers. In that case, ignore their
         # silence until the next heartbeat.
         stood_still = now > leader.heartbeat_at + options.heartbeat_interval
-        # Only this method moves the deadline. Otherwise the extra heartbeats that confirm reads
+        # Only this method moves ``heartbeat_at``. Otherwise the extra heartbeats that confirm reads
         # could keep postponing the check for silent followers.
         leader.heartbeat_at = next_tick(now, options.heartbeat_interval)
         heard_at = quorum_time(
@@ -63,7 +63,7 @@ class Replication:
         self._rounds.release_reads(leader)
 
     def flush(self, leader: Leader, now: float) -> None:
-        """Send each follower the entries and the commit index that it lacks, within its window."""
+        """Send each follower the entries and commit index that it lacks, up to in-flight limits."""
         if leader.round_pending:
             self.begin_round(leader, now)
         for peer, progress in leader.progress.items():
@@ -100,7 +100,8 @@ class Replication:
         previous = progress.match_index if snapshotting else progress.next_index - 1
         previous_term = log.term_at(previous)
         if previous_term is None:
-            # Index 0 matches every log, and says nothing about the follower's entries.
+            # The previous entry is no longer in this log. Send a heartbeat that refers to index 0
+            # instead, which matches every log and claims nothing about the follower's entries.
             previous, previous_term = 0, 0
             empty = True
         entries = (

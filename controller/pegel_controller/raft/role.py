@@ -26,7 +26,8 @@ class Role:
         self, server: ServerState, timeouts: ElectionTimeouts, options: RaftOptions, now: float
     ) -> None:
         self._server, self._timeouts, self._options = server, timeouts, options
-        # Before a restart, a voter may have acknowledged a leader whose lease is still valid.
+        # A restarted server refuses votes for one election timeout. Before the restart, it may have
+        # acknowledged a leader whose lease is still valid.
         self._quiet_until = now + options.election_timeout_min if server.term else now
         self.state: State = Follower(timeouts.deadline(server.term, now))
 
@@ -73,21 +74,24 @@ class Role:
     def follow_term(self, term: int, now: float) -> None:
         """Enter the newer term of a response, unless this server still hears from its leader.
 
-        The response may be old. In the newer term, this server could vote for another candidate
-        while its leader's lease, which relies on this server, is still valid.
+        The response may be old, and the leader's lease may still rely on this server. If this
+        server entered the newer term, it could vote for another candidate during that lease.
         """
         if not (isinstance(self.state, Follower) and self.hears_leader(now)):
             self.follow(term, None, now)
 
     def on_leader_lost(self, now: float) -> None:
-        """Forget the lease of the leader that this server follows, because that leader is dead."""
+        """Stop following a leader that is known to be dead, without waiting for its lease."""
         server = self._server
         others = set(server.memberships.newest.voters) - {self.leader_id, server.node_id}
         rank = sum(voter < server.node_id for voter in others)
         self._become(Follower(self._timeouts.on_leader_lost(rank, now)))
 
     def stand(self, now: float, *, pre_vote: bool) -> PreCandidate | Candidate:
-        """Become a pre-candidate, or else enter the next term as a candidate with its own vote."""
+        """Become a pre-candidate if ``pre_vote`` is true, or else a candidate.
+
+        A candidate enters the next term and votes for itself.
+        """
         server = self._server
         if not pre_vote:
             server.enter_term(server.term + 1)
@@ -110,6 +114,6 @@ class Role:
         self._timeouts.on_elected()
         for peer in server.peers():
             leader.progress[peer] = Progress(first, heard_at=now)
-        # The leader needs an entry of its own term, without which nothing older can be committed
-        # (section 5.4.2).
+        # Append a no-op entry, because entries of earlier terms can only be committed together with
+        # an entry of the leader's own term (section 5.4.2).
         server.append_own(EntryKind.NO_OP, b"")

@@ -64,13 +64,13 @@ class Rounds:
         return now < self._lease_start(leader) + lease
 
     def _lease_start(self, leader: Leader) -> float:
-        """When the newest round that a quorum has answered was sent."""
+        """Return the send time of the newest heartbeat round that a quorum has answered."""
         if self._server.memberships.newest.voters == (self._server.node_id,):
             return float("inf")
         return leader.round_sent_at.get(self._confirmed(leader), float("-inf"))
 
     def read(self, leader: Leader) -> int:
-        """Request a read; ``release_reads`` answers it with the token that this returns."""
+        """Request a read and return its token. ``release_reads`` later answers with that token."""
         # Only a round that begins after the request proves that this node was still the leader when
         # the request arrived.
         token = leader.sequence + 1

@@ -25,7 +25,7 @@ from pegel_controller.raft.views import FollowerView
 from pegel_controller.raft.waiting import Waiting
 
 # Seconds for which a voter counts as reachable after it has answered a vote request. A server
-# without a leader sends such requests far more often.
+# without a leader repeats its requests at much shorter intervals, so a live voter stays reachable.
 ANSWER_REMEMBERED = 5.0
 
 
@@ -141,7 +141,10 @@ class RaftRunner:
 
     @property
     def has_applied_own_vote(self) -> bool:
-        """Whether all commits are applied, and the committed voter set has this directory's id."""
+        """Whether this node is a voter in the committed voter set, and has applied all commits.
+
+        The voter set must list the id of this node's current directory.
+        """
         node = self._node
         if node is None or self._closed or self._applied_index < node.log.commit_index:
             return False
@@ -168,13 +171,13 @@ class RaftRunner:
         snapshot = self._node.snapshot if self._node else None
         return 0 if snapshot is None else len(snapshot.data)
 
-    # -- life
+    # -- starting and stopping
 
     async def start(self) -> None:
         """Recover the log from disk, and join the cluster.
 
         Raises:
-            RaftError: the log is damaged in the middle (names file and offset).
+            RaftError: the log is damaged in the middle. The message names the file and offset.
         """
         found = await self._storage.recover()
         # The node gets a generator of its own, so that elections do not depend on other users of
@@ -231,7 +234,7 @@ class RaftRunner:
 
         Raises:
             NotLeaderError: this node does not lead.
-            RaftError: ``pending_proposals_max`` are uncommitted.
+            RaftError: ``pending_proposals_max`` entries are already waiting to be committed.
         """
         node = self._require()
         if node.log.last_index - node.log.commit_index >= self._options.pending_proposals_max:
@@ -246,8 +249,9 @@ class RaftRunner:
         """Return the entry's index once it is committed and applied on this node.
 
         Raises:
-            NotLeaderError: not, or no longer, the leader (the entry may still be committed).
-            RaftClosedError: closed meanwhile.
+            NotLeaderError: this node does not lead, or has lost its leadership. In the second case,
+                the entry may still be committed.
+            RaftClosedError: this node was closed before the entry was applied.
         """
         return await self._appended(self.propose_nowait(data))
 
@@ -269,7 +273,9 @@ class RaftRunner:
         return await self._waiting.entry(index, self.term)
 
     async def read_barrier(self) -> None:
-        """Return once everything that was committed before the call is applied here (read index).
+        """Wait until this node has applied everything that was committed before the call.
+
+        This is Raft's read index protocol.
 
         Raises:
             NotLeaderError: leadership was not confirmed.
@@ -297,7 +303,7 @@ class RaftRunner:
             raise RaftError(f"node {target} did not take over in time") from None
 
     def snapshot_soon(self, index: int) -> None:
-        """Replace the log up to this entry by a snapshot, even if the log is still short."""
+        """Request a snapshot that covers the entry at ``index``, even if the log is still short."""
         self._snapshots.wanted_from = index
 
     def step_down(self) -> None:

@@ -33,7 +33,7 @@ class ServerState:
     ) -> None:
         self.node_id = node_id
         self.directory = hard.directory
-        # Whether an empty log may be the start of a new cluster, as far as this server knows.
+        # Whether this server may help to form a new cluster while its log is empty.
         self.may_form = may_form and not hard.knows_cluster
         self._knows_cluster = hard.knows_cluster
         # Whether this directory was created empty, perhaps in an existing cluster. Its log and
@@ -79,8 +79,8 @@ class ServerState:
         if self.is_empty and not self.may_form:
             return False
         # A sole voter may vote whatever its directory id, because no other voter can have more
-        # entries. The exception is a server that started empty and is still copying the log. Its
-        # copy may so far end at an old membership in which this server was the sole voter.
+        # entries. The exception is a server that started empty and is still copying the log. It may
+        # have copied only as far as an outdated membership, in which it was the sole voter.
         has_joined_empty = self.is_new and self._knows_cluster
         is_alone = membership.voters == (self.node_id,) and not has_joined_empty
         return is_alone or self._has_vote(membership)
@@ -88,8 +88,9 @@ class ServerState:
     def _has_vote(self, membership: Membership) -> bool:
         """Whether ``membership`` gives the vote to this directory.
 
-        A new directory has the vote only if ``membership`` lists its id. That does not apply while
-        the directory is forming the cluster, or if it has no id.
+        A directory that was created empty (``is_new``) has the vote only if ``membership`` lists
+        its id. There are two exceptions: the log is still empty, so the cluster may just be
+        forming, or the directory has no id.
         """
         if self.is_new and self.directory and not self.is_empty:
             return self.directory in membership.directories
@@ -99,8 +100,8 @@ class ServerState:
     def is_leaving(self) -> bool:
         """Whether this server was a voter until a change that may be uncommitted.
 
-        Such a server still has to campaign. If it alone has the change in its log, no other server
-        can be elected (Ongaro, 2014, section 4.2.2).
+        Such a server still has to campaign. It may be the only server with that change in its log,
+        and then no other server can be elected (Ongaro, 2014, section 4.2.2).
         """
         members = self.memberships
         if self.node_id in members.newest.voters or members.newest_index <= self.log.commit_index:
@@ -122,7 +123,7 @@ class ServerState:
         return self.node_id not in named.voters or named.is_voter(self.node_id, self.directory)
 
     def holds_vote(self, voter: int, directory: bytes | None) -> bool:
-        """Whether the voter set accepts ``directory`` (None if unknown) for ``voter``."""
+        """Whether ``voter`` may vote with ``directory``. None (not yet known) is accepted."""
         if directory is None or voter == self.node_id:
             return True
         return self.memberships.newest.is_voter(voter, directory) or any(

@@ -1,4 +1,4 @@
-"""Continues a metadata log for which no majority exists any more, with one voter."""
+"""Lets a single voter take over the metadata log after a majority of the voters is lost."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class LogEnd:
 def log_end(found: Recovered) -> LogEnd | None:
     """Return how far the log goes, or None if it is empty.
 
-    In the result, ``voters`` is empty if the log has no membership, so that the voters are known
+    If the log contains no membership, ``voters`` in the result is empty. The voters are then known
     only from the settings.
     """
     snapshot, entries = found.snapshot, found.entries
@@ -58,13 +58,13 @@ def continue_alone(
     random: Random,
     commands: Sequence[bytes] = (),
 ) -> None:
-    """Make ``node_id`` the only voter of its log, and everything in the log committed.
+    """Make ``node_id`` the only voter, and mark every entry in its log as committed.
 
     This breaks Raft's promise on purpose: entries that only the lost voters had are given up. The
     node elects itself once it starts.
 
     Args:
-        found: what ``log`` has just recovered; not empty.
+        found: the result of ``log.recover()``, which must not be empty.
         commands: entries that are appended before the membership, so that a crash cannot leave the
             new voter set in the log without them.
     """

@@ -25,9 +25,10 @@ _log = logging.getLogger("pegel.controller")
 Step = Callable[[], None]
 T = TypeVar("T")
 
-# Seconds until space that was released is reserved again.
+# Seconds between attempts to reserve disk space again, after a full disk has used up the reserve.
 ROOM_RETRY = 10.0
-# Bytes that a large snapshot leaves free for the entries that are written at the same time.
+# Bytes of disk space that must remain free after a large snapshot is saved, so that log entries can
+# still be written meanwhile.
 SNAPSHOT_MARGIN = 1024 * 1024
 
 
@@ -175,7 +176,7 @@ class RaftStorage:
     # -- disk space
 
     def _on_shortage(self, error: OSError | None) -> None:
-        """React to an ``error`` that blocks log writes for now, or to their recovery if None."""
+        """Handle an ``error`` that blocks log writes for now. None means that writes work again."""
         if error is None:
             _log.info("the metadata log can be written again")
         elif lacks_room(error) and self._holds_room:

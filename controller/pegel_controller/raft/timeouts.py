@@ -6,8 +6,9 @@ from random import Random
 
 from pegel_controller.raft.options import RaftOptions
 
-# Extra seconds that a candidate gives the voters' disks after its first campaign without enough
-# responses. Each further campaign doubles this time, up to ``RaftOptions.vote_wait_max``.
+# If a campaign gets too few responses in time, the next one waits this many extra seconds for the
+# voters to sync their votes. Each further failure doubles this time, up to
+# ``RaftOptions.vote_wait_max``.
 VOTE_WAIT_MIN = 0.1
 
 
@@ -33,7 +34,8 @@ class ElectionTimeouts:
             now += self._vote_wait
         if term == 0:  # a new cluster has no leader to wait for
             return now + self._random.uniform(0.02, 0.08)
-        # The leader is known to be dead, and the other voters will soon know it too.
+        # Retry quickly if the leader is known to be dead. The other voters will soon know that too,
+        # and will then be free to vote.
         if now < self._hurry_until:
             return now + self._random.uniform(options.hurry_retry_min, options.hurry_retry_max)
         return now + self._random.uniform(
@@ -58,7 +60,7 @@ class ElectionTimeouts:
         return self._lull if now < self._lull_until else 0.0
 
     def on_leader_lost(self, rank: int, now: float) -> float:
-        """Return the election deadline for when the leader is known to be dead.
+        """Return an early election deadline, because the leader is known to be dead.
 
         ``rank`` is this server's position among the remaining voters. Each rank gets a later
         deadline, because simultaneous candidates would split the votes.
@@ -72,8 +74,8 @@ class ElectionTimeouts:
         """The deadline after refusing a candidate that lacks entries.
 
         If the leader is known to be dead, the voters campaign one after another, in order of node
-        id. This candidate cannot get this server's vote, so this server moves its own campaign one
-        place forward.
+        id. The refused candidate cannot get this server's vote, so this server starts its own
+        campaign one turn earlier.
         """
         if now >= self._hurry_until:
             return deadline

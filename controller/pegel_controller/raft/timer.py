@@ -13,10 +13,13 @@ READ_FIRST = 0.001
 
 
 class DeadlineTimer:
-    """Calls ``on_due`` at the deadline, or earlier if the deadline was postponed meanwhile.
+    """Calls ``on_due`` at the earliest deadline that was set.
 
-    After a stall, the event loop gets a chance to read first: uvloop runs due timers before it
-    reads again, and a peer must not count as silent while its message is waiting in a socket.
+    Postponing the deadline does not move the timer, so ``on_due`` may be called too early.
+
+    After a stall, the call is delayed until the event loop has had a chance to read its sockets.
+    uvloop runs due timers before it reads, so a peer could otherwise count as silent while its
+    message is waiting in a socket.
     """
 
     def __init__(self, monotonic: Callable[[], float], on_due: Callable[[], None]) -> None:

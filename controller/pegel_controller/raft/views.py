@@ -1,4 +1,4 @@
-"""The status of a Raft node and, while it leads, of the others."""
+"""The status of a Raft node and, while it leads, of its followers."""
 
 from __future__ import annotations
 

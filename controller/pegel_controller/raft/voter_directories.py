@@ -3,9 +3,9 @@
 If a voter's data directory is lost, so is everything that the voter had acknowledged. The server
 continues with an empty directory, and follows until it has all committed entries. The new directory
 then gets the vote in two steps: one membership entry takes the vote away from the old directory,
-and the next gives it to the new one. So in consecutive configurations, no server has two
-directories that vote, and any two of their quorums share a directory (compare Ongaro, 2014, section
-4.1).
+and the next gives it to the new one. As a result, two consecutive configurations never give one
+server's vote to different directories, and their quorums always share a directory (compare Ongaro,
+2014, section 4.1).
 """
 
 from __future__ import annotations

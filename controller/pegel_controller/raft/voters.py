@@ -10,11 +10,11 @@ import msgpack
 
 from pegel_controller.raft.errors import RaftError
 
-# Special values in place of a voter's directory id.
-# Any directory of the server has the vote. This is the value in logs of releases without directory
-# ids.
+# A placeholder for a voter's directory id, which lets the server vote with any directory. Logs
+# written by releases without directory ids have this value.
 ANY_DIRECTORY = b""
-# The old directory has lost the vote, and the new directory does not have it yet.
+# A placeholder for a voter's directory id while the directory is being replaced: the old directory
+# has lost the vote, and the new directory does not have it yet.
 NO_DIRECTORY = bytes(16)
 
 
@@ -44,7 +44,7 @@ class Membership:
         return self.directories[self.voters.index(voter)]
 
     def is_voter(self, server: int, directory: bytes) -> bool:
-        """Whether this directory has the vote of ``server``."""
+        """Whether ``server`` is a voter and may vote with ``directory``."""
         return server in self.voters and self.directory_of(server) in (ANY_DIRECTORY, directory)
 
     def with_directories(self, changed: Mapping[int, bytes]) -> Membership:

@@ -75,7 +75,7 @@ class WriteAheadLog:
         """Read everything back, truncate a torn tail, and open the log for appending.
 
         Raises:
-            RaftError: damage other than a torn tail; names the file and the offset.
+            RaftError: there is damage other than a torn tail. The message gives its location.
         """
         self._disk.make_directories(self._directory)
         names = self._disk.list_directory(self._directory)
@@ -106,9 +106,10 @@ class WriteAheadLog:
         if not numbers:
             self._start_segment(1)
         if found.snapshot is not None and dropped:
-            # The log does not reach the snapshot. Either the crash came after a leader's snapshot
-            # was saved but before the log recorded that, or this node took its own snapshot of
-            # entries that were applied but not yet synced here.
+            # The log does not continue past the snapshot. It may even end earlier, for one of two
+            # reasons. A leader's snapshot was saved, and the node crashed before the log recorded
+            # it. Or this node took its own snapshot of entries that it had applied but not yet
+            # synced.
             index = found.snapshot.index
             self.append(index + 1, (), None, sync=True, compacted=index)
         for name in names:
@@ -257,8 +258,8 @@ class WriteAheadLog:
                 self._last_indexes[number] = top
         if last:
             # Write the segment again, because the data just read may exist only in the page cache.
-            # The process may have been killed before its sync, or the sync may have failed, after
-            # which Linux treats the unwritten pages as clean.
+            # The process may have been killed before its sync. Or the sync may have failed, and
+            # Linux then marks the unwritten pages as clean, so another sync would not write them.
             self._rewrite(path, data[:size])
             self._file = self._disk.open(path)
             self._number, self._size = number, size
@@ -334,7 +335,7 @@ def _packed(state: HardState) -> list[object]:
 
 
 def _flags(later: list[object]) -> tuple[bool | None, bool]:
-    """``is_new`` and ``knows_cluster``, which the logs of earlier releases do not contain."""
+    """Read ``is_new`` and ``knows_cluster``, which are missing in the logs of earlier releases."""
     is_new = later[0] if later and isinstance(later[0], bool) else None
     return is_new, len(later) > 1 and later[1] is True
 

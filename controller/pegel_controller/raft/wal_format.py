@@ -47,7 +47,7 @@ def scan(data: bytes, name: str, *, last_segment: bool) -> tuple[list[bytes], in
     follows it. Damage anywhere else could affect data that was synced, and therefore acknowledged.
 
     Raises:
-        RaftError: damage in the middle; names the file and the offset.
+        RaftError: the damage is not a torn tail. The message names the file and the offset.
     """
     payloads: list[bytes] = []
     offset = 0
