@@ -33,9 +33,10 @@ LONG_AGO = 0.0  # a time on the monotonic clock
 
 @dataclass(slots=True)
 class Session:
-    """Soft state of one broker; a new active controller starts with a fresh one.
+    """In-memory state of one broker. A new active controller starts with fresh sessions.
 
-    The three indexes below are Raft indexes, and are ``NEVER`` until their entry is committed.
+    ``serve_from_index``, ``shutdown_index`` and ``unfenced_index`` are Raft indexes. Each is
+    ``NEVER`` until its entry is committed.
 
     ``serve_from_index`` is the index of the broker's registration or its latest fence, whichever is
     later. A broker gets no lease until it has applied this index, because it may believe that it
@@ -43,9 +44,9 @@ class Session:
 
     ``shutdown_index`` is the index of the broker's request for a controlled shutdown.
 
-    ``unfenced_index`` is the index at which the broker was last unfenced. If a broker asks to be
-    fenced but has not applied this index, its request predates the unfencing and is ignored,
-    because the broker has a lease by now.
+    ``unfenced_index`` is the index at which the broker was last unfenced. A broker's request to be
+    fenced is ignored until the broker has applied this index. Such a request predates the
+    unfencing, and the broker has been granted a lease since.
 
     ``features`` is None until the broker has reported its features. For ``clock_ahead_ms`` and
     ``unreachable``, see ``NodeStatus``.
@@ -75,18 +76,18 @@ class BrokerControl:
         self.crash_loops = CrashLoops()
         self.sessions: dict[int, Session] = {}
         self._gaps: dict[int, HeartbeatGaps] = {}
-        # The brokers whose last heartbeat named a slow broker. Usually there is none, and then a
-        # heartbeat need not look at all sessions.
+        # The brokers whose last heartbeat named a slow broker. Usually the set is empty, so a
+        # heartbeat can skip the search for slow brokers.
         self._reporting_slow: set[int] = set()
         # The other controllers, with the feature levels that they support, or None if they have not
         # been heard from.
         self.controllers: dict[int, levels.Abilities | None] = {}
 
     def take_over(self, now: float, proposed: ProposedState, lull: float) -> None:
-        """Start a grace period for unfenced brokers that outlasts the previous controller's leases.
+        """Give every unfenced broker a grace period, because this controller has become active.
 
-        The grace period is extended by ``lull`` seconds, because live nodes have recently been
-        silent for that long.
+        The grace period outlasts the leases that the previous controller granted. It is extended by
+        ``lull`` seconds, the longest time for which a live node has recently been silent.
         """
         image = proposed.image
         self._gaps.clear()
@@ -105,8 +106,9 @@ class BrokerControl:
     def on_failure(self, image: MetadataImage) -> None:
         """Restore the sessions to match ``image`` after a handler has failed.
 
-        Every unfenced broker must have a session; without one, nobody would notice that it is gone.
-        A broker that the handler was fencing gets an expired session, so it is fenced again later.
+        Every unfenced broker must have a session; without one, the controller would never notice
+        that the broker is gone. A broker that the handler was fencing gets an expired session, so
+        it is fenced again later.
         """
         for node_id, broker in sorted(image.brokers.items()):
             if not broker.fenced:
@@ -265,7 +267,10 @@ class BrokerControl:
     def fence(
         self, now: float, proposed: ProposedState, broker_id: int, reason: str
     ) -> list[Record]:
-        """Fence a broker. Return its record and the first partition changes, already applied."""
+        """Fence a broker, and return the fence record and the first batch of partition changes.
+
+        The records are already applied to ``proposed``.
+        """
         fenced = BrokerFencedRecord(
             broker_id, proposed.image.brokers[broker_id].broker_epoch, reason
         )
@@ -305,9 +310,9 @@ class BrokerControl:
     def slow(self, image: MetadataImage) -> dict[int, str]:
         """Return the live brokers that a live leader finds slow, each with a description.
 
-        A leader may report itself as slow. That counts only if most other brokers have been running
-        without stalls. If half of the brokers or more are found slow, the cause must lie elsewhere,
-        and the result is empty.
+        A leader may report itself as slow, but its report counts only if most other brokers have
+        been running without stalls. If half of the brokers or more are found slow, the cause must
+        lie elsewhere, and the result is empty.
         """
         if not self._reporting_slow:
             return {}
@@ -326,7 +331,7 @@ class BrokerControl:
         return 2 * len(punctual) > len(brokers)
 
     def loading(self) -> frozenset[Replica]:
-        """Return the replicas for which a standby coordinator is still replaying the log."""
+        """Return the replicas whose log a coordinator is still replaying, in order to take over."""
         return frozenset((key, broker) for broker, s in self.sessions.items() for key in s.loading)
 
     def replayed(self, record: Record, index: int) -> None:

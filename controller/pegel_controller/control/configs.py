@@ -35,7 +35,7 @@ from pegel_controller.rpc.messages import ConfigOperation, ConfigResource
 UNCLEAN = "unclean.leader.election.enable"
 SET, DELETE, APPEND, SUBTRACT = range(4)
 RESOURCE_CLIENT_METRICS = 16
-# Resources that Kafka has settings for and Pegel does not, with the message that says so.
+# The error message for each resource type that has settings in Kafka but none in Pegel.
 _NOTHING_TO_SET = {
     RESOURCE_CLIENT_METRICS: "Clients are not asked for their metrics, so there is nothing to "
     "subscribe to.",
@@ -178,8 +178,8 @@ def _check_group(
 def _check_dead_letters(proposed: ProposedState, topic: str) -> None:
     """Refuse a dead-letter topic until all brokers support dead letters.
 
-    Kafka accepts the setting at any feature level, and then discards undeliverable records without
-    writing them to that topic.
+    Kafka differs: it accepts the setting at any feature level. If the level is too low, Kafka
+    discards undeliverable records instead of writing them to the dead-letter topic.
     """
     if topic and level_of(proposed.image, SHARE_GROUPS) < dead_letters.SHARE_VERSION:
         raise _refused(

@@ -248,7 +248,7 @@ class Controller:
 
     @_atomic
     def on_probe_result(self, now: float, broker_id: int, refused: bool) -> ControllerResult:
-        """Fence a disconnected broker at once if its port refuses connections, as it is dead."""
+        """Fence a disconnected broker at once if a refused connection shows that it is dead."""
         session = self.brokers.sessions.get(broker_id)
         broker = self.proposed.image.brokers.get(broker_id)
         if not refused or session is None or not session.connection_lost or broker is None:
@@ -486,7 +486,7 @@ class Controller:
 
     @property
     def unfinished(self) -> bool:
-        """Whether partitions remain to be updated: call `next_deferred_batch` soon."""
+        """Whether deferred partition changes remain. If so, call `next_deferred_batch` soon."""
         return self._proposed is not None and bool(self.brokers.deferred_changes)
 
     @property
@@ -519,8 +519,8 @@ class Controller:
             records += self.move_limit.expire(now, self.proposed)
         if now >= self._next_balance:
             self._next_balance = now + self.options.balance_interval
-            # Check the feature levels again, because a controller that did not support a higher
-            # level may have left.
+            # Check the feature levels again. A controller with an older release may have been
+            # holding a level back, and may have left since.
             records += self._settle()
             self._relieve()
             if elections.balances(self.proposed):

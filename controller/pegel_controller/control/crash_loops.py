@@ -21,7 +21,8 @@ class CrashLoops:
 
     def __init__(self) -> None:
         self._up_since: dict[int, float] = {}
-        # The required uptime of each broker, in seconds. It is 0 after the first early crash.
+        # Seconds that each broker must stay up before it is given leadership again. The value is 0
+        # after a broker's first crash that followed a short uptime.
         self._waits: dict[int, float] = {}
 
     def on_unfenced(self, now: float, broker_id: int) -> None:

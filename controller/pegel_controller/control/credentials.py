@@ -36,8 +36,9 @@ def plan_credentials(
 ) -> tuple[list[Record], list[CredentialResult]]:
     """Return the records and a result per user. All of a user's changes are made, or none.
 
-    The first users of a cluster are created all together or not at all, so that after an error the
-    file can be corrected and loaded again into a cluster that still has no users.
+    A cluster's initial users (``first_users``) are loaded from a file, and only while the cluster
+    has no users. So either all of them are created or none, which lets an operator correct the file
+    after an error and load it again.
     """
     records: list[Record] = []
     if request.inter_broker_secret and request.replaces == proposed.image.inter_broker_secret:

@@ -35,7 +35,7 @@ class DeferredChanges:
         return bool(self._gone or self._leaderless)
 
     def is_awaited(self, proposed: ProposedState) -> bool:
-        """Whether partitions are waiting for a leader, or a broker for its controlled shutdown."""
+        """Whether a leaderless partition or a controlled shutdown waits for these changes."""
         return bool(self._leaderless) or any(
             proposed.brokers[broker].shutting_down
             for broker in self._gone
@@ -43,7 +43,7 @@ class DeferredChanges:
         )
 
     def __contains__(self, broker: int) -> bool:
-        """Whether ISRs may still include this broker, which can no longer lead."""
+        """Whether this fenced or stopping broker may still have to be removed from some ISRs."""
         return broker in self._gone
 
     def clear(self) -> None:

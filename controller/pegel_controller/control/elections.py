@@ -99,7 +99,11 @@ def _check(
     item: m.AlterPartitionItem,
     old: PartitionState,
 ) -> int:
-    """Run the checks in Kafka's order, with KIP-841 and KIP-903 for the new ISR's members."""
+    """Validate one AlterPartition item, and return an error code or 0.
+
+    The checks run in Kafka's order. Members of the new ISR must be eligible (KIP-841) and must not
+    have a stale broker epoch (KIP-903).
+    """
     if item.leader_epoch > old.leader_epoch or item.partition_epoch > old.partition_epoch:
         return ErrorCode.NOT_CONTROLLER
     if item.leader_epoch < old.leader_epoch:
@@ -216,8 +220,9 @@ def adopt_minimum(
     ``before`` is the image without the records in ``configs``.
 
     If the minimum was raised, the partition epoch is bumped. An ISR change from a leader that has
-    not applied the new value is then rejected. Otherwise that leader could carry on alone under the
-    old minimum, while the replicas that left would count as eligible leaders under the new minimum.
+    not applied the new value is then rejected. Otherwise that leader could shrink the ISR and keep
+    acknowledging writes under the old minimum. The controller, using the new minimum, would put the
+    removed replicas in the ELR, although they lack those writes.
 
     If the minimum was lowered so far that the current ISR is sufficient, the ELR is emptied. The
     leader now carries on without the replicas that left, so they may lack acknowledged records
@@ -255,7 +260,7 @@ def elect_where_allowed(
 
     The best live replica is chosen at once, and the changes are applied to ``proposed``. Kafka
     waits for its next periodic check (unclean.leader.election.interval.ms, five minutes), but an
-    operator who enables this for an offline partition has waited long enough.
+    operator who allows unclean elections for an offline partition wants a leader now.
     """
     changes: list[Record] = []
     topics = proposed.image.topics_by_name

@@ -1,12 +1,13 @@
-"""Feature levels (KIP-584): a cluster starts with the highest that all its brokers support.
+"""Feature levels (KIP-584): a new cluster uses the highest level that all its brokers support.
 
 If a feature has metadata records of its own, all controllers must support it too. The level is
 chosen once. After that, only an operator changes it.
 
 A broker that does not support the level in use cannot join, because it would respond as if the
 feature did not exist. As in Apache Kafka, any broker can join if the level is 0. So lowering the
-level to 0 allows a rollback to an older release, after which the feature is no longer offered. If
-nothing uses a level yet, an older broker may join, and the level is lowered then.
+level to 0 allows a rollback to an older release, after which the feature is no longer offered.
+An older broker may also join if the cluster does not yet use anything that the current level adds.
+The level is then lowered to match.
 """
 
 from __future__ import annotations

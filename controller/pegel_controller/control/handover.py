@@ -1,9 +1,9 @@
 """Moves leadership away from a live leader: it resigns first, then another replica is elected.
 
 A live leader holds a lease. If another replica were elected at once, both would accept writes with
-acks=1 until the old leader heard of it. So the controller asks the leader to hand over (in the
-heartbeat response), the leader rejects writes from then on and resigns, and only then is its
-successor elected.
+acks=1 until the old leader heard of it. So the controller first asks the leader, in a heartbeat
+response, to hand over. The leader then rejects all further writes and resigns. Only after that is
+its successor elected.
 """
 
 from collections.abc import Iterable
@@ -15,7 +15,7 @@ from pegel_controller.metadata.image import NO_LEADER, PartitionState
 from pegel_controller.metadata.records import Record
 from pegel_controller.rpc import messages as m
 
-# The most handovers that one heartbeat response asks for; the next one asks for more.
+# The most handovers that one heartbeat response asks for. Later responses ask for the rest.
 HAND_OVERS_PER_HEARTBEAT_MAX = 1_000
 
 
@@ -44,8 +44,8 @@ _NONE_IMPAIRED = Impaired()
 class Handovers:
     """Partitions whose leader was asked to resign, with the leader epoch at that time.
 
-    This is not in the log, so a new active controller starts empty. A leader that has resigned
-    keeps reporting its resignation until its epoch is over.
+    These requests are not in the metadata log, so a new active controller starts with none. No
+    resignation is lost that way, because a leader keeps reporting it until its leader epoch ends.
     """
 
     def __init__(self) -> None:

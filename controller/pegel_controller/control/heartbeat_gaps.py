@@ -3,8 +3,8 @@
 # However irregular a broker's heartbeats are, it is fenced after this many seconds of silence. This
 # is Apache Kafka's default session timeout.
 SILENCE_MAX = 9.0
-# Seconds between two samples. While a broker waits to be unfenced, it sends heartbeats every few
-# milliseconds, and those must not make it look regular.
+# The minimum number of seconds between two samples. While a broker waits to be unfenced, it sends a
+# heartbeat every few milliseconds. Sampling each of those gaps would make the estimate too low.
 _SAMPLED_EVERY = 0.25
 
 
@@ -23,8 +23,8 @@ class HeartbeatGaps:
 
     def on_heartbeat(self, now: float) -> None:
         gap, self._heard_at = now - self._heard_at, now
-        # Ignore this gap. The broker was down or cut off, so the gap does not show how busy its
-        # machine is.
+        # Ignore a very long gap. It means that the broker was down or cut off, and says nothing
+        # about how busy its machine is.
         if gap > SILENCE_MAX:
             self._longest, self._sampled_at = 0.0, now
             return

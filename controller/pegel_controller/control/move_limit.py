@@ -10,8 +10,8 @@ from pegel_controller.metadata.image import RESOURCE_BROKER
 from pegel_controller.metadata.records import ConfigRecord, Record
 
 LIMIT_KEY = "reassignment.throttled.rate"
-# Seconds without a reassignment before the throttle is removed. The delay is needed because
-# commands set the throttle first, and then start reassignments in batches.
+# Seconds without a reassignment before the throttle is removed. Without the delay, the throttle
+# could be removed too early, because commands set it first and then start reassignments in batches.
 GRACE_SECONDS = 10.0
 
 
@@ -29,7 +29,7 @@ class MoveLimit:
         return LIMIT_KEY in proposed.image.configs.get((RESOURCE_BROKER, ""), {})
 
     def expire(self, now: float, proposed: ProposedState) -> list[Record]:
-        """Remove the throttle if it has been unused for a while. Apply that to ``proposed``."""
+        """Remove a throttle that was unused for a while, and apply the record to ``proposed``."""
         if proposed.moving or not self.is_set(proposed):
             self._idle_since = None
             return []

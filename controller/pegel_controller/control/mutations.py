@@ -52,8 +52,8 @@ class Allowance:
         """Use up tokens for this many partitions.
 
         Raises:
-            TopicError: the bucket is overdrawn, and the client understands this error. An older
-                client gets what it asks for and is throttled afterwards.
+            TopicError: the bucket is overdrawn. This is raised only for clients that understand the
+                error. An older client's request succeeds, and the client is throttled afterwards.
         """
         bucket, now = self._bucket, self._now
         if bucket is None:
@@ -84,7 +84,7 @@ class Mutations:
     def allowance(
         self, now: float, image: MetadataImage, quota_client: QuotaClient | None
     ) -> Allowance:
-        """What `quota_client` may do now; only requests of clients are limited."""
+        """Return the quota for one request. Requests without a `quota_client` are unlimited."""
         limits = kept(image)
         if quota_client is None or not limits:
             return Allowance()

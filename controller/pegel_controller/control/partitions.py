@@ -10,7 +10,7 @@ from uuid import UUID
 from pegel_controller.metadata.image import NO_LEADER, PartitionState
 from pegel_controller.metadata.records import PartitionChangeRecord
 
-# Characters kept of the explanation of a change; it is stored in the history.
+# The maximum length of a change's explanation (``detail``), which is stored in the history.
 DETAIL_LENGTH_MAX = 200
 
 Eligible = Callable[[int], bool]
@@ -24,7 +24,7 @@ def change_to(
     *,
     resigned: bool = False,
 ) -> PartitionChangeRecord:
-    """The record that turns `old` into `new`; sets both epochs of `new`.
+    """Return the record that turns `old` into `new`, with the epochs worked out from `old`.
 
     Every change bumps the partition epoch; for the leader epoch see `next_epoch`.
 
@@ -41,8 +41,9 @@ def change_to(
     if moved == (old.replicas, old.adding, old.removing, old.original, old.stand_ins):
         moved = ((), (), (), (), ())
     replicas, adding, removing, original, stand_ins = moved
-    # A removed replica may be added back with an empty log before its leader hears of either
-    # change. In a new epoch the leader forgets that replica's old fetch position (as in Kafka).
+    # Removing a replica starts a new leader epoch, as in Kafka, so that the leader forgets that
+    # replica's fetch position. The position could otherwise be stale: the replica may be added back
+    # with an empty log before the leader hears of either change.
     goes = not set(old.replicas) <= set(new.replicas)
     return PartitionChangeRecord(
         topic_id=topic_id,
@@ -144,10 +145,12 @@ def next_partition(
 ) -> PartitionChangeRecord | None:
     """Return the change that follows from the ISR becoming ``isr``, or None if there is none.
 
-    ``lost`` is a replica that has lost its page cache, and therefore leaves the ELR too.
-    ``emptied`` is true if that replica has lost its disk as well. ``prefer`` is the requested
-    leader, which is elected if it is in the ISR. Otherwise the current leader is kept if possible.
-    ``ranking`` is the order of candidates for an unclean election, if their log ends are known.
+    Args:
+        lost: a replica that has lost its page cache, and therefore leaves the ELR too.
+        emptied: whether the ``lost`` replica has lost its disk as well.
+        prefer: the requested leader, which is elected if it is in the ISR. Otherwise the current
+            leader is kept if possible.
+        ranking: the order of candidates for an unclean election, if their log ends are known.
     """
     trusted = tuple(
         r for r in old.replicas if r != lost and (r in old.isr or r in old.elr or r in isr)

@@ -11,7 +11,7 @@ def place(
 ) -> list[tuple[int, ...]]:
     """Replicas of each partition, preferred leader first. Only eligible brokers lead.
 
-    Fenced brokers come last.
+    Brokers that are fenced or shutting down are the last choice for the other replicas.
     """
     live = _interleave([b for b in brokers if b.eligible], random)
     fenced = _interleave([b for b in brokers if not b.eligible], random)
@@ -19,7 +19,7 @@ def place(
     assert replication_factor <= len(live) + len(fenced)
     start = random.randrange(len(live))
     placed = []
-    # Caches the replica lists, because they repeat once each leader has had each shift.
+    # A replica list depends only on its leader and ``shift`` (below), so the lists are cached.
     chosen: dict[tuple[int, int], tuple[int, ...]] = {}
     for partition in range(partitions):
         turn, position = divmod(partition, len(live))

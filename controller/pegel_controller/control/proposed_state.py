@@ -1,4 +1,4 @@
-"""The speculative image (committed and proposed records), with indexes by broker and state."""
+"""The metadata with all committed and proposed records, plus indexes to look up partitions."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from dataclasses import replace
@@ -32,10 +32,10 @@ Replica = tuple[PartitionKey, int]
 class ProposedState:
     """Applies records to the image as they are proposed.
 
-    A request may change thousands of partitions one by one, while an image keeps all partitions of
-    a topic in one tuple. So changed partitions are kept beside the image until `image` is read.
-    Code that loops over partitions and changes them should use the other methods instead of
-    `image`.
+    An image keeps all partitions of a topic in one tuple, which would have to be copied for each of
+    the thousands of changes that a request may make. So changed partitions are collected
+    separately, and are merged into the image only when `image` is read. Code that changes
+    partitions in a loop should therefore use the other methods instead of `image`.
     """
 
     def __init__(self, image: MetadataImage, static: Mapping[str, str]) -> None:
@@ -258,8 +258,8 @@ class _Cause:
         self._proposed = proposed
         self._reason, self._lost, self._emptied = reason, lost, emptied
         self._policies: dict[UUID, tuple[int, bool]] = {}
-        # Partitions with a failed replica cannot share a result, because the brokers that can lead
-        # them differ.
+        # The partitions with a failed replica. Their results are not shared, because a broker may
+        # be able to lead one of them but not another.
         self._failed = {k for b in proposed.image.brokers.values() for k in b.offline_replicas}
         self._known: dict[object, PartitionChangeRecord | None] = {}
 

@@ -52,7 +52,7 @@ _OF_ADDRESSES = {CONNECTION_CREATION_RATE: _INT}
 def plan_quotas(
     proposed: ProposedState, request: AlterQuotasRequest
 ) -> tuple[list[Record], list[QuotaResult]]:
-    """Return the records and a result per entity. All its limits are changed, or none."""
+    """Return the records and a result per entity. An entity's changes are all made, or none."""
     alterations = request.alterations
     if sum(len(a.limits) for a in alterations) > MAX_CHANGES:
         code = ErrorCode.INVALID_REQUEST

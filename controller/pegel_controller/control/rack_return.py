@@ -1,8 +1,9 @@
 """Moves replicas back to separate racks after a replacement had to put two on one rack.
 
 While a whole rack is down, a second replica on another rack is better than none. Such a replica is
-recorded as a *stand-in* (``PartitionState.stand_ins``). It is moved again once a rack without a
-replica has a live broker. No other replica is moved, because an operator may have chosen its place.
+recorded as a *stand-in* (``PartitionState.stand_ins``). The stand-in is moved once there is a live
+broker on a rack that has no replica of the partition. No other replica is moved, because an
+operator may have chosen its place.
 """
 
 from collections.abc import Set

@@ -5,7 +5,7 @@ A reassignment is a sequence of records, each committed before the next is made:
 1. *reassigned*: the new replicas are added to the old ones, and start to follow the leader;
 2. *caught up*, once for each new replica: the leader adds it to the ISR (AlterPartition);
 3. if the leader itself is being removed: it resigns, and a replica of the target is elected;
-4. *moved*: all of the target is in sync, and the other replicas are removed.
+4. *moved*: every replica of the target is in sync, and the other replicas are removed.
 
 There is no other state. A new active controller sees in the image how far each reassignment has
 come, and continues it by calling ``advance``.
@@ -50,7 +50,7 @@ def alter(
     replicas: the operator has chosen this placement, so the controller must not change it.
 
     Raises:
-        TopicError: the request is rejected; the message says what would be possible.
+        TopicError: the request is rejected. The message says what can be done instead.
     """
     old = proposed.partition(key)
     if target is None:

@@ -1,8 +1,9 @@
 """Unclean recovery (KIP-966): elects a leader when no replica surely has all acknowledged data.
 
 When ISR and ELR are empty, the metadata only says which replicas had all records when they lost
-their page cache. It cannot say whether their disks kept the records. Other replicas may have them
-too, because a replica is not recorded if it leaves an ISR that remains large enough.
+their page cache. It cannot say whether their disks kept the records. Replicas that the metadata
+does not list may have the records too: a replica that leaves the ISR is not recorded anywhere if
+the ISR remains large enough.
 
 So the controller uses its heartbeat responses to ask every live replica where its log ends. It
 elects the replica whose last record has the newest leader epoch, and among those the one with the
@@ -34,7 +35,7 @@ from pegel_controller.metadata.image import PartitionState
 from pegel_controller.metadata.records import PartitionChangeRecord, Record
 from pegel_controller.rpc.recovery_messages import ReportLogEndsRequest, Wanted
 
-# The most log ends that one heartbeat response asks for; the next one asks for more.
+# The most log ends that one heartbeat response asks for. Later responses ask for the rest.
 ENDS_PER_HEARTBEAT_MAX = 1_000
 
 # A log end is the leader epoch of the last record and the log end offset. The greatest pair belongs

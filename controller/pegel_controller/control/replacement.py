@@ -23,7 +23,8 @@ from pegel_controller.metadata.image import NO_LEADER, MetadataImage, PartitionS
 from pegel_controller.metadata.records import Record
 
 NEVER = float("inf")
-# An unregistered broker counts as gone since this time, so that it is lost at once.
+# The time since which an unregistered broker counts as absent. It lies infinitely far in the past,
+# so that the broker counts as lost at once.
 _FOR_GOOD = float("-inf")
 TIMEOUT_KEY = "replica.replacement.timeout.ms"
 MOVES_KEY = "replica.replacement.moves.max"
@@ -32,7 +33,7 @@ MOVES_PER_RECEIVER_MAX = 4
 
 
 class Replacements:
-    """Plans replacements. Keeps in memory since when each absent broker has been gone."""
+    """Plans replacements, and tracks in memory how long each absent broker has been gone."""
 
     def __init__(self) -> None:
         self._gone_since: dict[int, float] = {}
@@ -184,8 +185,8 @@ def spread(slots: Sequence[Slot], load: Mapping[int, int]) -> list[int | None]:
 
     The search starts greedily, and takes the slots of preferred leaders first so that leaders are
     spread too. It then improves the plan while one broker has at least two replicas more than
-    another. To do so, it looks for a chain of slots that can each move to the next broker (an
-    augmenting path). If there is no such path, no better plan exists.
+    another. To do so, it looks for an augmenting path: a chain of brokers in which each can pass
+    one of its slots to the next. If there is no such path, no better plan exists.
     """
     total = dict(load)
     chosen: list[int | None] = [None] * len(slots)
@@ -242,7 +243,7 @@ def _chain(
 
 
 def endangered(proposed: ProposedState, lost: Iterable[int]) -> list[PartitionKey]:
-    """Partitions that should have a replica on a lost broker, fewest in-sync replicas first.
+    """Return the partitions assigned to a lost broker, those with the smallest ISR first.
 
     Leaderless partitions are left out: there is nothing to copy from until a replica returns.
     """

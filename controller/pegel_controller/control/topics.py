@@ -38,8 +38,8 @@ DUPLICATE_NAME = "Duplicate topic name."
 _LEGAL = re.compile(r"[a-zA-Z0-9._-]+")
 # The topic in which Kafka's controllers keep their log.
 _CONTROLLERS_LOG = "__cluster_metadata"
-# What each internal topic stores, for error messages. Keys are assigned to partitions by hash, so
-# they would no longer be found if the number of partitions changed.
+# What each internal topic stores, for error messages. These topics cannot get more partitions: keys
+# are assigned to partitions by hash, so existing keys would no longer be found.
 _HOLDS = {
     "__consumer_offsets": "the offsets of consumer groups",
     "__share_group_state": "the progress of share groups",
@@ -75,7 +75,7 @@ def check_name(name: str) -> None:
 
 
 def check_fencing(proposed: ProposedState, configs: Mapping[str, str]) -> None:
-    """Refuse a topic that names a lock unless all brokers support locks. Raises ``TopicError``."""
+    """Refuse the fencing lock setting unless all brokers support locks. Raises ``TopicError``."""
     if configs.get(FENCING_LOCK) and level_of(proposed.image, SHARED_STATE) <= 0:
         message = (
             f"{FENCING_LOCK} needs locks: `pegel cluster features upgrade {SHARED_STATE}` enables "
