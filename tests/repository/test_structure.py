@@ -193,7 +193,7 @@ CORES = [
     "tools/pegel_tools/balance/placement.py",
     "tools/pegel_tools/balance/planner.py",
     "client/pegel/consumer/subscription.py",
-    "tools/pegel_tools/exporter/lag.py",
+    "client/pegel/monitoring/lag.py",
     "client/pegel/runtime/parsing",
     "tools/pegel_tools/addons/page/arguments.py",
     "tools/pegel_tools/addons/page/contents.py",
@@ -325,6 +325,16 @@ def test_imports_go_one_way_only(package: str) -> None:
             if not allowed and (_relative(path), top) not in EXCEPTIONS:
                 wrong.append(f"{_relative(path)}:{line} imports {name}")
     assert not wrong, "\n".join(wrong)
+
+
+def test_the_brokers_monitoring_needs_no_tools() -> None:
+    wrong = [
+        f"{_relative(path)}:{line} imports {name}"
+        for path in files(SOURCES["pegel_broker"] / "monitoring")
+        for line, name in _imports(path)
+        if name.startswith("pegel_tools")
+    ]
+    assert not wrong, "what both need belongs in pegel.monitoring"
 
 
 Graph = Mapping[str, set[str]]

@@ -7,7 +7,7 @@ from dataclasses import replace
 from pegel.admin.types import (
     NodeDescription,
 )
-from pegel_tools.health.cut_links import cut_links
+from pegel.monitoring.cut_links import cut_links
 from pegel_tools.health.health import (
     clock_problems,
     link_problems,

@@ -18,12 +18,12 @@ from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import Endpoint
 from pegel.consumer.offsets import fetch_offsets
 from pegel.errors import PegelError
+from pegel.monitoring.lag import LagClock, Readable
+from pegel.monitoring.leaders import Leader, LeaderQuestions, RecordAt
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
 from pegel.protocol.messages.metadata import MetadataResponseTopic
 from pegel.runtime.parsing.addresses import write_address
 from pegel.types import TopicPartition
-from pegel_tools.exporter.lag import LagClock, Readable
-from pegel_tools.exporter.leaders import Leader, LeaderQuestions, RecordAt
 
 _log = logging.getLogger("pegel.exporter")
 T = TypeVar("T")

@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterator
 from operator import itemgetter
 
 from pegel.metrics import Point, Reading
+from pegel.monitoring.lag import known_part
 from pegel_tools.exporter import declared as d
 from pegel_tools.exporter.collect import GroupLag, PartitionFacts, Snapshot
-from pegel_tools.exporter.lag import known_part
 
 
 def readings(found: Snapshot) -> Iterator[Reading]:

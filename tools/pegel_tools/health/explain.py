@@ -19,8 +19,8 @@ from pegel.admin.events import (
     ClusterEvent,
 )
 from pegel.admin.types import HeldBack, PartitionDescription
+from pegel.monitoring.accepted import Accepted, accepted
 from pegel.runtime.plurals import counted
-from pegel_tools.health.accepted import Accepted, accepted
 
 # Explanations of the controller's keywords for causes. Unknown ones are shown as they are.
 CAUSES: Mapping[str, str] = {

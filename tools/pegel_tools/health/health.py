@@ -19,11 +19,11 @@ from pegel.admin.types import (
     Reassignment,
     TopicDescription,
 )
+from pegel.monitoring.cut_links import cut_links
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import counted, span
 from pegel.runtime.reserved_space import AUTOMATIC, reserve_of
 from pegel.types import TopicPartition
-from pegel_tools.health.cut_links import cut_links
 from pegel_tools.health.local_nodes import NOWHERE, LocalNodes
 from pegel_tools.health.losses import (
     Loss,

@@ -13,7 +13,7 @@ from pegel.admin.types import (
     QuorumReplica,
     TopicDescription,
 )
-from pegel_tools.health.cut_links import cut_links
+from pegel.monitoring.cut_links import cut_links
 
 # Controllers that vote fetch from their leader several times a second.
 SILENT_MS = 3_000

@@ -13,7 +13,7 @@ from pegel.admin.levels import PartitionLevel
 from pegel.admin.types import TopicDescription
 from pegel.client import AsyncClient
 from pegel.errors import ConnectionFailedError, PegelError, RequestTimeoutError
-from pegel_tools.health.accepted import Accepted, accepted
+from pegel.monitoring.accepted import Accepted, accepted
 from pegel_tools.health.writes import awaited_replica
 
 # A high watermark that stays behind its log for this many seconds stands still.

@@ -6,8 +6,8 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from pegel.admin.types import PartitionDescription, TopicDescription
+from pegel.monitoring.accepted import Accepted, accepted
 from pegel.runtime.plurals import counted, joined
-from pegel_tools.health.accepted import Accepted, accepted
 from pegel_tools.health.problem import Health, Problem
 
 # Partitions and topics listed by name in one line; the others are counted.

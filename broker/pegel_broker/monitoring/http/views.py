@@ -10,6 +10,7 @@ import json
 from collections.abc import Iterable, Iterator
 
 from pegel.metrics.http import HttpRequest, Page, json_page
+from pegel.monitoring.accepted import Accepted, accepted
 from pegel.runtime.clock import give_way
 from pegel.runtime.plurals import counted
 from pegel.runtime.version import current_version
@@ -21,7 +22,6 @@ from pegel_broker.monitoring.metrics.partitions import ReplicaColumns
 from pegel_broker.replication.partition.partition import Follower, Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_controller.node.node import ControllerNode
-from pegel_tools.health.accepted import Accepted, accepted
 
 Entry = dict[str, object]
 # After this many partitions, the thread yields to the event loop.

@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 
 from pegel.metrics import Histogram, Metric, Point, Reading, read
+from pegel.monitoring.cut_links import cut_links
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.version import current_version
 from pegel.security.acl.rules import Resource
@@ -27,7 +28,6 @@ from pegel_broker.network.listener import ClientListener
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.image import NO_LEADER
 from pegel_controller.node.node import ControllerNode
-from pegel_tools.health.cut_links import cut_links
 
 _EMPTY: Sequence[str] = ()
 # Partitions of the metadata to read without yielding.

@@ -2,7 +2,7 @@
 
 Every few seconds, the committed offsets are compared with the log start offset and high watermark
 of their partitions. These come from local replicas that lead or are in sync, otherwise from the
-leaders. The lag is computed as in ``pegel exporter`` (``pegel_tools.exporter.lag``); if no
+leaders. The lag is computed as in ``pegel exporter`` (``pegel.monitoring.lag``); if no
 local replica has a record, its timestamp is requested from the leader. Groups that commit no
 offsets get theirs from a ``GroupProgress``.
 """
@@ -21,6 +21,14 @@ from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
 from pegel.config import ClientOptions
 from pegel.errors import PegelError
+from pegel.monitoring.lag import (
+    LagClock,
+    Readable,
+    Unread,
+    batch_written_at,
+    known_part,
+)
+from pegel.monitoring.leaders import Leader, LeaderQuestions, RecordAt
 from pegel.runtime import World
 from pegel.types import TopicPartition
 from pegel_broker.coordinator.group.registry import Group
@@ -33,14 +41,6 @@ from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Follower
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.security.sasl.sasl import BrokerCredentials
-from pegel_tools.exporter.lag import (
-    LagClock,
-    Readable,
-    Unread,
-    batch_written_at,
-    known_part,
-)
-from pegel_tools.exporter.leaders import Leader, LeaderQuestions, RecordAt
 
 _log = logging.getLogger("pegel.broker")
 

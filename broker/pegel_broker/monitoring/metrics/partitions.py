@@ -10,12 +10,12 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from pegel.metrics import Column, Reading, read
+from pegel.monitoring.accepted import Accepted, accepted
 from pegel_broker.log.producers.producer_state import ProducerTable
 from pegel_broker.monitoring.metrics import declared as d
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
-from pegel_tools.health.accepted import Accepted, accepted
 
 # Replicas to read without yielding: half a millisecond.
 SLICE = 250

@@ -7,9 +7,7 @@ import random
 import pytest
 from kafka.record.legacy_records import LegacyRecordBatchBuilder
 
-from pegel.protocol.record_batch import encode_batch
-from pegel.protocol.record_batch.batch import set_log_append_time
-from pegel_tools.exporter.lag import (
+from pegel.monitoring.lag import (
     MAX_LOOKS,
     TREND_LOOKS,
     EndHistory,
@@ -20,6 +18,8 @@ from pegel_tools.exporter.lag import (
     batch_written_at,
     known_part,
 )
+from pegel.protocol.record_batch import encode_batch
+from pegel.protocol.record_batch.batch import set_log_append_time
 
 
 def test_the_time_of_a_record_is_interpolated_between_two_samples() -> None:

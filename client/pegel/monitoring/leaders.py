@@ -16,10 +16,10 @@ from pegel.cluster.list_offsets import ask_leader
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
 from pegel.cluster.request_splitting import in_portions
 from pegel.errors import PegelError
+from pegel.monitoring.lag import batch_written_at
 from pegel.protocol.messages.fetch import FetchPartition, FetchRequest, FetchResponse, FetchTopic
 from pegel.protocol.schema import NULL_UUID
 from pegel.types import TopicPartition
-from pegel_tools.exporter.lag import batch_written_at
 
 # Partitions per request: a broker handles a request in one piece, while others wait.
 _OFFSETS_AT_ONCE = 200
