@@ -395,9 +395,9 @@ class BrokerSession:
                 await asyncio.sleep(EAGER_INTERVAL)
                 continue
             assert isinstance(response, m.MetadataFetchResponse)
-            self._take(response)
+            self._apply_fetched(response)
 
-    def _take(self, response: m.MetadataFetchResponse) -> None:
+    def _apply_fetched(self, response: m.MetadataFetchResponse) -> None:
         new = self._fetched
         if response.snapshot is not None:
             new = decode_snapshot(response.snapshot, self._extension)

@@ -117,8 +117,8 @@ class GroupSession:
         self.commits_by_itself = self._auto is not None
         self._waiting = 0  # calls between ``came_back`` and ``went_away``
         self._wake = asyncio.Event()
-        self._rest = asyncio.Event()
-        self._rest.set()
+        self._processed = asyncio.Event()
+        self._processed.set()
         self.open = asyncio.Event()  # while it is not set, no records are returned
         self.open.set()
         self.stable = asyncio.Event()
@@ -143,7 +143,7 @@ class GroupSession:
     def came_back(self) -> None:
         """The reader waits for more records, so it has processed what it was given."""
         self._member.came_back()
-        self._rest.set()
+        self._processed.set()
         self._waiting += 1
         self._reader.polling = True
 
@@ -153,7 +153,7 @@ class GroupSession:
         self._waiting -= 1
         self._reader.polling = self._waiting > 0
         if busy:
-            self._rest.clear()
+            self._processed.clear()
 
     @property
     def failure(self) -> PegelError | None:
@@ -347,7 +347,7 @@ class GroupSession:
                 self._member = ClassicMember(self._context)
                 self._member.begin()
             case Take():
-                await self._take(step, self._cluster.options.request_timeout)
+                await self._add_partitions(step, self._cluster.options.request_timeout)
             case Fail(error=error):
                 self._fail(error)
                 self._stepped.set()
@@ -360,7 +360,7 @@ class GroupSession:
         # Partitions that were just being added are lost too: the user has been told about them.
         partitions = tuple(self._subscription.states) if step.lost else step.partitions
         if partitions:
-            await self._at_rest()
+            await self._wait_until_processed()
             if self._member.next_step() != step:
                 return  # lost while the reader was busy
             self.open.clear()
@@ -380,12 +380,12 @@ class GroupSession:
                 self._changed()
         core.on_revoked(step)
 
-    async def _take(self, step: Take, timeout: float) -> None:
+    async def _add_partitions(self, step: Take, timeout: float) -> None:
         new = [tp for tp in step.added if tp not in self._subscription.states]
         self._subscription.add(new, None)
         if new:  # otherwise this step is a retry, and the hook has run already
             if self._hooks.assigned is not None:
-                await self._at_rest()
+                await self._wait_until_processed()
                 self.open.clear()
             try:
                 await self._call(self._hooks.assigned, new)
@@ -422,9 +422,9 @@ class GroupSession:
         except PegelError as error:
             _log.warning("%s", error)
 
-    async def _at_rest(self) -> None:
-        while not self._rest.is_set():
-            await self._rest.wait()
+    async def _wait_until_processed(self) -> None:
+        while not self._processed.is_set():
+            await self._processed.wait()
 
     async def _call(self, hook: Hook | None, partitions: Sequence[TopicPartition]) -> None:
         """Call a hook. If it fails, the reader gets the error, and the member carries on."""

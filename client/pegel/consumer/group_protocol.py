@@ -154,18 +154,18 @@ class _Reader:
     def left(self) -> int:
         return len(self._data) - self._at
 
-    def _take(self, count: int) -> bytes:
+    def _read_bytes(self, count: int) -> bytes:
         if count < 0 or count > self.left:
             raise GroupProtocolError(f"{count} bytes wanted, {self.left} left")
         self._at += count
         return self._data[self._at - count : self._at]
 
     def int16(self) -> int:
-        value: int = _INT16.unpack(self._take(2))[0]
+        value: int = _INT16.unpack(self._read_bytes(2))[0]
         return value
 
     def int32(self) -> int:
-        value: int = _INT32.unpack(self._take(4))[0]
+        value: int = _INT32.unpack(self._read_bytes(4))[0]
         return value
 
     def count(self) -> int:
@@ -179,7 +179,7 @@ class _Reader:
         if size < 0:
             return None
         try:
-            return self._take(size).decode()
+            return self._read_bytes(size).decode()
         except UnicodeDecodeError as error:
             raise GroupProtocolError(f"a name is no text: {error}") from None
 
@@ -191,7 +191,7 @@ class _Reader:
 
     def bytes(self) -> bytes | None:
         size = self.int32()
-        return None if size < 0 else self._take(size)
+        return None if size < 0 else self._read_bytes(size)
 
     def partitions(self) -> tuple[TopicPartition, ...]:
         found: list[TopicPartition] = []

@@ -230,7 +230,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
                 and self._time_slice.is_over(had_some=False)
             ):
                 self._keep_for_later(frame)
-                self._rest(had_some=False)
+                self._yield_to_others(had_some=False)
             elif not self._closed:
                 self.partial_since = None
                 self.on_frame(frame)
@@ -278,7 +278,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
                     self._receive_directly(size)
                 break
             if (had_some or may_wait) and self._time_slice.is_over(had_some=had_some):
-                self._rest(had_some=had_some)
+                self._yield_to_others(had_some=had_some)
                 return
             had_some = True
             # Advance first: the receiver may pause, close or raise.
@@ -290,7 +290,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
         if self._frame is not None or self._end > self._start:
             self.partial_since = self._loop.time()
 
-    def _rest(self, *, had_some: bool) -> None:
+    def _yield_to_others(self, *, had_some: bool) -> None:
         """Let other work run, then continue here."""
         if self.transport is not None and not self._closed and not self._reading_paused:
             self.transport.pause_reading()

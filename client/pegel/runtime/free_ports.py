@@ -37,7 +37,7 @@ class Ports:
         found: list[int] = []
         for _ in range(10_000):
             port = generator.choice(RANGE)
-            if port not in found and self._take(port, shared=False):
+            if port not in found and self._reserve(port, shared=False):
                 found.append(port)
                 if len(found) == count:
                     return found
@@ -45,13 +45,13 @@ class Ports:
 
     def hold(self, port: int) -> bool:
         """Reserve a known port, even if others have too. False if something listens there."""
-        return port in self._held or self._take(port, shared=True)
+        return port in self._held or self._reserve(port, shared=True)
 
     def close(self) -> None:
         while self._held:
             self._held.popitem()[1].close()
 
-    def _take(self, port: int, *, shared: bool) -> bool:
+    def _reserve(self, port: int, *, shared: bool) -> bool:
         holder = socket.socket()
         holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, shared)
         try:

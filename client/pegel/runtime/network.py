@@ -184,7 +184,7 @@ class _RealListener:
         except (BlockingIOError, InterruptedError, ConnectionAbortedError):
             return
         except OSError as error:
-            self._rest(listening, error)
+            self._pause_accepting(listening, error)
             return
         accepted.setblocking(False)
         task = self._loop.create_task(self._open(accepted))
@@ -200,7 +200,7 @@ class _RealListener:
             _log.debug("a connection was not opened: %s", error)
             accepted.close()
 
-    def _rest(self, listening: socket.socket, error: OSError) -> None:
+    def _pause_accepting(self, listening: socket.socket, error: OSError) -> None:
         """Retry soon: other connections or processes will free what is missing."""
         self._loop.remove_reader(listening)
         self._loop.call_later(ACCEPT_RETRY, self._resume, listening)

@@ -246,7 +246,7 @@ class ControllerChannel:
                 position += 1
                 tried += 1
             if self._connection is None:
-                await self._try(target, address, CONNECT_TIMEOUT)
+                await self._connect_if_active(target, address, CONNECT_TIMEOUT)
             if self._connection is not None:
                 tried = 0
                 await self._lost.wait()
@@ -273,14 +273,16 @@ class ControllerChannel:
         async def try_all() -> None:
             for target, address in sorted(known.items()):
                 if self._connection is None:
-                    await self._try(target, address, LONG_CONNECT_TIMEOUT)
+                    await self._connect_if_active(target, address, LONG_CONNECT_TIMEOUT)
 
         searching = self._world.clock.monotonic() - self._searching_since
         is_running = self._patient_round is not None and not self._patient_round.done()
         if searching > LONG_TIMEOUT_AFTER and not is_running:
             self._patient_round = asyncio.create_task(try_all(), name="controller-search")
 
-    async def _try(self, target: int, address: tuple[str, int], timeout: float) -> bool:
+    async def _connect_if_active(
+        self, target: int, address: tuple[str, int], timeout: float
+    ) -> bool:
         """Whether ``target``, expected at ``address``, is active and now connected."""
         hello = HelloRequest(
             self._node_id,

@@ -280,7 +280,7 @@ class RaftLinks:
                 self._rejecting.discard(peer)
                 self._on_recovery(peer, response.log_id, response.recovery)
                 if not connection.closed:
-                    self._take(peer, connection, hello.recovery)
+                    self._use_connection(peer, connection, hello.recovery)
                 back_off = BACK_OFF_MIN
                 continue
             try:
@@ -289,7 +289,7 @@ class RaftLinks:
             except TimeoutError:
                 back_off = min(2 * back_off, BACK_OFF_MAX)
 
-    def _take(self, peer: int, connection: RpcConnection, recovery: str = "") -> None:
+    def _use_connection(self, peer: int, connection: RpcConnection, recovery: str = "") -> None:
         """Switch to a new connection."""
         connection.peer_id = peer
         old = self._links.get(peer)

@@ -959,7 +959,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a broker does not register with the controllers of another metadata log",
-        "pegel_controller.rpc.channel:ControllerChannel._try",
+        "pegel_controller.rpc.channel:ControllerChannel._connect_if_active",
         "if are_different(self.log_id(), response.log_id):",
         "if False:",
     ),

@@ -62,7 +62,7 @@ async def test_a_single_replica_that_cannot_be_updated_stops_the_node(
         def take(*_: object, **__: object) -> None:
             raise KeyError("no such replica")
 
-        monkeypatch.setattr(replicas._metadata_applier, "_take", take)
+        monkeypatch.setattr(replicas._metadata_applier, "_update_replica", take)
         asking = asyncio.ensure_future(under_test.create("t", partitions=FEW + 1))
         async with asyncio.timeout(TIMEOUT):
             error = await node.failed

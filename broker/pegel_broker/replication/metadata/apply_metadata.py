@@ -112,7 +112,7 @@ class MetadataApplier:
         if len(later) <= FEW:
             now, later = now | later, {}
         for key in now:
-            self._take(key)
+            self._update_replica(key)
         now_ms = self._clock.wall_ms()
         for key, replica in later.items():
             self._pending_replicas.add(
@@ -128,7 +128,7 @@ class MetadataApplier:
         for key in self._pending_replicas.take_all(
             lambda key: key[0] in topics and here(*key) is not None
         ):
-            self._take(key)
+            self._update_replica(key)
 
     def _open_pending(self, rest: float = 0.0) -> None:
         """Schedule the next slice of pending changes, to be applied after ``rest`` seconds."""
@@ -147,7 +147,7 @@ class MetadataApplier:
         while pending_replicas and room > 0:
             key = pending_replicas.take()
             was_here = self._partitions.get_by_id(*key) is not None
-            self._take(key, one_of_many=True)
+            self._update_replica(key, one_of_many=True)
             if was_here and self._partitions.get_by_id(*key) is not None:
                 room -= 1
                 self._changed += 1
@@ -163,7 +163,7 @@ class MetadataApplier:
         self._find_strays()
         pending_replicas.all_here()
 
-    def _take(self, key: _Key, *, one_of_many: bool = False) -> None:
+    def _update_replica(self, key: _Key, *, one_of_many: bool = False) -> None:
         """Create one replica, remove it or set its role, as the metadata says now."""
         topic_id, number = key
         topic = self._metadata.image.topics_by_id.get(topic_id)

@@ -134,7 +134,7 @@ class _Matches:
         return found
 
     async def _take(self, tp: TopicPartition, _start: int, sifted: ScanResult) -> None:
-        await self._rest()
+        await self._pause_for_broker()
         self.scanned[tp.partition] = self.scanned.get(tp.partition, 0) + sifted.scanned
         for batch in sifted.batches:
             began = self._cluster.clock.monotonic()
@@ -146,9 +146,9 @@ class _Matches:
             else:
                 kept = self.matches.setdefault(tp.partition, [])
                 kept += found[: self.limit + 1 - len(kept)]
-            await self._rest()
+            await self._pause_for_broker()
 
-    async def _rest(self) -> None:
+    async def _pause_for_broker(self) -> None:
         """A broker that serves the page has other work: half of the time is for that."""
         rest, self._worked = self._worked, 0.0
         await asyncio.sleep(rest)

@@ -315,18 +315,18 @@ class SharePartition:
             if most <= 0:
                 return found
             most = last - first + 1 if whole else most
-            if not self._take(member, max(first, at), last, most, deadline, found):
+            if not self._acquire_range(member, max(first, at), last, most, deadline, found):
                 return found
             at = last + 1
         self._skip(at, up_to - 1)
         return found
 
-    def _take(
+    def _acquire_range(
         self, member: str, first: int, last: int, most: int, deadline: float, found: list[Acquired]
     ) -> bool:
-        """Acquire what is available here, in order, and then what is new.
+        """Acquire the available records of this range in order, and then the new ones.
 
-        Returns whether nothing is left of it.
+        Returns whether no record of the range is left to acquire.
         """
         while (run := self._next_available(first, last)) is not None:
             is_last = self._is_last(run)
