@@ -36,7 +36,8 @@ def examples(tmp_path_factory: pytest.TempPathFactory) -> Path:
         text = page.read_text()
         assert "```py" not in _CODE.sub("", text), f"{page} has Python code that is not checked"
         for number, code in enumerate(_CODE.findall(text)):
-            name = f"{page.stem.replace('-', '_')}_{number}.py"
+            path = page.relative_to(_ROOT).with_suffix("").as_posix()
+            name = f"{re.sub('[/-]', '_', path)}_{number}.py"
             if own := re.match(r"# (\w+\.py)\n", code):  # other examples may import it
                 name = own[1]
             (folder / name).write_text(_whole(dedent(code)))
