@@ -56,7 +56,7 @@ def main(name: str = "", *arguments: str) -> int:
         os.execv(sys.executable, [sys.executable, "-m", *TOOLS[name].command.split(), *arguments])
     is_wrong = name not in ("", "-h", "--help")
     if is_wrong:
-        print(f"There is no tool {name!r}.")
+        print(f"There is no tool {name!r}. `make help` lists the tools that have a target.")
     print("Run one of these with `make tool NAME=…`; ARGS=--help shows its options.\n")
     for known, tool in TOOLS.items():
         print(f"  {known:15} {tool.purpose}")

@@ -5,6 +5,7 @@ A real cluster under load, two seconds after one of its brokers was killed.
 
 from __future__ import annotations
 
+import argparse
 import base64
 import sys
 import time
@@ -39,6 +40,7 @@ def _write(client: Client, stopped: Event) -> None:
 
 
 def main() -> None:
+    argparse.ArgumentParser(description=__doc__).parse_args()
     from playwright.sync_api import sync_playwright
 
     patient = {"replica.lag.time.max.ms": "30000"}

@@ -6,6 +6,7 @@ build step finds only files.
 
 from __future__ import annotations
 
+import argparse
 import json
 import subprocess
 import tarfile
@@ -70,6 +71,7 @@ def bring(library: Library) -> str:
 
 
 def main() -> None:
+    argparse.ArgumentParser(description=__doc__).parse_args()
     TARGET.mkdir(parents=True, exist_ok=True)
     versions = {library.package: bring(library) for library in LIBRARIES}
     (TARGET / "versions.json").write_text(json.dumps(versions, indent=1) + "\n")
