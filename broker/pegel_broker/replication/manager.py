@@ -100,7 +100,8 @@ class ReplicaManager:
         self.options = options
         self.stats = ReplicationStats()
         self.sending = SendMemory()
-        self.leader_limit = RateLimit()  # leader.replication.throttled.rate
+        # This limit enforces the setting leader.replication.throttled.rate.
+        self.leader_limit = RateLimit()
         self.clients = ClientActivity(clock)
         # These components are shared by several others.
         metadata = self._metadata = MetadataCache(node_id, broker_epoch, options.static_configs)

@@ -53,7 +53,7 @@ class Replication:
             self.on_membership(leader, now)
 
     def begin_round(self, leader: Leader, now: float) -> None:
-        """Send everybody a heartbeat, which also retries what was lost."""
+        """Send each peer a heartbeat, and stop waiting for responses that may have been lost."""
         self._rounds.begin(leader, now)
         for peer, progress in leader.progress.items():
             progress.waiting = False

@@ -165,7 +165,8 @@ class Partition:
     def _track_followers(self, now: float, leader: Leader) -> None:
         others = [replica for replica in leader.replicas if replica != self.node_id]
         known = leader.followers
-        # With a new leader, each replica gets the full time to catch up.
+        # A follower that this leader does not know yet counts as caught up now, so it has the
+        # whole replica.lag.time.max.ms for its first fetch.
         leader.followers = {r: known.get(r) or ReplicaProgress(caught_up_at=now) for r in others}
 
     def _commit_isr(
