@@ -23,7 +23,7 @@ from pegel_broker.config.server_properties import node_config
 from pegel_deploy.image.environment import prepare
 from pegel_tools.cli.main import pegel as command
 
-IMAGE = "registry.example/pegel:0.2.0"
+IMAGE = "registry.example/pegel:0.3.0"
 
 
 def _plan(output: Path, *options: str) -> str:
