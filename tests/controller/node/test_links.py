@@ -69,7 +69,7 @@ async def test_sending_to_one_peer_pings_all_once_a_second() -> None:
     )
     wires = {2: Wire(), 3: Wire()}
     for peer, wire in wires.items():
-        links._take(peer, cast(RpcConnection, wire))
+        links._use_connection(peer, cast(RpcConnection, wire))
     links.send(2, b"a")
     now += PING_INTERVAL / 2
     links.send(2, b"b")
