@@ -75,7 +75,7 @@ class RaftStorage:
             self._holds_room = self._reserved_space.hold()
 
     def _with_reserved_space(self, work: Callable[[], T]) -> T:
-        """Run ``work``; if the disk is full, release the reserved space for it."""
+        """Run ``work``; if the disk is full, release the reserved space and try once more."""
         try:
             return work()
         except OSError as error:

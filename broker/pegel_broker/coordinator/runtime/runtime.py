@@ -198,9 +198,9 @@ class LoadedShard(Generic[S]):
 class CoordinatorRuntime(Generic[S]):
     """All partitions of one internal topic on this broker. Used only on the event loop.
 
-    ``make(partition)`` creates its state machine. ``commit_timeout`` (seconds) limits how long a
-    requester waits for its write; the write itself is never undone. ``on_loaded(partition)`` is
-    called when a partition is ready.
+    ``make(partition)`` creates the state machine of one partition. ``commit_timeout`` (seconds)
+    limits how long a requester waits for its write; the write itself is never undone.
+    ``on_loaded(partition)`` is called when a partition is ready.
     """
 
     def __init__(

@@ -9,7 +9,7 @@ CHECK_INTERVAL = 1.0
 
 
 class SetAsideFolders:
-    """The paths of the folders that were set aside, for the broker's heartbeats."""
+    """The paths of the folders that were set aside. The broker reports them in its heartbeats."""
 
     def __init__(self, directory: LogDirectory) -> None:
         self._directory = directory

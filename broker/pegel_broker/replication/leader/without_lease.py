@@ -133,7 +133,10 @@ class WithoutLease:
     # -- asking
 
     def begin_asking(self) -> None:
-        """Begin to ask the other brokers, because the lease has expired or soon will."""
+        """Begin to ask the other brokers whether their metadata still lists this broker as live.
+
+        This is called when the lease has expired or soon will.
+        """
         if self._rounds is None and not self._is_replaced():
             self._rounds = self._spawn(self._run_rounds(), "witnesses")
 

@@ -80,7 +80,10 @@ class HoldUps:
         self._busy += seconds
 
     def on_watched(self, now: float, broker: int) -> None:
-        """Note that producers wait for this broker. Only such brokers are used for comparison."""
+        """Note that producers wait for ``broker``.
+
+        A broker that seems slow is compared only with brokers that producers recently waited for.
+        """
         self._records.setdefault(broker, _Record()).watched_at = now
 
     def on_overloaded(self, now: float, seconds: float) -> None:

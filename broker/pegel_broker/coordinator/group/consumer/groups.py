@@ -343,8 +343,8 @@ class ConsumerGroups:
     def give_up_empty(self, group_id: str, effects: Effects) -> None:
         """Turn an empty consumer group into a classic group, because a classic member joins.
 
-        Nothing has to be undone if these records are refused. The classic group's next record
-        supersedes the consumer group anyway.
+        This writes tombstones for the consumer group. Nothing has to be undone if the log refuses
+        them, because the classic group's next record supersedes the consumer group anyway.
         """
         group = self.get(group_id)
         if group is not None and not group.members:
