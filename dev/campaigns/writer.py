@@ -11,6 +11,7 @@ from typing import NamedTuple
 import pegel
 from dev.campaigns.losses import Values, grouped, losses
 from dev.campaigns.runner import TIMEOUT, in_background
+from pegel.testing import ClusterError
 
 
 class Batch(NamedTuple):
@@ -42,11 +43,14 @@ class Writer:
         self._portions, self._pause, self._aborts = portions, pause, aborts
         # The batches that may be in the log, in order: also those whose outcome is unknown.
         self._allowed: list[Batch] = []
+        self._last_error: pegel.PegelError | None = None
 
     def writing(self, client: pegel.Client) -> AbstractContextManager[Callable[[], None]]:
-        """Write during a block, as ``in_background`` describes. A later block continues."""
-        write = self._write_plainly if self._aborts is None else self._write_transactions
-        return in_background(partial(write, client))
+        """Write during a block, as ``in_background`` describes. A later block continues.
+
+        A block in which nothing was acknowledged fails, because it could not show any loss.
+        """
+        return in_background(partial(self._write, client))
 
     def count(self, topic: str) -> int:
         """The number of acknowledged records."""
@@ -64,6 +68,13 @@ class Writer:
         expected = grouped(pair for pair in _records(self._allowed, topic) if pair[1] in needed)
         return losses(topic, expected, found)
 
+    def _write(self, client: pegel.Client, stopped: threading.Event) -> None:
+        before = len(self.acknowledged)
+        write = self._write_plainly if self._aborts is None else self._write_transactions
+        write(client, stopped)
+        if len(self.acknowledged) == before:
+            raise ClusterError(f"no record was acknowledged (last error: {self._last_error})")
+
     def _write_plainly(self, client: pegel.Client, stopped: threading.Event) -> None:
         with client.producer(delivery_timeout=TIMEOUT) as producer:
             while not stopped.wait(self._pause):
@@ -78,7 +89,8 @@ class Writer:
                 with client.producer(transactional_id="writer", compression="lz4") as producer:
                     while not stopped.wait(self._pause):
                         self._write_transaction(producer)
-            except pegel.PegelError:
+            except pegel.PegelError as error:
+                self._last_error = error
                 stopped.wait(self._pause)
 
     def _write_transaction(self, producer: pegel.Producer) -> None:

@@ -14,6 +14,7 @@ from pathlib import Path
 from dev.campaigns.runner import conduct, say
 from dev.campaigns.shared_state.history import judge
 from dev.campaigns.shared_state.run import play
+from dev.support.linearizability import NEVER
 from pegel.testing import LocalCluster
 from pegel_bench.chaos.hosts import HostsCluster
 from pegel_bench.chaos.lan import why_not
@@ -23,10 +24,16 @@ def campaign(options: argparse.Namespace, _folder: Path) -> list[str]:
     with (HostsCluster if options.hosts else LocalCluster)(brokers=3) as cluster:
         programs, _ = asyncio.run(play(cluster, options.seconds, options.seed))
     say(f"{len(programs.history):,} reads and writes, {len(programs.tokens)} owners of one lock")
+    findings = list(programs.mistakes)
     verdict = judge(programs.history)
-    if verdict.linearizable:
-        return programs.mistakes
-    return [f"not linearizable: {verdict.stuck[0]}, after {verdict.order[-1]}", *programs.mistakes]
+    if not verdict.linearizable:
+        after = f", after {verdict.order[-1]}" if verdict.order else ""
+        findings.insert(0, f"not linearizable: {verdict.stuck[0]}{after}")
+    if not any(one.input is not None and one.returned < NEVER for one in programs.history):
+        findings.append("no write was acknowledged")
+    if not programs.tokens:
+        findings.append("no program has acquired the lock")
+    return findings
 
 
 if __name__ == "__main__":

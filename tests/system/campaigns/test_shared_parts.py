@@ -4,15 +4,20 @@ from __future__ import annotations
 
 import itertools
 import tempfile
+from contextlib import nullcontext
 from random import Random
+from unittest.mock import AsyncMock, MagicMock, Mock
 
 import pytest
 
 import pegel
 from dev.campaigns.exactly_once.expected import copied, counted, joined
 from dev.campaigns.losses import by_partition, losses, read_committed
+from dev.campaigns.one_of_many import __main__ as one_of_many
 from dev.campaigns.runner import Fault, conduct, disturb, in_background, until
+from dev.campaigns.shared_state import __main__ as shared_state
 from dev.campaigns.writer import Batch, Writer
+from dev.support.linearizability import NEVER, Operation
 from pegel.testing import ClusterError
 
 
@@ -60,6 +65,40 @@ def test_the_writer_needs_committed_records_and_forbids_aborted_ones(kafka):
     assert not writer.losses("numbers", {0: others}, is_compacted=True)
     for wrong in ([first, b"1", *others], [first, first, *others], [*others, first]):
         assert writer.losses("numbers", {0: wrong}, is_compacted=True)
+
+
+def test_a_writer_whose_transactions_all_fail_does_not_pass():
+    client = Mock(**{"producer.side_effect": pegel.PegelError("refused")})
+    writer = Writer(iter([]), pause=0.001, aborts=lambda: False)
+    with (
+        pytest.raises(ClusterError, match=r"no record was acknowledged.*refused"),
+        writer.writing(client),
+    ):
+        until(lambda: client.producer.called, "the writer has tried", pause=0.001)
+
+
+def test_copies_that_complete_no_run_do_not_pass(monkeypatch, tmp_path):
+    copies = Mock(written=list)
+    monkeypatch.setattr(one_of_many, "LocalCluster", MagicMock())
+    monkeypatch.setattr(one_of_many, "running_copies", lambda *_: nullcontext(copies))
+    monkeypatch.setattr(one_of_many, "disturb", Mock())
+    assert one_of_many.campaign(Mock(seed=0), tmp_path) == ["no copy has completed a run"]
+
+
+@pytest.mark.parametrize(
+    ("returned", "tokens", "findings"),
+    [
+        (1.0, [1], []),
+        (NEVER, [1], ["no write was acknowledged"]),
+        (1.0, [], ["no program has acquired the lock"]),
+    ],
+)
+def test_shared_state_passes_only_if_it_was_used(monkeypatch, tmp_path, returned, tokens, findings):
+    write = Operation("a", "key", b"1", None, returned=returned)
+    programs = Mock(history=[write], tokens=tokens, mistakes=[])
+    monkeypatch.setattr(shared_state, "LocalCluster", MagicMock())
+    monkeypatch.setattr(shared_state, "play", AsyncMock(return_value=(programs, None)))
+    assert shared_state.campaign(Mock(hosts=False), tmp_path) == findings
 
 
 @pytest.mark.parametrize("overlap", [False, True])
