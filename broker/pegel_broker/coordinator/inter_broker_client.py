@@ -102,8 +102,8 @@ class InterBrokerClient:
             old, new = change.old, change.new
             if old is None or new is None or new.fenced or not old.fenced:
                 continue
-            # If this broker itself has returned, its connections to all other brokers may be dead
-            # as well.
+            # If this broker is the one that was unfenced, its connections to all other brokers may
+            # be dead.
             for other in self._image().brokers if node_id == self._node_id else (node_id,):
                 if self._pool is not None:
                     self._pool.withdraw_all(other)

@@ -45,7 +45,7 @@ from pegel_controller.rpc.messages import CreatableTopic
 
 _log = logging.getLogger("pegel.broker")
 
-# For keys that belong to no partition, because the topic does not exist yet.
+# The partition of a key while the coordinator's internal topic does not exist yet.
 NO_PARTITION = -1
 
 
@@ -249,7 +249,7 @@ class CoordinatorManager:
     async def _prepare_ids(self) -> None:
         try:
             await self._producer_ids.prepare()
-        except RpcError as error:  # the client retries
+        except RpcError as error:  # The error needs no handling here, because the client retries.
             _log.info("cannot get producer ids yet: %s", error)
 
     # -- finding coordinators

@@ -11,12 +11,13 @@ from collections.abc import Callable
 # RE2's memory limit for one pattern's program and cached states. It allows about 20,000
 # instructions.
 MEMORY_BYTES_MAX = 256 * 1024
-# Even linear time can be long: a large pattern may take milliseconds for each of thousands of
-# topics. A pattern is rejected once it has used this many seconds of processor time more than a
-# typical pattern would.
+# Matching takes linear time, but a large pattern may still take milliseconds for each of thousands
+# of topics. A pattern is rejected once its processor time exceeds that of a typical pattern by this
+# many seconds.
 EXTRA_SECONDS_MAX = 0.4
 _USUAL_SECONDS_PER_TEXT = 50e-6
-# RE2 takes at most one step for each instruction and character.
+# An upper bound for the seconds of one RE2 step. RE2 takes at most one step for each pair of an
+# instruction and a character.
 _STEP_SECONDS_MAX = 100e-9
 
 

@@ -50,7 +50,7 @@ class TransactionalProducer(NamedTuple):
 
 
 class _PendingVerification(NamedTuple):
-    """A partition to verify, and who waits for the result."""
+    """A partition to verify, and the callers that wait for the result."""
 
     producer: TransactionalProducer
     partition: TopicPartition
@@ -90,8 +90,8 @@ class TransactionVerification:
             )
         except LogError as error:
             return error.code
-        # The transaction is already open here, or it is verified and its first batch is about to be
-        # appended.
+        # No verification is needed: the transaction is already open here, or was verified and is
+        # about to get its first batch.
         if verification is None or verification.is_for(epoch):
             return ErrorCode.NONE
         if not self._questions:
@@ -144,7 +144,7 @@ class TransactionVerification:
                 )
             except PegelError as error:
                 _log.info("cannot verify transactions with broker %d: %s", node, error)
-            except Exception:  # every caller must get an answer
+            except Exception:  # Catch every error, because each caller must get an answer.
                 _log.exception("verifying transactions with broker %d failed", node)
                 otherwise = ErrorCode.UNKNOWN_SERVER_ERROR
             else:

@@ -78,8 +78,8 @@ class TransactionalProduce:
         line = self._lines.get(key)
         if line is None:
             if not self._replicas.is_checking(replica):
-                # Revoke the previous verification: no queued batch needs it any more, and its
-                # transaction may have ended.
+                # Revoke the previous verification. No queued batch needs it any more, and the
+                # verified transaction may have ended.
                 replica.log.producers.revoke_verification(producer.producer_id)
             error = self._verification.ask(
                 replica,

@@ -11,10 +11,10 @@ Found = TypeVar("Found")
 
 
 class AppendCheck(Protocol[Found]):
-    """A rule about the records of some topics, in two steps.
+    """An add-on's rule about the records of some topics. The rule is checked in two steps.
 
-    Reading a large batch takes time, and is done on another thread. The decision is made on the
-    event loop, so that nothing can change between it and the append.
+    ``read`` runs on another thread, because reading a large batch takes time. ``decide`` runs on
+    the event loop, so that nothing can change between the decision and the append.
     """
 
     def covers(self, config: LogConfig) -> bool:

@@ -11,8 +11,8 @@ _log = logging.getLogger("pegel.node")
 
 # The node keeps half of the open-file limit for its own files, but at most this many.
 OWN_FILES_MAX = 20_000
-# A quarter of the node's own share is for files that are open only briefly, such as indexes,
-# checkpoints and connections to other nodes.
+# A quarter of the node's own files is set aside for files that are open only briefly, such as
+# indexes, checkpoints and connections to other nodes.
 PASSING_SHARE = 4
 ANY_NUMBER = 1 << 20
 ANY_SIZE = 1 << 62
@@ -40,7 +40,7 @@ class OpenFiles:
 
     @classmethod
     def within(cls, limit: int, size_max: int = ANY_SIZE) -> OpenFiles:
-        """Divide the limit: clients get half, or more if the node's own share is at its maximum."""
+        """Divide the limit between clients and the node. Clients get at least half."""
         own = min(limit // 2, OWN_FILES_MAX)
         passing = own // PASSING_SHARE
         kept_open = own - passing
@@ -61,8 +61,8 @@ def raise_limit() -> int:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     wanted = hard
     if sys.platform == "darwin" and hard == resource.RLIM_INFINITY:
-        # Older versions of macOS refuse an infinite soft limit, and newer ones apply
-        # kern.maxfilesperproc instead. setrlimit(2) advises OPEN_MAX.
+        # Older versions of macOS refuse an infinite soft limit, and newer versions apply
+        # kern.maxfilesperproc instead. The manual of setrlimit(2) advises asking for OPEN_MAX.
         wanted = OPEN_MAX_OF_MACOS if soft == hard else max(soft, OPEN_MAX_OF_MACOS)
     if soft != wanted:
         try:

@@ -52,8 +52,8 @@ from pegel_broker.log.write.truncating import LogTruncation
 from pegel_broker.log.write.writing import LogWriter
 from pegel_controller.metadata.image import INTERNAL_TOPICS
 
-# Copy a batch into memory of its own if the receive buffer that it would keep alive is this many
-# times larger.
+# A batch keeps its whole receive buffer in memory. So the batch is copied if that buffer is this
+# many times larger than the batch.
 _PINNED_FACTOR = 4
 # Large responses are normally sent from their files. Once ``MAX_SENDING_FILES`` files are open for
 # that, further reads go into memory instead, and are limited to this many bytes per partition.
@@ -336,9 +336,9 @@ class PartitionLog:
         batch = encode_marker(marker, now_ms)
         self._check_writable(len(batch), own=True)
         if transaction_version < EPOCH_FOR_EACH:
-            # The producer's next transaction has the same epoch, so revoke this transaction's
-            # verification. Otherwise the next transaction could begin here without the coordinator
-            # knowing, and nobody would ever end it.
+            # The producer's next transaction will have the same epoch, so revoke the verification
+            # of the transaction that has just ended. Otherwise the next transaction could begin
+            # here without the coordinator knowing, and nobody would ever end it.
             self.state.producers.revoke_verification(marker.producer_id)
         return self._lead(read_header(batch), batch, leader_epoch, now_ms)
 
@@ -727,7 +727,7 @@ class PartitionLog:
         return self._log_start.apply_retention(now_ms)
 
     def may_have_forgotten(self, now_ms: int) -> bool:
-        """Whether this log may have forgotten producers, through deleted records or expiration."""
+        """Whether this log may have forgotten producers that expired or lost their records."""
         state, oldest = self.state, self._segments.all[0].first_timestamp
         if state.log_start_offset > 0:
             return True
@@ -769,7 +769,7 @@ class PartitionLog:
             self._writer.sync_within(config.flush_ms)
 
     def set_ready(self) -> None:
-        """Write what was appended before the log's directory existed."""
+        """Note that the log's directory exists now, and write what was appended before."""
         self._writer.set_ready()
 
 

@@ -41,8 +41,9 @@ class ApiStats:
     throttle: float = 0.0
     send: float = 0.0
     duration: Histogram = field(default_factory=lambda: Histogram(SECONDS))
-    errors: dict[int, int] = field(default_factory=dict)  # by error code
-    # Whether a response of this type contains an error; set with the first response.
+    errors: dict[int, int] = field(default_factory=dict)  # The number of errors, by error code.
+    # A function that says whether a response of this API contains an error. It is set with the
+    # first response.
     has_errors: Callable[[Message], bool] | None = None
 
 

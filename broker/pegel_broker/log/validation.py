@@ -44,13 +44,15 @@ SMALL_BYTES = 16 << 10
 _QUICK_PLAIN_BYTES = 2 << 20 if IS_COMPILED else 256 << 10
 _QUICK_COMPRESSED_BYTES, _QUICK_DECOMPRESSED_BYTES = 32 << 10, 256 << 10
 _QUICK_RECORDS = 32_768 if IS_COMPILED else 2_048
-# A response names at most this many invalid records of a batch; a compressed one can have millions.
+# A response names at most this many invalid records of a batch, because a compressed batch can have
+# millions.
 REJECTED_RECORDS_MAX = 10_000
 # Attributes that a producer sets: the codec, and whether the batch is transactional. The broker
 # sets the others.
 CODEC_MASK, _CLIENT_ATTRIBUTES, _LOG_APPEND_TIME = 0x07, 0x17, 0x08
-ATTRIBUTES_AT = 22  # the lower byte of the attributes
-# Values of compression.type: "producer" keeps the producer's codec, and the others name one.
+ATTRIBUTES_AT = 22  # The position of the lower byte of a batch's attributes.
+# With this value of compression.type, the producer's codec is kept. Every other value names a
+# codec.
 _KEEP = "producer"
 _CODECS = {
     "uncompressed": Codec.NONE,
@@ -130,7 +132,8 @@ def check_client_batch(
     header = read_header(records)
     stated = header.batch_length + LENGTH_OVERHEAD
     if stated > size:
-        # This is INVALID_RECORD, which clients do not retry, because a retry would not help.
+        # The error is INVALID_RECORD, which clients do not retry, because the same batch would fail
+        # again.
         raise LogError(ErrorCode.INVALID_RECORD, f"a batch of {stated} bytes, but only {size} sent")
     try:
         check_batch(records, 0, header, client=True)
@@ -148,8 +151,8 @@ def check_client_batch(
         return checked
     except CorruptBatchError as error:
         if error.code != ErrorCode.MESSAGE_TOO_LARGE:
-            # The error is not CORRUPT_MESSAGE, which clients retry: the checksum shows that the
-            # client sent these very bytes.
+            # The checksum is right, so the client sent these very bytes. The error is therefore not
+            # CORRUPT_MESSAGE, which would make the client retry.
             raise LogError(ErrorCode.INVALID_RECORD, error.message) from error
         if most_decompressed < DEFAULT_MAX_BYTES:
             raise _TooLongError from None

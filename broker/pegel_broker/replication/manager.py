@@ -103,7 +103,7 @@ class ReplicaManager:
         # This limit enforces the setting leader.replication.throttled.rate.
         self.leader_limit = RateLimit()
         self.clients = ClientActivity(clock)
-        # These components are shared by several others.
+        # The following components are shared by several other components.
         metadata = self._metadata = MetadataCache(node_id, broker_epoch, options.static_configs)
         partitions = self._partitions = LocalReplicas(metadata)
         lease = self._lease = Lease()
@@ -367,7 +367,7 @@ class ReplicaManager:
     def apply_extension(self, image: MetadataImage) -> None:
         """Apply metadata in which only an add-on's state has changed.
 
-        ``append_check`` needs the new state.
+        The add-on's ``append_check`` has to see the new state.
         """
         self._metadata.image = image
 

@@ -11,15 +11,15 @@ followers, which always get the newest batches from memory.
 
 from __future__ import annotations
 
-# The most bytes that one response may take from the batches that the log has in memory. Once half
-# of the node's limit is in use, responses take nothing from those batches.
+# The most bytes that one response may take from the log's cached batches. Once half of
+# ``MAX_NODE_MEMORY_BYTES`` is in use, responses take nothing from the cache.
 MAX_ANSWER_MEMORY_BYTES = 4 << 20
 # Each connection reads this many bytes from a file at a time. With this size, a fetch costs no more
 # CPU than reading and writing everything at once; half the size would cost an eighth more. sendfile
 # would halve the cost, but it blocks the event loop, and with it all other clients, whenever the
 # data is not in the page cache.
 PIECE_BYTES = 512 << 10
-# The size of a piece while the node's limit is reached.
+# The bytes that a connection reads at a time once ``MAX_NODE_MEMORY_BYTES`` is reached.
 LEAST_PIECE_BYTES = 16 << 10
 # The limit for all connections of a node together. Once it is reached, every connection reads
 # pieces of ``LEAST_PIECE_BYTES``.
@@ -47,7 +47,7 @@ class SendMemory:
         return (spare or memoryview(bytearray(max(size, PIECE_BYTES))))[:size]
 
     def give_back(self, piece: memoryview) -> None:
-        """Take back a piece that is no longer in use."""
+        """Take back a buffer from ``take_piece`` that is no longer in use."""
         if len(piece.obj) == PIECE_BYTES:  # type: ignore[arg-type]
             self._spare = memoryview(piece.obj)
 
@@ -56,7 +56,7 @@ class SendMemory:
         return self.bytes >= MAX_NODE_MEMORY_BYTES
 
     def answer_bytes(self) -> int:
-        """How many bytes of the newest batches the next response may hold."""
+        """Return how many bytes of cached batches the next response may hold in memory."""
         return MAX_ANSWER_MEMORY_BYTES if self.bytes < MAX_NODE_MEMORY_BYTES // 2 else 0
 
     def piece_bytes(self) -> int:

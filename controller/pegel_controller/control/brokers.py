@@ -28,7 +28,7 @@ from pegel_controller.rpc.messages import (
 from pegel_controller.rpc.node_messages import UNREACHABLE_MAX
 
 NEVER = 2**62
-LONG_AGO = 0.0  # a time on the monotonic clock
+LONG_AGO = 0.0  # This time on the monotonic clock lies before all events.
 
 
 @dataclass(slots=True)
@@ -76,7 +76,7 @@ class BrokerControl:
         self.crash_loops = CrashLoops()
         self.sessions: dict[int, Session] = {}
         self._gaps: dict[int, HeartbeatGaps] = {}
-        # The brokers whose last heartbeat named a slow broker. Usually the set is empty, so a
+        # The brokers whose last heartbeat named a slow broker. The set is usually empty, and then a
         # heartbeat can skip the search for slow brokers.
         self._reporting_slow: set[int] = set()
         # The other controllers, with the feature levels that they support, or None if they have not
@@ -228,7 +228,8 @@ class BrokerControl:
             settled = levels.settle(proposed, self.abilities(), self.controllers)
             records = [*records, *settled]
         fenced = proposed.image.brokers[broker_id].fenced
-        # No lease once a fence is proposed: another leader may be about to take over.
+        # Grant no lease once the broker's fencing is proposed, because another broker may be about
+        # to take over its partitions.
         lease_ms = 0 if fenced else int(self.options.lease * 1000)
         return records, HeartbeatResponse(0, "", caught_up, fenced, done, lease_ms)
 
@@ -331,7 +332,7 @@ class BrokerControl:
         return 2 * len(punctual) > len(brokers)
 
     def loading(self) -> frozenset[Replica]:
-        """Return the replicas whose log a coordinator is still replaying, in order to take over."""
+        """Return the replicas whose log a broker has to replay before it can coordinate."""
         return frozenset((key, broker) for broker, s in self.sessions.items() for key in s.loading)
 
     def replayed(self, record: Record, index: int) -> None:

@@ -67,7 +67,8 @@ def plan_configs(
     if kind == RESOURCE_BROKER:
         _check_broker_name(proposed, name)
         if name and any(operation.key == MIN_ISR for operation in resource.operations):
-            # KIP-966: the ELR depends on one minimum that all brokers and controllers share.
+            # The minimum cannot differ between brokers, because the ELR depends on a value that all
+            # brokers and controllers share (KIP-966).
             message = f"Broker-level {MIN_ISR} cannot be altered while ELR is enabled."
             raise _refused(message, ErrorCode.INVALID_CONFIG)
         return _plan(proposed, resource, full, BROKER_CONFIGS, _check_broker)

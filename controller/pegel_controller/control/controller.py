@@ -203,7 +203,8 @@ class Controller:
         records, response = self.brokers.heartbeat(now, self.proposed, self.committed, request)
         slow = self.brokers.slow(self.proposed.image)
         if slow.keys() - self._slow:
-            self._relieve()  # ask the slow leader to hand over now, because producers are waiting
+            # Ask a slow leader to hand over right away, because producers are waiting.
+            self._relieve()
         self._slow = frozenset(slow)
         if slow and not response.error:
             response = replace(response, slow_brokers=tuple(sorted(slow.items())))
@@ -519,8 +520,8 @@ class Controller:
             records += self.move_limit.expire(now, self.proposed)
         if now >= self._next_balance:
             self._next_balance = now + self.options.balance_interval
-            # Check the feature levels again. A controller with an older release may have been
-            # holding a level back, and may have left since.
+            # Check the feature levels again. A controller with an older release may have prevented
+            # a higher level, and may have left the cluster since.
             records += self._settle()
             self._relieve()
             if elections.balances(self.proposed):
@@ -535,7 +536,7 @@ class Controller:
         elections.relieve(self.proposed, most, self.handovers, self._impaired())
 
     def _impaired(self) -> handover.Impaired:
-        """Live brokers that should not lead if another replica can."""
+        """Return the live brokers that should lead a partition only if no other replica can."""
         slow = frozenset(self.brokers.slow(self.proposed.image))
         return handover.Impaired(full=self.brokers.full(), slow=slow)
 

@@ -5,7 +5,8 @@ Clients would lose their leader every few seconds, and groups would lose their c
 costly, because each new coordinator waits a whole session timeout for members that are dead.
 """
 
-# After a broker has run for this many seconds, its next stop does not count as part of a loop.
+# If a broker stops after running for this many seconds, the stop does not count towards a crash
+# loop.
 STABLE_AFTER = 60.0
 # The minimum number of seconds that a broker in a crash loop has to stay up. ``pegel up``, systemd
 # and Kubernetes restart a process within seconds.
@@ -21,8 +22,8 @@ class CrashLoops:
 
     def __init__(self) -> None:
         self._up_since: dict[int, float] = {}
-        # Seconds that each broker must stay up before it is given leadership again. The value is 0
-        # after a broker's first crash that followed a short uptime.
+        # The seconds that each broker must stay up before it is given leadership again. After a
+        # broker's first early crash, the value is 0.
         self._waits: dict[int, float] = {}
 
     def on_unfenced(self, now: float, broker_id: int) -> None:

@@ -27,7 +27,8 @@ class DeferredChanges:
     """The partitions that still have to be updated. Call `next_deferred_batch` while any remain."""
 
     def __init__(self) -> None:
-        # For each absent broker: the reason, and the partitions whose ISR may still include it.
+        # For each absent broker, the reason for its absence and the partitions whose ISR may still
+        # include the broker.
         self._gone: dict[int, tuple[str, deque[PartitionKey]]] = {}
         self._leaderless: deque[PartitionKey] = deque()
 
@@ -80,7 +81,7 @@ class DeferredChanges:
         return changes
 
     def on_broker_returned(self, proposed: ProposedState, broker: int) -> list[Record]:
-        """Apply and return the first batch of elections that an unfenced broker makes possible."""
+        """Apply and return the first batch of elections that are possible after an unfencing."""
         held = [key for key in proposed.leaderless if broker in proposed.partition(key).replicas]
         changes = proposed.revive(held[:PIECE])
         proposed.apply(changes)

@@ -82,8 +82,8 @@ def settle(
             if least < level and _level_in_use(proposed, name) <= least:
                 records.append(FeatureRecord(name, least))
             continue
-        # A broker that this controller has not heard from since it became active may run any
-        # release.
+        # This controller knows nothing about a broker that has not contacted it since it became
+        # active. Such a broker may run any release.
         can = [known.get(broker, {}).get(name) for broker in proposed.image.brokers]
         if can and name in OF_CONTROLLERS:
             can += [(able or {}).get(name) for able in controllers.values()]

@@ -42,10 +42,11 @@ _NONE_IMPAIRED = Impaired()
 
 
 class Handovers:
-    """Partitions whose leader was asked to resign, with the leader epoch at that time.
+    """The partitions whose leader was asked to resign, each with the leader epoch at that time.
 
-    These requests are not in the metadata log, so a new active controller starts with none. No
-    resignation is lost that way, because a leader keeps reporting it until its leader epoch ends.
+    These requests are not in the metadata log, so a new active controller starts with none. Still,
+    no resignation is lost, because a leader keeps reporting its resignation until its leader epoch
+    ends.
     """
 
     def __init__(self) -> None:
@@ -110,7 +111,7 @@ class Handovers:
 def _successor(
     proposed: ProposedState, key: PartitionKey, old: PartitionState, impaired: Impaired
 ) -> int:
-    """Return the first eligible in-sync replica in ``old.target``, preferably not impaired."""
+    """Return the first eligible in-sync replica in ``old.target``, preferring unimpaired ones."""
     eligible = proposed.eligible_for(key)
     fit = [r for r in old.target if r in old.isr and eligible(r)]
     return min(fit, key=impaired.rank, default=old.preferred_leader)

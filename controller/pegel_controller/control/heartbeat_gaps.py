@@ -3,16 +3,17 @@
 # However irregular a broker's heartbeats are, it is fenced after this many seconds of silence. This
 # is Apache Kafka's default session timeout.
 SILENCE_MAX = 9.0
-# The minimum number of seconds between two samples. While a broker waits to be unfenced, it sends a
-# heartbeat every few milliseconds. Sampling each of those gaps would make the estimate too low.
+# The minimum number of seconds between two sampled gaps. While a broker waits to be unfenced, it
+# sends a heartbeat every few milliseconds. Sampling all of those gaps would make the estimate too
+# low.
 _SAMPLED_EVERY = 0.25
 
 
 class HeartbeatGaps:
-    """The time between a broker's heartbeats, estimated as TCP estimates round trips (RFC 6298).
+    """Estimates the time between a broker's heartbeats, as TCP estimates round trips (RFC 6298).
 
-    On a busy machine, heartbeats are late again and again. If their broker were fenced each time,
-    its partitions would move, and that work would make the machine still busier.
+    On a busy machine, heartbeats are often late. If the broker were fenced each time, its
+    partitions would move, and that work would make the machine still busier.
     """
 
     __slots__ = ("_deviation", "_heard_at", "_longest", "_mean", "_sampled_at")
@@ -37,5 +38,5 @@ class HeartbeatGaps:
 
     @property
     def expected(self) -> float:
-        """After how many seconds of silence the broker is probably gone."""
+        """Return the seconds of silence after which the broker is probably gone."""
         return min(self._mean + 4 * self._deviation, SILENCE_MAX)

@@ -10,13 +10,13 @@ from pegel_controller.metadata.image import RESOURCE_BROKER
 from pegel_controller.metadata.records import ConfigRecord, Record
 
 LIMIT_KEY = "reassignment.throttled.rate"
-# Seconds without a reassignment before the throttle is removed. Without the delay, the throttle
-# could be removed too early, because commands set it first and then start reassignments in batches.
+# The throttle is removed after this many seconds without a reassignment. The delay is needed
+# because commands set the throttle first, and then start reassignments in batches.
 GRACE_SECONDS = 10.0
 
 
 class MoveLimit:
-    """Removes the throttle once it has been set for a while without any reassignment."""
+    """Removes the reassignment throttle once no reassignment has used it for a while."""
 
     def __init__(self) -> None:
         self._idle_since: float | None = None

@@ -28,7 +28,7 @@ class TokenBucket:
         self._at, self._tokens = now, most
 
     def tokens(self, now: float) -> float:
-        """Tokens available now; negative while there is a debt."""
+        """Return the tokens available now, which is negative if too many were taken."""
         earned = max(0.0, now - self._at) * self.rate
         self._at, self._tokens = now, min(self.most, self._tokens + earned)
         return self._tokens
@@ -37,7 +37,7 @@ class TokenBucket:
         self._tokens = self.tokens(now) - count
 
     def wait(self, now: float) -> float:
-        """Seconds until the debt is paid."""
+        """Return the seconds until the bucket is no longer overdrawn."""
         return max(0.0, -self.tokens(now) / self.rate)
 
 

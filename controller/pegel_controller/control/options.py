@@ -24,8 +24,8 @@ class ControllerOptions:
     lease: float = 1.2
     session_timeout: float = 2.0
     takeover_grace: float = TAKEOVER_GRACE
-    # Seconds that an unclean recovery waits for the remaining replicas. The wait begins when the
-    # replica that last had all records has returned (see ``recovery``).
+    # Seconds for which an unclean recovery waits for the other replicas to return. The wait begins
+    # with the return of the last replica that had all records (see ``recovery``).
     recovery_timeout: float = 10.0
     balance_interval: float = 5.0
     balance_batch_max: int = 1000

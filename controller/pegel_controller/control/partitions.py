@@ -41,9 +41,9 @@ def change_to(
     if moved == (old.replicas, old.adding, old.removing, old.original, old.stand_ins):
         moved = ((), (), (), (), ())
     replicas, adding, removing, original, stand_ins = moved
-    # Removing a replica starts a new leader epoch, as in Kafka, so that the leader forgets that
-    # replica's fetch position. The position could otherwise be stale: the replica may be added back
-    # with an empty log before the leader hears of either change.
+    # As in Kafka, removing a replica starts a new leader epoch, so that the leader forgets that
+    # replica's fetch position. Otherwise the replica could be removed and added back with an empty
+    # log before the leader hears of either change, and the leader would keep a stale position.
     goes = not set(old.replicas) <= set(new.replicas)
     return PartitionChangeRecord(
         topic_id=topic_id,
@@ -93,7 +93,7 @@ def election_inputs(state: PartitionState) -> tuple[object, ...]:
 def change_like(
     other: PartitionChangeRecord, topic_id: UUID, number: int, old: PartitionState
 ) -> PartitionChangeRecord:
-    """Reuse the change of a partition with equal ``election_inputs``.
+    """Return the change for this partition by copying that of one with equal ``election_inputs``.
 
     The reused change must not start a reassignment.
     """
@@ -123,7 +123,7 @@ def last_holders(state: PartitionState) -> tuple[int, ...]:
 
 
 def needed_in_sync(min_isr: int, replication_factor: int) -> int:
-    """Return how many in-sync replicas acks=all needs; with this many, the ELR is empty."""
+    """Return how many in-sync replicas acks=all needs. An ISR of that size leaves the ELR empty."""
     return min(min_isr, replication_factor)
 
 
@@ -170,7 +170,8 @@ def next_partition(
     if leader != NO_LEADER and leader not in isr:
         isr = (leader,)
     if unsafe:
-        # The data of other replicas no longer counts: they follow the new leader's log.
+        # The ELR is emptied, because the other replicas now have to follow the new leader's log,
+        # whatever data they had.
         elr: tuple[int, ...] = ()
         known, recovery = (), 1
     elif len(isr) >= needed_in_sync(min_isr, old.replication_factor):

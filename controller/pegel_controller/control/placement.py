@@ -24,7 +24,7 @@ def place(
     for partition in range(partitions):
         turn, position = divmod(partition, len(live))
         first = (start + position) % len(live)
-        # The shift gives a broker different followers each time that it is chosen as the leader.
+        # The shift gives a leader different followers for each further partition that it leads.
         shift = turn % max(1, len(live) - 1)
         if (first, shift) not in chosen:
             others = live[first + 1 :] + live[:first]

@@ -246,7 +246,7 @@ class ProposedState:
 
 
 class _Cause:
-    """One event that affects many partitions; partitions in the same state share the result.
+    """One event that changes many partitions. Partitions in the same state share one result.
 
     When a broker fails, thousands of partitions change, but they are in only a few different
     states.
@@ -258,8 +258,8 @@ class _Cause:
         self._proposed = proposed
         self._reason, self._lost, self._emptied = reason, lost, emptied
         self._policies: dict[UUID, tuple[int, bool]] = {}
-        # The partitions with a failed replica. Their results are not shared, because a broker may
-        # be able to lead one of them but not another.
+        # The partitions with a failed replica. They share no result with other partitions, because
+        # a broker may be able to lead one partition but not another.
         self._failed = {k for b in proposed.image.brokers.values() for k in b.offline_replicas}
         self._known: dict[object, PartitionChangeRecord | None] = {}
 

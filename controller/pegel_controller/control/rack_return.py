@@ -20,9 +20,9 @@ REASON = "rack is back"
 class RackReturn:
     """Plans moves that spread a partition's replicas over separate racks again.
 
-    Only stand-ins are moved: replicas that the controller had to put on a rack that already had
-    one. If a scan finds nothing to move, it is not repeated until the metadata or the set of
-    brokers that may receive replicas changes.
+    Only stand-ins are moved. A stand-in is a replica that the controller had to put on a rack that
+    already had a replica of the partition. If a scan finds nothing to move, the next scan waits
+    until the metadata changes, or the set of brokers that may receive replicas.
     """
 
     def __init__(self) -> None:

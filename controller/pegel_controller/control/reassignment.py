@@ -178,7 +178,7 @@ def _cancel(
         raise TopicError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
     if old.leader == NO_LEADER or old.leader in old.original:
         return _settle(proposed, key, old, old.original, CANCELLED)
-    # The live leader is being removed: it must resign before another is elected.
+    # The live leader is being removed, so it must resign before another replica is elected.
     leaving = tuple(r for r in old.replicas if r not in old.original)
     new = replace(
         old,

@@ -53,8 +53,8 @@ class _Round:
     leader_epoch: int
     # For each replica: the broker epoch in which it reported, and its log end.
     ends: dict[int, tuple[int, End]] = field(default_factory=dict)
-    # The time at which the first replica of the last known ELR became able to lead, or None while
-    # it cannot lead.
+    # The time since which the first replica of the last known ELR has been able to lead. It is None
+    # while that replica cannot lead.
     since: float | None = None
 
 
@@ -88,7 +88,7 @@ class Recoveries:
             self.clear()
             return ()
         if not proposed.eligible(broker):
-            # Skip the scan, because a fenced broker sends a heartbeat every few milliseconds.
+            # Skip the scan for a fenced broker, which sends a heartbeat every few milliseconds.
             return ()
         queue = self._to_ask.setdefault(broker, {})
         if len(queue) < ENDS_PER_HEARTBEAT_MAX and not _is_seen(self._asked.get(broker), proposed):
@@ -208,8 +208,9 @@ class Recoveries:
             return None
         ranking = self.ranking(proposed, key)
         if first not in ends and not state.is_last_known_empty:
-            # The first replica is alive but does not report: it runs an older release, or its disk
-            # hangs. It was the last to have everything, so it is preferred.
+            # The first replica of the last known ELR is alive but reports no log end, because it
+            # runs an older release or its disk hangs. Prefer that replica anyway, because it was
+            # the last to have all records.
             ranking = (first, *ranking)
         min_isr, _ = proposed.policy(key[0])
         change = next_partition(

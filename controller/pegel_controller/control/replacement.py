@@ -23,12 +23,13 @@ from pegel_controller.metadata.image import NO_LEADER, MetadataImage, PartitionS
 from pegel_controller.metadata.records import Record
 
 NEVER = float("inf")
-# The time since which an unregistered broker counts as absent. It lies infinitely far in the past,
-# so that the broker counts as lost at once.
+# An unregistered broker is treated as absent since this time. The time lies infinitely far in the
+# past, so the broker counts as lost at once.
 _FOR_GOOD = float("-inf")
 TIMEOUT_KEY = "replica.replacement.timeout.ms"
 MOVES_KEY = "replica.replacement.moves.max"
-# A single receiving broker must not become the bottleneck of the whole rebuild.
+# The most replicas that one broker receives at a time. The limit keeps a single broker from
+# becoming the bottleneck of the whole rebuild.
 MOVES_PER_RECEIVER_MAX = 4
 
 
@@ -37,8 +38,8 @@ class Replacements:
 
     def __init__(self) -> None:
         self._gone_since: dict[int, float] = {}
-        # The lost brokers and the image of the last plan, if that plan found nothing to do.
-        # Planning is skipped until either changes.
+        # If the last plan found nothing to do, this holds the lost brokers and the image at that
+        # time. Planning is skipped until one of the two changes.
         self._in_vain: tuple[set[int], MetadataImage] | None = None
 
     def clear(self) -> None:
@@ -65,7 +66,8 @@ class Replacements:
     def _was_in_vain(self, lost: set[int], image: MetadataImage) -> bool:
         if self._in_vain is None or self._in_vain[0] != lost:
             return False
-        # The parts can be compared by identity, because images share those that did not change.
+        # The parts of two images can be compared by identity, because images share their unchanged
+        # parts.
         before = self._in_vain[1]
         return (
             before.topics_by_id is image.topics_by_id
@@ -158,7 +160,7 @@ def _stand_ins(
 
 
 def _able(proposed: ProposedState, old: PartitionState, lost: set[int]) -> tuple[int, ...]:
-    """Brokers that could take a lost replica's place, from racks without a replica if possible."""
+    """Return the brokers that could replace a lost replica, preferring racks without a replica."""
     brokers = proposed.image.brokers
     able = [b for b, s in sorted(brokers.items()) if s.eligible and b not in old.replicas]
     racks = {brokers[r].rack for r in old.target if r in brokers and r not in lost}

@@ -332,7 +332,7 @@ def plan_deletions(
         elif topic is None:
             code, message = missing, missing.message
         elif topic.topic_id in named_both_ways and name is None:
-            continue  # the topic is reported under its name
+            continue  # Skip this entry, because the topic's result is reported under its name.
         elif topic.topic_id in named_both_ways:
             message = "The provided topic name maps to an ID that was already supplied."
             results.append(DeleteTopicResult(name, topic.topic_id, code, message))

@@ -9,7 +9,7 @@ from pegel_controller.raft.ready import HardState, Ready
 
 
 class Durable:
-    """Tracks each ``Ready`` of one node from when it is handed out until it is synced.
+    """Tracks each ``Ready`` of one node, from the moment it is handed out until it is synced.
 
     Up to ``index``, the synced log is the same as the log in memory. While entries are being
     replaced, ``index`` stays below them, even if the disk already had identical entries. The reason
@@ -21,7 +21,8 @@ class Durable:
         self.index = last_index
         # The index at which the synced log ends.
         self._end = last_index
-        self._cut: int | None = None  # lowest index that was replaced since the last Ready
+        # The lowest index whose entry was replaced since the last Ready.
+        self._cut: int | None = None
         # For each Ready that is not durable yet: when it was handed out, and the lowest index that
         # it replaces.
         self._handed: deque[tuple[float, int | None]] = deque()

@@ -28,11 +28,11 @@ class Election:
         self._server, self._role, self._timeouts = server, role, timeouts
 
     def on_silence(self, state: Follower | PreCandidate | Candidate, now: float) -> None:
-        """Campaign, because the election timeout has passed without a leader or a won election."""
+        """Campaign, because the election timeout has passed and there is still no leader."""
         server = self._server
         if (server.disk.term, server.disk.vote) != (server.term, server.vote):
             # This server's vote is still being synced. Do not start another election yet, because
-            # the vote in the next term would have to wait for that sync.
+            # its vote would have to wait for the same sync.
             state.deadline = self._timeouts.deadline(server.term, now, votes=True)
             return
         if isinstance(state, Candidate):
@@ -57,7 +57,8 @@ class Election:
             self._role.follow(server.term, None, now)
             return
         if server.is_empty and not pre_vote:
-            server.is_new = False  # this server is forming the cluster
+            # This server is helping to form the cluster, so its directory cannot lack any entries.
+            server.is_new = False
         state = self._role.stand(now, pre_vote=pre_vote)
         # A server does not vote for itself in a pre-vote, so the request need not wait for a vote
         # to be synced.
@@ -137,7 +138,8 @@ class Election:
         up_to_date = server.log.is_up_to_date(request.last_index, request.last_term)
         forms = server.is_empty and server.may_form and request.last_index == 0
         if forms and not request.pre_vote:
-            server.is_new = False  # the cluster is still being formed, so this log lacks nothing
+            # The cluster is still being formed, so this log cannot lack any entries.
+            server.is_new = False
         if request.directory == ANY_DIRECTORY:
             up_to_date &= forms or server.may_vote_for_any()
         elif request.directory != server.directory:
@@ -147,7 +149,8 @@ class Election:
             # candidate relies only on this server voting once per term.
             up_to_date = True
         if request.last_index == 0 and not server.may_form:
-            up_to_date = False  # the candidate would form a cluster that exists already
+            # The candidate is trying to form a new cluster, but the cluster exists already.
+            up_to_date = False
         if request.pre_vote:
             granted = request.term > server.term and up_to_date
             term = request.term if granted else server.term
@@ -176,8 +179,8 @@ class Election:
         if response.term > term and not (response.pre_vote and response.granted):
             self._role.follow_term(response.term, now)
             return
-        # Adopt the voter's commit index. It shows whether a change of the voters is committed,
-        # which determines the memberships that need a quorum (``deciding``).
+        # Adopt the voter's commit index, because it shows whether a change of the voters is
+        # committed. That in turn determines which memberships need a quorum (``deciding``).
         if self._is_of_this_cluster(response):
             if server.log.term_at(response.commit_index) == response.commit_term:
                 server.log.commit_to(response.commit_index)
@@ -195,9 +198,9 @@ class Election:
         self._count(state, now)
 
     def _is_of_this_cluster(self, response: VoteResponse) -> bool:
-        """Whether the response is from this cluster, and not from one that was formed anew.
+        """Whether the response is from this cluster, and not from a separately formed one.
 
-        Without directory ids, as in earlier releases, the two cannot be told apart.
+        Earlier releases have no directory ids, and without them the clusters cannot be told apart.
         """
         return any(
             not m.directories or response.directory in m.directories for m in self._server.deciding
@@ -212,7 +215,8 @@ class Election:
         server, index = self._server, response.commit_index
         if not response.directory or not server.memberships.newest.directories:
             return False
-        held = server.log.term_at(index)  # also None if it is in a snapshot
+        # The term is also None if a snapshot has replaced the entry.
+        held = server.log.term_at(index)
         return index > server.log.last_index or held not in (None, response.commit_term)
 
     def on_timeout_now(self, sender: int, message: TimeoutNow, now: float) -> None:

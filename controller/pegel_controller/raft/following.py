@@ -21,7 +21,7 @@ SNAPSHOT_BYTES_MAX = 1 << 30
 
 
 class Following:
-    """Appends the leader's entries, and installs its snapshots once all chunks have arrived.
+    """Handles a leader's messages: appends entries, and installs complete snapshots.
 
     The leader's messages may show that this server has lost entries that it had acknowledged,
     because its data directory was restored from an old copy or the end of its log is missing. The

@@ -61,5 +61,6 @@ class RaftStatus:
     voters: tuple[int, ...]
     learners: tuple[int, ...]
     directory: bytes  # the id of this node's directory
-    membership: Membership  # the newest membership, which the voters and learners above come from
+    # The newest membership. The voters and learners above are taken from it.
+    membership: Membership
     is_voter: bool  # whether the voter set gives this node's directory a vote

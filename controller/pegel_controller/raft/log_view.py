@@ -25,7 +25,8 @@ class Entry:
     index: int
     term: int
     kind: EntryKind
-    data: bytes = field(repr=False)  # may contain a secret
+    # The data is left out of ``repr`` because it may contain a secret.
+    data: bytes = field(repr=False)
 
 
 class LogView:
@@ -37,7 +38,8 @@ class LogView:
         self._entries: list[Entry] = []
         self.snapshot_index = snapshot_index
         self.snapshot_term = snapshot_term
-        self.commit_index = snapshot_index  # never decreases; >= snapshot_index
+        # The commit index never decreases, and is at least ``snapshot_index``.
+        self.commit_index = snapshot_index
         # Always ``snapshot_index`` plus the number of entries. It is stored rather than computed
         # because it is read very often.
         self.last_index = snapshot_index

@@ -16,7 +16,8 @@ class Memberships:
     """
 
     def __init__(self, index: int, first: Membership) -> None:
-        self._known: list[tuple[int, Membership]] = [(index, first)]  # in order, never empty
+        # The memberships with their indexes, in log order. The list is never empty.
+        self._known: list[tuple[int, Membership]] = [(index, first)]
         self.newest_index, self.newest = index, first
 
     def copy(self) -> Memberships:

@@ -194,7 +194,7 @@ def decode(payload: bytes) -> Message:
     """
     try:
         raw: object = msgpack.unpackb(payload, strict_map_key=True)
-    except Exception as error:  # msgpack raises many unrelated types on bad input
+    except Exception as error:  # On bad input, msgpack raises many unrelated types of exceptions.
         raise RaftError(f"a Raft message cannot be decoded: {error!r}") from error
     if not isinstance(raw, list) or not raw or type(raw[0]) is not int:
         raise RaftError("a Raft message is not an array that starts with its type")

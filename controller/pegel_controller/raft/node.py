@@ -177,10 +177,10 @@ class RaftNode:
     def _on_leader_tick(self, leader: Leader, now: float) -> None:
         if now >= leader.transfer_deadline:
             if leader.transfer_sent:
-                # The transfer has timed out, but its target may still campaign, and voters would
-                # elect the target even during this leader's lease. The target can only campaign in
-                # the next term. By starting an election in that term itself, this leader rules out
-                # that late campaign before it relies on a lease again.
+                # The leadership transfer has timed out. Its target may still campaign in the next
+                # term, and voters would elect the target even during this leader's lease. So this
+                # leader starts an election for that term itself, which rules out the late campaign
+                # before any new lease begins.
                 self._role.follow(self.term, None, now)
                 self._election.campaign(now, pre_vote=False, transfer=True)
                 return
@@ -190,7 +190,7 @@ class RaftNode:
             self._name_directories(now)
 
     def _name_directories(self, now: float) -> None:
-        """As leader, append the next change of the voters' directory ids, if one is due."""
+        """If this server leads, append the next change of the voters' directory ids that is due."""
         leader, server, options = self._role.state, self._server, self._options
         if not isinstance(leader, Leader) or leader.transfer_to is not None or not server.directory:
             return
@@ -352,9 +352,9 @@ class RaftNode:
         state = self._role.state
         if isinstance(state, Leader):
             if unknown_voters(self.membership, without_ids=()):
-                # Record the voters' directory ids now rather than at the next tick. A voter that
-                # did not help to form the cluster cannot be elected until its id is recorded, so it
-                # could not take over if this leader died.
+                # Record the voters' directory ids now, rather than at the next tick. A voter that
+                # did not help to form the cluster cannot be elected until its id is recorded. Until
+                # then, that voter could not take over if this leader died.
                 self._name_directories(self._now)
             self._flush(state)
         return self._server.take_ready(self._now)

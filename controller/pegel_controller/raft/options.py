@@ -17,9 +17,9 @@ class RaftOptions:
     heartbeat_interval: float = 0.200
     election_timeout_min: float = 0.600
     election_timeout_max: float = 0.900
-    # If a leader was silent for a while but came back, followers extend their election timeout by
-    # the length of that silence. The extension is at most ``lull_max`` seconds, and applies for the
-    # next ``lull_remembered`` seconds.
+    # If a leader was silent for a while but came back, followers add the length of that silence to
+    # their election timeout. They add at most ``lull_max`` seconds, and do so for the next
+    # ``lull_remembered`` seconds.
     lull_max: float = 1.0
     lull_remembered: float = 60.0
     peer_lost_delay_min: float = 0.005
@@ -35,8 +35,8 @@ class RaftOptions:
     forming_wait: float = 0.0
     # The most time that is added to an election timeout because voters sync their votes slowly.
     vote_wait_max: float = 5.0
-    # A leader steps down if its own sync takes longer than this. Until then, it commits what the
-    # other voters have synced.
+    # A leader steps down if its own sync takes longer than this. Until then, the leader keeps
+    # committing the entries that the other voters have synced.
     disk_stall_max: float = 10.0
     append_bytes_max: int = 1 << 20
     inflight_messages_max: int = 64

@@ -23,8 +23,8 @@ class Outbox:
         self.reads: list[ReadResult] = []
         self._snapshot: Snapshot | None = None
         self._truncate_from: int | None = None
-        # What earlier Readys have covered: the last entry to persist, the last entry to apply, and
-        # the hard state.
+        # These attributes record how far earlier Readys went: the last entry to persist, the last
+        # entry to apply, and the hard state.
         self._entries_to = last_index
         self._applied_to = applied_index
         self._hard = hard

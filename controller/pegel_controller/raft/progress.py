@@ -8,9 +8,11 @@ from enum import Enum
 
 
 class ProgressState(Enum):
-    PROBE = "probe"  # it is unknown where the logs match: one append at a time
-    REPLICATE = "replicate"  # the logs match: appends are pipelined
-    SNAPSHOT = "snapshot"  # the follower needs a snapshot: one chunk at a time
+    # It is not known yet where the logs match, so the leader sends one append at a time.
+    PROBE = "probe"
+    REPLICATE = "replicate"  # The logs match, so the leader pipelines its appends.
+    # The follower needs a snapshot, which the leader sends one chunk at a time.
+    SNAPSHOT = "snapshot"
 
 
 @dataclass(slots=True)
@@ -26,7 +28,7 @@ class Progress:
     next_index: int
     match_index: int = 0
     state: ProgressState = ProgressState.PROBE
-    # True while a probe or a snapshot chunk is unanswered. Heartbeats retry it.
+    # True while a probe or a snapshot chunk is unanswered. The next heartbeat allows a retry.
     waiting: bool = False
     # When the follower's last message arrived.
     heard_at: float = float("-inf")

@@ -31,13 +31,13 @@ class VoteResult(Enum):
 
 
 def quorum_size(voter_count: int) -> int:
-    """The smallest number of voters such that two such groups always overlap."""
+    """Return the smallest group size at which any two groups of voters must overlap."""
     assert voter_count > 0
     return voter_count // 2 + 1
 
 
 def remembering_size(voter_count: int) -> int:
-    """Return how many voters in a quorum must still have their registered directory."""
+    """Return how many voters of a quorum must still have the directory that the voter set lists."""
     return 1 if voter_count == 2 else quorum_size(voter_count)
 
 
@@ -59,7 +59,7 @@ def quorum_time(
     heard_at: Mapping[int, float],
     remembering: Collection[int] | None = None,
 ) -> float:
-    """Return the latest time since which a quorum of ``voters`` has been heard from, or -inf."""
+    """Return the latest time such that a quorum has been heard from since then, or -inf."""
     return _reached(voters, heard_at, remembering, float("-inf"))
 
 

@@ -38,8 +38,8 @@ class Replication:
         # If this process was paused, it could not hear its followers. In that case, ignore their
         # silence until the next heartbeat.
         stood_still = now > leader.heartbeat_at + options.heartbeat_interval
-        # Only this method moves ``heartbeat_at``. Otherwise the extra heartbeats that confirm reads
-        # could keep postponing the check for silent followers.
+        # Only this method advances ``heartbeat_at``. If the extra heartbeats that confirm reads did
+        # so too, they could keep postponing the check for silent followers.
         leader.heartbeat_at = next_tick(now, options.heartbeat_interval)
         heard_at = quorum_time(
             server.memberships.newest.voters, heard, self._rounds.remembering(leader)
@@ -49,7 +49,7 @@ class Replication:
             self._role.follow(server.term, None, now)
         else:
             self.begin_round(leader, now)
-            # Stop tracking removed servers, which have had a last heartbeat.
+            # Stop tracking the removed servers, now that they have been sent one last heartbeat.
             self.on_membership(leader, now)
 
     def begin_round(self, leader: Leader, now: float) -> None:
@@ -95,7 +95,8 @@ class Replication:
         self, leader: Leader, peer: int, progress: Progress, *, empty: bool = False
     ) -> None:
         server, log = self._server, self._server.log
-        # During a snapshot, a heartbeat may only refer to entries that are known to match.
+        # While a snapshot is being sent, a heartbeat may refer only to entries that are known to
+        # match the follower's log.
         snapshotting = progress.state is ProgressState.SNAPSHOT
         previous = progress.match_index if snapshotting else progress.next_index - 1
         previous_term = log.term_at(previous)
@@ -223,11 +224,12 @@ class Replication:
         if not isinstance(leader, Leader) or commit == server.log.last_index:
             return
         held = {peer: progress.match_index for peer, progress in leader.progress.items()}
-        held[server.node_id] = server.disk.index  # the leader counts only what it has synced
+        # The leader counts its own copy of an entry only once that copy is synced.
+        held[server.node_id] = server.disk.index
         ahead = [index for index in held.values() if index > commit]
         if len(ahead) < quorum_size(len(server.memberships.newest.voters)):
-            # This is the usual case. Too few servers are ahead to form a quorum, so there is no
-            # need to check whose directory ids are valid.
+            # In the usual case, too few servers are ahead of the commit index to form a quorum.
+            # There is then no need to check which servers have a valid directory id.
             return
         index = self._rounds.reached(leader, held)
         # Entries of older terms are only committed along with one of the current term (5.4.2).

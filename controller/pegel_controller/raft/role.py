@@ -96,8 +96,8 @@ class Role:
         if not pre_vote:
             server.enter_term(server.term + 1)
             server.vote = server.node_id
-        # Term 0 selects the short timeout: a cluster that is being formed has no leader to wait
-        # for, even if a split vote has already raised the term.
+        # Term 0 selects the short timeout. A cluster that is being formed needs that timeout even
+        # if a split vote has raised the term, because there is no leader to wait for.
         term = 0 if server.is_empty else server.term
         deadline = self._timeouts.deadline(term, now, votes=not pre_vote)
         state = (PreCandidate if pre_vote else Candidate)(

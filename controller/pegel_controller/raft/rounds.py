@@ -58,8 +58,8 @@ class Rounds:
         """Whether no other leader can exist yet, as a quorum has answered a recent round."""
         if leader.transfer_to is not None:
             return False
-        # For this long after a round began, the voters that answered it vote for nobody else. Each
-        # measures the time by its own clock, so allow for drift.
+        # After a round has begun, the voters that answered it vote for nobody else for this long.
+        # Each voter measures that time with its own clock, so allow for clock drift.
         lease = self._options.election_timeout_min / CLOCK_DRIFT
         return now < self._lease_start(leader) + lease
 

@@ -25,7 +25,8 @@ from pegel_controller.raft.views import FollowerView
 from pegel_controller.raft.waiting import Waiting
 
 # Seconds for which a voter counts as reachable after it has answered a vote request. A server
-# without a leader repeats its requests at much shorter intervals, so a live voter stays reachable.
+# without a leader repeats its vote requests much more often, so a live voter always counts as
+# reachable.
 ANSWER_REMEMBERED = 5.0
 
 
@@ -80,7 +81,7 @@ class RaftRunner:
         self._waiting = Waiting()
         self._reported_leadership: tuple[int | None, int, bool] = (None, 0, False)
         self._awake_since = float("-inf")  # when this process last resumed after a pause
-        self._applied_index = 0  # what the state machine has applied
+        self._applied_index = 0  # The index of the last entry that the state machine has applied.
         # For each peer, when it last answered a vote request and which directory id it reported.
         self._answers: dict[int, tuple[float, bytes]] = {}
         self.stats = RaftStats()
@@ -129,7 +130,7 @@ class RaftRunner:
         return views.followers(self._node)
 
     def answering(self) -> dict[int, bytes]:
-        """The peers that answer this node's requests for votes, with their directories."""
+        """Return the peers that answer this node's vote requests, each with its directory id."""
         since = self._world.clock.monotonic() - ANSWER_REMEMBERED
         return {peer: directory for peer, (at, directory) in self._answers.items() if at > since}
 
@@ -180,8 +181,8 @@ class RaftRunner:
             RaftError: the log is damaged in the middle. The message names the file and offset.
         """
         found = await self._storage.recover()
-        # The node gets a generator of its own, so that elections do not depend on other users of
-        # the world's generator.
+        # The node gets its own random number generator, so that elections do not depend on who else
+        # uses the shared generator.
         random = Random(self._world.random.getrandbits(64))
         if found.snapshot is not None:
             snapshot = found.snapshot
@@ -361,9 +362,9 @@ class RaftRunner:
         if now >= self._node.next_deadline():
             self._awake_since = self.awake_since(now)
             self._node.tick(now)
-            # A leader can send heartbeats and commit entries without its own disk. So if that disk
-            # hangs, the leader has to step down. Otherwise it would lead forever, with a log that
-            # exists only in memory and is never compacted.
+            # A leader can send heartbeats and commit entries without its own disk. If that disk
+            # hangs, the leader therefore has to step down by itself. Otherwise it would lead
+            # forever, with a log that exists only in memory and is never compacted.
             if self._syncing and now - self._sync_began > self._options.disk_stall_max:
                 self._node.step_down(now)
             self._pump()
@@ -378,7 +379,8 @@ class RaftRunner:
 
     def _pump(self) -> None:
         if self._scheduled_pump is not None:
-            # A timer or a completed sync may have called this method before the scheduled call.
+            # Cancel the scheduled call, in case a timer or a completed sync has called this method
+            # first.
             self._scheduled_pump.cancel()
             self._scheduled_pump = None
         if self._closed:
@@ -394,8 +396,8 @@ class RaftRunner:
             try:
                 self._apply(ready)
             except Exception as error:
-                # Stop the node, or later entries would be applied to a state that lacks the failed
-                # entry.
+                # Stop the node. Otherwise later entries would be applied to a state that lacks the
+                # failed entry.
                 self._die(error)
                 raise
             # More entries are committed than fit into one Ready.

@@ -36,10 +36,10 @@ class ServerState:
         # Whether this server may help to form a new cluster while its log is empty.
         self.may_form = may_form and not hard.knows_cluster
         self._knows_cluster = hard.knows_cluster
-        # Whether this directory was created empty, perhaps in an existing cluster. Its log and
-        # votes then do not count until the voter set lists its id.
+        # Whether this directory was created empty, perhaps in an existing cluster. If so, the
+        # server's log and votes do not count until the voter set lists this directory's id.
         self.is_new = bool(hard.is_new)
-        self.term = hard.term  # never decreases
+        self.term = hard.term  # The term never decreases.
         # The candidate that this server voted for in ``term``. A new term resets it.
         self.vote = hard.vote
         self.snapshot = snapshot
@@ -51,7 +51,7 @@ class ServerState:
         self.memberships.on_appended(entries)
         self.log.commit_to(max(base, min(hard.commit_index, self.log.last_index)))
         self.disk = Durable(hard, self.log.last_index)
-        self.applied_index = base  # never above the commit index
+        self.applied_index = base  # The applied index is never above the commit index.
         handed = replace(hard, commit_index=self.log.commit_index)
         self.outbox = Outbox(handed, self.log.last_index, base)
 
@@ -118,12 +118,12 @@ class ServerState:
         named = self.memberships.newest
         if self.is_new and self.directory:
             return self.directory in named.directories
-        # A candidate without directory ids cannot know whether the vote has moved to another
-        # directory, so this server checks that itself.
+        # A candidate without directory ids cannot know whether another directory holds this
+        # server's vote now. So this server checks that itself.
         return self.node_id not in named.voters or named.is_voter(self.node_id, self.directory)
 
     def holds_vote(self, voter: int, directory: bytes | None) -> bool:
-        """Whether ``voter`` may vote with ``directory``. None (not yet known) is accepted."""
+        """Whether ``voter`` may vote with ``directory``, which is None if not yet known."""
         if directory is None or voter == self.node_id:
             return True
         return self.memberships.newest.is_voter(voter, directory) or any(

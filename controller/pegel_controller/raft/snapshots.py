@@ -46,7 +46,7 @@ class Snapshots:
         on_failed: Callable[[Exception], None],
     ) -> None:
         self.applied_bytes = 0  # the size of the entries since the last snapshot
-        # A snapshot is due as soon as this entry is applied.
+        # A snapshot becomes due once the entry with this index is applied.
         self.wanted_from = 0
         self._state_machine = state_machine
         self._storage = storage
@@ -62,7 +62,7 @@ class Snapshots:
             self._task.cancel()
 
     async def close(self, node: RaftNode | None) -> None:
-        """Before closing, take the snapshot that ``wanted_from`` asks for, if it is still due.
+        """Before closing, take the snapshot that ``wanted_from`` asks for, if that is still due.
 
         The node may next be started with an older release, which must not find the entries that
         this snapshot replaces.

@@ -9,7 +9,7 @@ from pegel_controller.raft.progress import Progress
 
 @dataclass(slots=True)
 class Follower:
-    deadline: float  # when to campaign
+    deadline: float  # The time at which this server will campaign.
     leader_id: int | None = None
     heard_at: float = float("-inf")  # when the leader was last heard
 

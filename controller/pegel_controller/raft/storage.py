@@ -128,8 +128,8 @@ class RaftStorage:
         wal = self._wal
         unsaved, self._unsaved_commit = self._unsaved_commit, None
         for ready in batch:
-            # A new commit index is saved with the next entries, not in a write of its own, because
-            # for each write the disk thread has to compete for the GIL.
+            # A new commit index is saved with the next entries, not in a separate write. Each write
+            # would make the disk thread compete with the event loop for the GIL.
             hard_state, unsaved = ready.hard_state or unsaved, None
             snapshot = ready.snapshot
             if snapshot is not None:
@@ -158,8 +158,8 @@ class RaftStorage:
         def save() -> Snapshot:
             size = sum(map(len, pieces))
             if size > SNAPSHOT_MARGIN and self._usage()[1] < size + SNAPSHOT_MARGIN:
-                # Do not even try: the snapshot would fill the disk, which would make the log
-                # release its reserved space.
+                # Do not try to save the snapshot. It would fill the disk, and the log would then
+                # have to release its reserved space.
                 raise OSError(errno.ENOSPC, f"the disk has no room for its {size:,} bytes")
             snapshot = snapshot_of(b"".join(pieces))
             self._wal.save_snapshot(snapshot)

@@ -18,7 +18,8 @@ class ElectionTimeouts:
     def __init__(self, options: RaftOptions, random: Random) -> None:
         self._options, self._random = options, random
         self._hurry_until = float("-inf")  # until this time, elections are retried quickly
-        # The longest recent silence of a leader that came back, and until when it counts.
+        # The length of the longest recent silence after which a leader came back, and the time
+        # until which that silence is remembered.
         self._lull, self._lull_until = 0.0, float("-inf")
         # Extra seconds that elections allow for voters to sync their votes.
         self._vote_wait = 0.0
@@ -71,7 +72,7 @@ class ElectionTimeouts:
         return now + delay + rank * options.peer_lost_stagger
 
     def on_candidate_behind(self, deadline: float, now: float) -> float:
-        """The deadline after refusing a candidate that lacks entries.
+        """Return the election deadline after refusing a candidate that lacks entries.
 
         If the leader is known to be dead, the voters campaign one after another, in order of node
         id. The refused candidate cannot get this server's vote, so this server starts its own

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from pegel.runtime.ticks import EARLY_MAX
 
-# Seconds. If a timer fires later than this, the event loop or the process was stalled.
+# If a timer fires more than this many seconds late, the event loop or the process was stalled.
 STOOD_STILL = 0.050
 READ_FIRST = 0.001
 

@@ -21,7 +21,8 @@ class FollowerView:
     match_index: int
     heard_at: float
     caught_up_at: float
-    directory: bytes = b""  # the directory id in its last response; empty if unknown
+    # The directory id in the server's last response, or empty if it is unknown.
+    directory: bytes = b""
     lacks_vote_since: float | None = None
 
 

@@ -48,7 +48,7 @@ class Membership:
         return server in self.voters and self.directory_of(server) in (ANY_DIRECTORY, directory)
 
     def with_directories(self, changed: Mapping[int, bytes]) -> Membership:
-        """The same servers, with other directories for some of them."""
+        """Return this membership with other directory ids for some of the servers."""
         directories = tuple(changed.get(v, self.directory_of(v)) for v in self.voters)
         return replace(self, directories=directories if any(directories) else ())
 
@@ -66,7 +66,8 @@ class Membership:
             found = cls(
                 tuple(map(int, voters)), tuple(map(int, learners)), tuple(directories), log_id
             )
-        except Exception as error:  # msgpack raises many unrelated types on bad input
+        except Exception as error:
+            # On bad input, msgpack raises many unrelated types of exceptions.
             raise RaftError(f"a membership cannot be decoded: {error!r}") from error
         ids = (*found.directories, log_id)
         if len(ids) not in (1, 1 + len(found.voters)) or {*map(type, ids)} != {bytes}:

@@ -12,7 +12,7 @@ from pegel_controller.raft.ready import ReadResult
 
 
 class Waiting:
-    """Each call waits for a future, which fails if the event can no longer happen."""
+    """The calls that wait for Raft. Each has a future, which fails if its event cannot happen."""
 
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()

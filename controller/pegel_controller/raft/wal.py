@@ -33,7 +33,8 @@ DIRECTORY_FILE = "directory.id"
 _SEGMENT_SUFFIX = ".wal"
 _SNAPSHOT_SUFFIX = ".snapshot"
 _FORMAT_VERSION = 1
-_SNAPSHOT_HEADER = struct.Struct(">4sIQQ")  # magic, CRC-32C of what follows, index, term
+# The fields are the magic, the CRC-32C of everything after the checksum, the index and the term.
+_SNAPSHOT_HEADER = struct.Struct(">4sIQQ")
 _SNAPSHOT_MAGIC = b"PGS1"
 
 
@@ -106,10 +107,10 @@ class WriteAheadLog:
         if not numbers:
             self._start_segment(1)
         if found.snapshot is not None and dropped:
-            # The log does not continue past the snapshot. It may even end earlier, for one of two
-            # reasons. A leader's snapshot was saved, and the node crashed before the log recorded
-            # it. Or this node took its own snapshot of entries that it had applied but not yet
-            # synced.
+            # The log does not continue past the snapshot, and may even end before it. That happens
+            # if a leader's snapshot was saved and the node crashed before the log recorded the
+            # snapshot. It also happens if this node took a snapshot of entries that were applied
+            # but not yet synced.
             index = found.snapshot.index
             self.append(index + 1, (), None, sync=True, compacted=index)
         for name in names:
@@ -258,8 +259,9 @@ class WriteAheadLog:
                 self._last_indexes[number] = top
         if last:
             # Write the segment again, because the data just read may exist only in the page cache.
-            # The process may have been killed before its sync. Or the sync may have failed, and
-            # Linux then marks the unwritten pages as clean, so another sync would not write them.
+            # The process may have been killed before its sync, or the sync may have failed. Another
+            # sync would not be enough: after a failed sync, Linux marks the unwritten pages as
+            # clean.
             self._rewrite(path, data[:size])
             self._file = self._disk.open(path)
             self._number, self._size = number, size
@@ -274,8 +276,8 @@ class WriteAheadLog:
         except OSError as error:
             if not lacks_room(error):
                 raise
-            # There is no room for a copy, so overwrite the file in place with the same bytes. A
-            # crash during this write leaves the same result as a crash before it.
+            # There is no room for a copy, so overwrite the file in place. The bytes are the same,
+            # so a crash during this write does no more harm than a crash before it.
             file = self._disk.open(path)
             try:
                 file.truncate(len(data))

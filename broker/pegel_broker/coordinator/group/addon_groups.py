@@ -33,13 +33,13 @@ class ShardState:
 
 
 class AddOnGroups(Protocol):
-    """The groups of an add-on's kind in one partition. They are instances of ``group_class``."""
+    """Manages the groups of an add-on in one partition. They are instances of ``group_class``."""
 
     @property
     def group_class(self) -> type[ModernGroup[Any]]: ...
 
     def replay(self, record: Record) -> bool:
-        """Apply a record of this kind of group; return False for others. Raises RecordError."""
+        """Apply the record, or return False if it is of another kind. Raises RecordError."""
         ...
 
     def on_loaded(self, now: Moment, group: Any) -> None:

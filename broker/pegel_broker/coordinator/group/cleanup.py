@@ -24,8 +24,8 @@ from pegel_broker.coordinator.runtime.topic_index import TopicIndex
 
 _RETENTION = TimerKey(TimerKind.RETENTION)
 _STEP = TimerKey(TimerKind.CLEANUP)
-# A cleanup step ends after a fixed number of checks. Deleting a consumer group takes a write of its
-# own, so it counts as this many checks.
+# A cleanup step ends after a fixed number of checks. Deleting a consumer group takes a separate
+# write, so each deletion counts as this many checks.
 _CHECKS_PER_DELETION = 50
 
 
@@ -84,8 +84,8 @@ class Cleanup:
         self._forget_if_vacant = forget_if_vacant
         # The groups that may have offsets of each topic.
         self._index: TopicIndex[_Topic, str] = TopicIndex()
-        # Returns the id of a live topic by its name. It is set only once this broker is the
-        # coordinator, because until then the broker's metadata may be older than the log.
+        # This function returns the id of an existing topic by name. It is set only once this broker
+        # is the coordinator, because until then the broker's metadata may be older than the log.
         self._live: Callable[[str], UUID | None] | None = None
         # The groups that the current expiration check has yet to finish. They are taken from the
         # end of the list.
@@ -131,7 +131,7 @@ class Cleanup:
     # -- deleted topics
 
     def is_of_deleted_topic(self, topic: str, offset: CommittedOffset) -> bool:
-        """Whether the topic is deleted, in which case the offset no longer counts."""
+        """Whether the offset's topic was deleted, in which case the offset no longer counts."""
         index = self._index
         return index.has_leftovers and index.is_deleted(_Topic(topic, offset.topic_id))
 
@@ -281,7 +281,7 @@ def _expired(now: Moment, group: Group, retention_ms: int) -> Iterable[tuple[str
     else:
         found = group.roster.subscription(group.protocol_name)
         if group.state is not State.STABLE or found is None:
-            # The members may need these offsets, and their subscriptions are not known now.
+            # The members' subscriptions are not known now, so any offset may still be needed.
             return ()
         subscribed = found
     return group.offsets.expired(

@@ -6,7 +6,8 @@ from dataclasses import dataclass, field
 
 from pegel.metrics import Histogram, counter
 
-# A rebalance lasts until its slowest member hears of it, which takes a heartbeat interval or two.
+# A rebalance lasts until the slowest member has learned of it, which takes one or two heartbeat
+# intervals.
 REBALANCE_SECONDS = (0.01, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0, 300.0)
 
 
@@ -20,9 +21,9 @@ class GroupCounters:
     # Counts rebalances of classic groups, and new epochs of groups with the protocol of KIP-848.
     rebalances: int = counter("group_rebalances_total", "Rebalances started.")
     offset_commits: int = counter("offset_commits_total", "Partitions whose offset was committed.")
-    # Counts members whose session timed out. Unless such a member is waiting for a response, it
-    # learns of its removal only when its next request gets UNKNOWN_MEMBER_ID. Members that were
-    # evicted or have left get the same error.
+    # Counts the members whose session timed out. Such a member usually learns of its removal only
+    # when its next request gets UNKNOWN_MEMBER_ID. That error alone does not show the cause,
+    # because members that were evicted or have left get it too.
     heartbeat_expirations: int = counter(
         "group_heartbeat_expirations_total",
         "Members removed because they sent no heartbeats.",
@@ -33,7 +34,7 @@ class GroupCounters:
     evicted: int = counter(
         "group_evictions_total", "Members removed because they did not take part in a rebalance."
     )
-    # From the first membership change to the committed assignment, in seconds.
+    # The seconds from a rebalance's first membership change to its committed assignment.
     rebalance_duration: Histogram = field(default_factory=lambda: Histogram(REBALANCE_SECONDS))
     groups_by_state: dict[str, int] = field(
         default_factory=lambda: dict.fromkeys(

@@ -55,7 +55,7 @@ class _TopicOffsets:
             yield partition, self._read(row, partition)
 
     def _find(self, partition: int) -> tuple[int, bool]:
-        """The row in which the partition belongs, and whether it is there."""
+        """Return the row at which the partition belongs, and whether that row has the partition."""
         row = bisect_left(self.partitions, partition)
         return row, row < len(self.partitions) and self.partitions[row] == partition
 
@@ -121,8 +121,8 @@ class OffsetTable:
     def __init__(self) -> None:
         self._by_topic: dict[str, _TopicOffsets] = {}
         self._count = 0
-        # For each partition, each producer's last offset in an open transaction, in log order. The
-        # offset is None if a later one has already taken effect.
+        # For each partition, the last offset that each producer has written in an open transaction.
+        # The entries are in log order. An entry is None if a later offset has already taken effect.
         self._open: dict[tuple[str, int], dict[int, CommittedOffset | None]] = {}
         # For each producer, the partitions for which it has written offsets in its open
         # transaction. Some of these offsets may have been removed since.

@@ -125,8 +125,8 @@ def offset_record(
             reached_timestamp=value.commit_timestamp,
         )
         expires = value.expire_timestamp != NO_EXPIRY
-        # The record version with an expiration time has no leader epoch. Nothing is lost, because
-        # requests with a retention time have none either.
+        # The record version that has an expiration time has no field for the leader epoch. Nothing
+        # is lost, because requests with a retention time have no leader epoch either.
         assert not expires or value.leader_epoch == -1
         version = OFFSET_COMMIT_WITH_EXPIRY_VERSION if expires else OFFSET_COMMIT_VERSION
         encoded = _value(value, version)
@@ -182,7 +182,7 @@ def group_id_of(record: Record) -> str | None:
 
 @lru_cache(maxsize=64)
 def _group_and_topic(names: bytes) -> tuple[str, str]:
-    """Decode the group and topic from an offset's key whose partition was cut off.
+    """Decode the group and topic from an offset's key, given without its partition number.
 
     The result is cached, because the keys of one commit repeat the same names.
     """

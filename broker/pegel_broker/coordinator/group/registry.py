@@ -36,7 +36,7 @@ def exists(group: Group | None) -> bool:
 
 
 def is_of_addon(group: Group | None) -> bool:
-    """Whether the group exists, and its kind comes from an add-on (``addon_groups.py``)."""
+    """Whether the group exists and is of a kind that an add-on defines (``addon_groups.py``)."""
     return isinstance(group, ModernGroup) and not group.is_deleted and group.group_type != CONSUMER
 
 
@@ -82,17 +82,17 @@ class Groups(dict[str, Group]):
         return old
 
     def replay(self, record: Record, kind: type[ModernGroup[Any]], order: CommitOrder) -> bool:
-        """Apply a record of this kind of group; return False for others. Raises RecordError."""
+        """Apply the record, or return False if it is of another kind. Raises RecordError."""
         found = decode_record(record, kind.formats)
         if found is None:
             return False
         if order.replayed(found.group_id):
-            return True  # this coordinator applied the record when it wrote it
+            return True  # This coordinator wrote the record, and applied it at that time.
         group = self.get(found.group_id)
-        # If the group was deleted, create a new object for it. The old object would count as
-        # deleted until the record with the new group epoch is replayed. In a compacted log, that
-        # record may come after the records of the new members. A standby replica drops deleted
-        # groups, so it could lose those members in the meantime.
+        # If the group was deleted, create a new object instead of reusing the old one. The old
+        # object would count as deleted until the record with the new group epoch is replayed, and
+        # in a compacted log that record may come after the new members' records. A standby drops
+        # deleted groups, so it would lose those members.
         if not isinstance(group, kind) or group.is_deleted:
             if found.value is None:
                 return True

@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from pegel.runtime.clock import Clock
 
-# The most members that are remembered for one connection, and the most that are remembered after
-# their connections were lost. The oldest members are forgotten first.
+# These limits apply to the members that are remembered for one connection, and to the members that
+# are remembered after their connections were lost. The oldest members are forgotten first.
 _OF_PEER_MAX = 1_000
 _LOST_MAX = 10_000
 Owner = tuple[str, str]
@@ -81,7 +81,7 @@ class MemberConnections:
             self._lost.popitem(last=False)
 
     def is_lost(self, group_id: str, member_id: str) -> bool:
-        """Whether the member's connection has closed, and it has sent nothing since then."""
+        """Whether the member's connection has closed, and the member has sent nothing since."""
         return (group_id, member_id) in self._lost
 
     def age(self, group_id: str, member_id: str) -> float | None:

@@ -143,9 +143,9 @@ class GroupShard:
         )
         # Producers with an open transaction, and the groups that they have committed offsets for.
         self._open: dict[int, dict[str, None]] = {}
-        # These are used while this broker takes over the partition. ``_unrestored`` has the groups
-        # that are still to be restored, in reverse order. ``_restore_effects`` collects the effects
-        # of the groups restored so far.
+        # The next two attributes are used while this broker takes over the partition.
+        # ``_unrestored`` has the groups that are still to be restored, in reverse order.
+        # ``_restore_effects`` collects the effects of the groups restored so far.
         self._unrestored: list[Group] | None = None
         self._restore_effects = Effects()
 
@@ -170,7 +170,7 @@ class GroupShard:
         )
 
     def _make_classic(self, group_id: str) -> ClassicGroup:
-        """Create an empty classic group, which takes over the offsets of the group it replaces."""
+        """Create an empty classic group, which inherits the offsets of any group with that id."""
         group = self._new_classic(group_id)
         old = self.groups.replace(group_id, group)
         if old is not None:
@@ -212,7 +212,7 @@ class GroupShard:
             self._drop_if_vacant(group_id_of(record))
 
     def _drop_if_vacant(self, group_id: str | None) -> None:
-        """Forget the group right away if nothing is left of it.
+        """Forget the group right away if it has no members, offsets or other state.
 
         This is for standby replicas, which have no timers to expire groups, and may run for years.
         """
@@ -229,8 +229,8 @@ class GroupShard:
                 group.persisted = None
         elif group_id not in self._order:
             # Apply the record only if the group has no uncommitted writes as a consumer or share
-            # group. Such writes mean that the record is outdated: the group was converted after the
-            # record was written, and may even have been converted back.
+            # group. If there are such writes, the record is outdated: the group changed its
+            # protocol after the record was written.
             (group or self._make_classic(group_id)).persisted = value
 
     def _replay_offset(self, record: OffsetRecord) -> None:
@@ -459,8 +459,8 @@ class GroupShard:
         requests.join(group, now, request, caller, handle, effects)
         self._forget_if_vacant(now, group)
         if is_new and request.group_id in self.groups:
-            # As in Kafka, write a record for the new group, so that the next coordinator knows that
-            # it exists.
+            # As in Kafka, write a record for the new group, so that the next coordinator knows
+            # about the group.
             value = GroupMetadataValue(
                 protocol=None, leader=None, current_state_timestamp=now.wall_ms
             )
@@ -609,7 +609,7 @@ class GroupShard:
         effects = Effects()
         if not refusal and len(group_id) * len(offsets) > WRITE_MAX_BYTES:
             # Each record repeats the group id, so a small request could produce gigabytes of
-            # records. Refuse it before they are built.
+            # records. Refuse such a request before the records are built.
             refusal = ErrorCode.INVALID_COMMIT_OFFSET_SIZE
         if refusal:
             effects.reply(handle, (refusal,) * len(offsets))
@@ -722,7 +722,7 @@ class GroupShard:
     def forget_offsets(
         self, live: Callable[[str], UUID | None], deleted: Mapping[UUID, str] | None = None
     ) -> Effects:
-        """Delete offsets of deleted topics, even if a topic with the same name was created again.
+        """Delete the offsets of deleted topics, even if a topic's name is in use again.
 
         The offsets are hidden at once. Their tombstones are written later, a few at a time.
 

@@ -13,12 +13,13 @@ from typing import NamedTuple, Protocol, runtime_checkable
 
 from pegel.protocol.errors import ErrorCode
 
-# The errors with which the log refuses a write that is too large for one batch, even compressed.
+# The log refuses a write with these errors if it is too large for one batch, even when compressed.
 TOO_LARGE = (ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
 # Larger writes are refused even if they would fit when compressed: a coordinator that loads the log
 # decompresses a batch as a whole, and fails if it has more than 100 MiB.
 WRITE_MAX_BYTES = 32 * 1024 * 1024
-# Identifies who waits for a reply: a future in production, anything in tests.
+# A handle identifies the caller that waits for a reply. It is a future in production, and any
+# object in tests.
 Handle = object
 
 
@@ -113,7 +114,7 @@ class StateMachine(Protocol):
         ...
 
     def next_deadline(self) -> float | None:
-        """When to call ``on_time``, in seconds. It may be too early, but never too late."""
+        """Return when to call ``on_time``, in seconds. The time may be early, but never late."""
         ...
 
     def on_time(self, now: Moment) -> Effects: ...

@@ -38,7 +38,8 @@ TRANSACTIONS = CoordinatorKind(
     "transaction.state.log.min.isr",
     (("compression.type", "uncompressed"), ("unclean.leader.election.enable", "false")),
 )
-# Share state records build on each other, so they are deleted and not compacted.
+# Share state records build on each other, so the topic cannot be compacted. Old records are deleted
+# instead.
 SHARE_STATES = CoordinatorKind(
     2,
     "__share_group_state",

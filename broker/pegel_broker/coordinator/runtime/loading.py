@@ -24,7 +24,7 @@ _Newest = dict[bytes, tuple[int, bytes | None]]
 
 
 class Stretch:
-    """A part of the log that is being reduced.
+    """A part of the log, reduced to the records that no later record in it supersedes.
 
     Add its batches and markers in log order. Afterwards, replay ``ended`` and then ``left``.
 

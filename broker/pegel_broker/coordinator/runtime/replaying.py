@@ -23,9 +23,9 @@ LOAD_CHUNK_BYTES = 256 * 1024
 # and would keep the broker from serving its clients.
 LOAD_SLICE = 128
 DECODE_SLICE = 768
-# How many iterations of the event loop pass between two slices. A replicated write needs about
-# eight iterations on each broker, so a higher number would speed up writes. But a busy broker would
-# then take minutes to load its coordinators.
+# How many iterations of the event loop pass between two slices of a replay. A higher number would
+# speed up replicated writes, which need about eight iterations on each broker. But a busy broker
+# would then take minutes to load its coordinators.
 TURNS_BETWEEN_SLICES = 2
 
 
@@ -35,8 +35,8 @@ async def replay_batches(machine: StateMachine, pieces: Sequence[memoryview]) ->
     Raises:
         CorruptBatchError, ValueError: a batch or a record is invalid.
     """
-    # Always yield once. A chunk of large records may have fewer records than one slice, and reading
-    # it may not have yielded either.
+    # Always yield to the event loop once. A chunk of large records may be shorter than one slice,
+    # and reading the chunk may not have yielded either.
     await _give_way()
     if isinstance(machine, Cumulative):
         return await _replay_all(machine, pieces)

@@ -16,8 +16,8 @@ from pegel_broker.replication.partition.replica import LocalReplica
 
 # Seconds between attempts to read after a temporary error.
 READ_RETRY = 0.1
-# The active segment is closed early for compaction only once it has this size, which is about 8,000
-# commits of a single offset.
+# The active segment is closed early, so that it can be compacted, but not before it has this size.
+# That is about 8,000 commits of a single offset.
 ROLL_BYTES = 1024 * 1024
 
 
@@ -101,7 +101,7 @@ class LocalReplicaLog:
 
 
 class ReplicaLog(LocalReplicaLog):
-    """A ``CoordinatorLog``, valid until the leadership that began in ``epoch`` ends."""
+    """A ``CoordinatorLog`` that is valid until the leadership that began in ``epoch`` ends."""
 
     def __init__(self, replicas: ReplicaManager, replica: LocalReplica) -> None:
         state = replica.core.state
@@ -124,7 +124,7 @@ class ReplicaLog(LocalReplicaLog):
 
     @property
     def is_current(self) -> bool:
-        """Whether this leadership continues."""
+        """Whether this broker has led the partition without a break since ``epoch``."""
         return self.replica.core.state is self._state and self.replica.log.offline is None
 
     @property

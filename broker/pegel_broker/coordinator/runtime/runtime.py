@@ -89,7 +89,7 @@ class CoordinatorLog(Protocol):
 
     @property
     def may_serve(self) -> bool:
-        """Whether this broker may answer requests: it has no sign of having been replaced."""
+        """Whether this broker may answer requests, as nothing shows that it was replaced."""
         ...
 
     @property
@@ -119,7 +119,7 @@ class CoordinatorLog(Protocol):
         ...
 
     def fail_if_damaged(self, pieces: Sequence[memoryview]) -> bool:
-        """Take the replica offline if these batches were damaged here; return whether they were."""
+        """If this replica's copy of the batches is damaged, take it offline and return True."""
         ...
 
     def watch(self, on_high_watermark: Callable[[], None] | None) -> None:
@@ -172,7 +172,7 @@ class LoadedShard(Generic[S]):
         self.task: asyncio.Task[None] | None = None
 
     def use(self, machine: S) -> None:
-        """Set the state machine, and cache the slow checks of which protocols it implements."""
+        """Set the state machine, and cache the slow checks of the protocols it implements."""
         self.machine = machine
         self.cumulative = _cumulative(machine)
         self.in_transactions = _in_transactions(machine)
@@ -219,8 +219,8 @@ class CoordinatorRuntime(Generic[S]):
         self._on_loaded = on_loaded
         self._shards: dict[int, LoadedShard[S]] = {}
         self._load_order = LoadOrder()
-        # The number of partitions that are being loaded. Clients are waiting for these, so the
-        # standbys pause while there are any.
+        # The number of partitions that are being loaded. Clients are waiting for those partitions,
+        # so the standbys pause until the number is 0.
         self._replaying = 0
         self.standbys = Standbys(topic, clock, make, self.is_loading)
         self._timer: asyncio.TimerHandle | None = None
@@ -342,7 +342,8 @@ class CoordinatorRuntime(Generic[S]):
             pending = shard.pending.popleft()
             pending.settle(ErrorCode.NOT_COORDINATOR)
             if not pending.told:
-                # Further writes of the state machine are ignored: the partition is gone.
+                # Any further writes of the state machine are ignored, because the partition is
+                # unloaded.
                 effects = shard.machine.on_failed(now, pending.write, ErrorCode.NOT_COORDINATOR)
                 _send_replies(effects)
         _release(shard.machine)
@@ -435,11 +436,11 @@ class CoordinatorRuntime(Generic[S]):
         return ErrorCode.NONE
 
     def _on_marker(self, shard: LoadedShard[S], marker: EndMarker, end_offset: int) -> None:
-        """Queue the marker behind the pending writes, whoever appended it."""
+        """Queue a transaction marker, so that it is replayed after the pending writes."""
         shard.pending.append(_Pending(Write(()), end_offset, float("-inf"), marker))
 
     def _on_high_watermark(self, shard: LoadedShard[S]) -> None:
-        """Replay what is committed now, then notify those who waited for it."""
+        """Replay the newly committed writes, and then notify the callers that wait for them."""
         if not shard.ready:
             # The partition was unloaded after this call was scheduled.
             return
@@ -483,9 +484,9 @@ class CoordinatorRuntime(Generic[S]):
             now = self._now()
             due = _next_deadline(shard) <= now.seconds
             if due and not shard.log.may_act:
-                # This broker may have been replaced as coordinator, so it must not run timers.
-                # Check again shortly: either its leadership is confirmed, or the partition moves.
-                # The timer stays due meanwhile.
+                # This broker may have been replaced as coordinator, so it must not run timers. The
+                # timers stay due. Check again shortly, when either the leadership is confirmed or
+                # the partition has moved.
                 self._arm_at(now.seconds + NO_LEASE_RETRY)
             elif due and ran < TIMERS_AT_ONCE:
                 ran += 1

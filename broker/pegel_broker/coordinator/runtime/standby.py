@@ -64,7 +64,7 @@ class LocalLog(Protocol):
         ...
 
     def roll_if_large(self, now_ms: int) -> None:
-        """Close the active segment if that is worth it for compaction."""
+        """Close the active segment if it is large enough to be worth compacting."""
         ...
 
 
@@ -97,7 +97,7 @@ class Standby(Generic[S]):
 
     @property
     def is_loading(self) -> bool:
-        """Whether the standby has not caught up yet, and either has much to replay or failed."""
+        """Whether the standby is still catching up, and is far behind or has failed to replay."""
         if self.is_taken or self._caught_up_at is not None:
             return False
         return self.retry_at is not None or self.log.high_watermark - self.offset > FEW_RECORDS
@@ -220,8 +220,8 @@ class Standbys(Generic[S]):
         while True:
             now = self._clock.monotonic()
             await asyncio.sleep(next_tick(now, INTERVAL) - now)
-            # Catch up first on the partitions for which this broker is the preferred leader: after
-            # a restart, it gets them back only once they are loaded.
+            # Begin with the partitions for which this broker is the preferred leader. After a
+            # restart, the broker gets their leadership back only once they are loaded.
             for partition in sorted(self._standbys, key=self._priority):
                 await self._catch_up(partition)
 

@@ -8,7 +8,8 @@ takes one step, waits until its tombstones are committed, and looks at its state
 TOMBSTONES_PER_STEP = 25
 # A step ends when it has looked at this many offsets, groups or transactional ids.
 CHECKS_PER_STEP = 1_000
-# Groups that one step restores or gives up, when their partition moves.
+# The number of groups that one step restores or releases when their partition gets another
+# coordinator.
 GROUPS_PER_STEP = 250
 # Seconds until a step is repeated, if the log has refused its write or the step could not make
 # progress.

@@ -11,7 +11,7 @@ K = TypeVar("K", bound=Hashable)
 
 
 class TopicIndex(Generic[T, K]):
-    """Maps each topic to the keys of what is stored about it, and tracks deleted topics.
+    """Maps each topic to the keys of the records about that topic, and tracks deleted topics.
 
     A key stays until ``discard`` is called. So if the log refuses a key's tombstone, ``leftovers``
     simply returns the key again.
@@ -29,7 +29,7 @@ class TopicIndex(Generic[T, K]):
         return self._keys.keys()
 
     def add(self, topic: T, key: K) -> bool:
-        """Add a key of the topic; return whether it is the first."""
+        """Add a key to the topic, and return whether it is the topic's first key."""
         keys = self._keys.get(topic)
         if keys is None:
             self._keys[topic] = {key: None}

@@ -49,7 +49,8 @@ def may_go_on(known: TransactionMetadata, expected: ProducerIdAndEpoch) -> bool:
     """
     if expected.producer_id == known.producer_id:
         return known.state is not State.ONGOING or expected.producer_epoch == known.producer_epoch
-    # The producer may not have received the new id that was assigned after its last epoch.
+    # The producer's epochs were used up, so it was given a new id. It may not have received the
+    # response with that id.
     return expected.producer_id == known.previous_id and is_used_up(expected.producer_epoch)
 
 

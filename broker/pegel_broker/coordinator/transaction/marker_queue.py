@@ -27,8 +27,9 @@ NO_LEADER = -1
 DELETED = -2
 # The most markers in one request.
 MAX_MARKERS = 1_000
-# After these results, the marker need not be sent again. Either it was written, or a later
-# transaction has begun in the partition, or the partition cannot contain transactional records.
+# After these results, the marker need not be sent again. There are three cases: the marker was
+# written, a later transaction has begun in the partition, or the partition cannot contain
+# transactional records.
 _DONE = {
     ErrorCode.NONE,
     ErrorCode.INVALID_PRODUCER_EPOCH,
@@ -49,7 +50,7 @@ Markers = Mapping[EndedTransaction, Set[TopicPartition]]
 
 
 class MarkerQueue:
-    """The markers that wait to be sent. Contains each partition of a transaction once.
+    """The markers that wait to be sent, with one entry for each partition of a transaction.
 
     ``leader`` returns a node id, or one of the constants above. Transactions for which
     ``is_current`` returns False no longer belong to this coordinator, and are dropped.
@@ -137,7 +138,7 @@ def request_of(markers: Markers) -> WriteTxnMarkersRequest:
 
 
 def done(markers: Markers, response: WriteTxnMarkersResponse) -> Markers:
-    """Return the markers that are written or no longer needed; the others are sent again."""
+    """Return the markers that are written or no longer needed. Queue the other markers again."""
     marked = {
         (result.producer_id, topic.name, partition.partition_index)
         for result in response.markers

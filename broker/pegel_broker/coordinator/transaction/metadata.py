@@ -19,8 +19,8 @@ from pegel_broker.coordinator.transaction.states import (
 
 NO_ID = -1
 NO_EPOCH = -1
-# No producer is given the highest epoch. It is kept free so that a producer with the epoch before
-# it can still be fenced.
+# No producer is given the highest epoch. Fencing a producer raises its epoch, so that epoch has to
+# stay available for fencing.
 LAST_EPOCH = 32_767
 # From this transaction version on, each transaction has its own epoch.
 EPOCH_PER_TRANSACTION = 2
@@ -29,7 +29,7 @@ NO_TIMEOUT_MS = 2**31 - 1
 
 
 def is_used_up(epoch: int) -> bool:
-    """Whether a producer with this epoch needs a new producer id next."""
+    """Whether this epoch is the last usable one, so that the producer needs a new id next."""
     return epoch >= LAST_EPOCH - 1
 
 
@@ -64,7 +64,7 @@ class TransactionMetadata(NamedTuple):
 
     @property
     def ends_ms(self) -> int | None:
-        """When the open transaction times out; None if there is none, or never."""
+        """Return when the open transaction times out; None if none is open or it has no timeout."""
         if self.state is not State.ONGOING or self.timeout_ms == NO_TIMEOUT_MS:
             return None
         return self.started_ms + self.timeout_ms
@@ -89,8 +89,8 @@ class TransactionMetadata(NamedTuple):
         assert self.state in IDLE
         is_new = expected_epoch is None or self.producer_epoch == NO_EPOCH
         if not is_new and expected_epoch != self.producer_epoch:
-            # The producer is fenced, unless it is retrying with its previous epoch because the
-            # response with the current one was lost.
+            # The producer is fenced, with one exception: it may retry with its previous epoch,
+            # because the response with the current epoch may have been lost.
             return self._began(timeout_ms, now_ms) if expected_epoch == self.last_epoch else None
         last_epoch = NO_EPOCH if expected_epoch is None else self.producer_epoch
         if not self.needs_id:

@@ -58,8 +58,8 @@ class MarkerSender:
         # Each broker with a request in flight has a task here, by node id.
         self._tasks: dict[int, asyncio.Task[None]] = {}
         self._sorting: asyncio.TimerHandle | None = None
-        # When the ``_sorting`` timer is due, in the event loop's time. It is stored because not
-        # every loop's timer handles report it.
+        # The time at which the ``_sorting`` timer is due, on the event loop's clock. It is stored
+        # here because some timer handles cannot report their time.
         self._sorts_at = 0.0
 
     def of(self, state_partition: int) -> MarkersOfPartition:
@@ -166,8 +166,8 @@ class MarkerSender:
             partitions,
         )
         if error:
-            # This broker cannot act as coordinator right now. Send the markers again, which is
-            # harmless.
+            # This broker cannot act as coordinator right now. Send the markers again later, which
+            # is harmless even if they were written.
             self._try_again(ending, partitions)
 
 

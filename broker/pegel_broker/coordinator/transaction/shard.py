@@ -42,8 +42,8 @@ from pegel_broker.coordinator.transaction.records import read_record, write_reco
 from pegel_broker.coordinator.transaction.states import IDLE, PREPARED, State
 from pegel_broker.coordinator.transaction.table import TransactionTable
 
-# How many seconds a request waits for the previous request with the same transactional id.
-# Responses on a connection are sent in order, so later requests on that connection wait too.
+# How many seconds a request may wait for the previous request with the same transactional id. The
+# wait is short because it also delays all later responses on the same connection.
 WAIT_TIMEOUT = 1.0
 # At most this many requests wait for one transactional id. Clients have to retry further ones.
 MAX_WAITING = 16
@@ -63,10 +63,10 @@ class Markers(Protocol):
 
 
 class _TimerKind(IntEnum):
-    TIMEOUT = 0  # the open transaction times out
-    COMPLETE = 1  # the record that completes a transaction has to be written again
-    WAIT_TIMEOUT = 2  # waiting requests time out
-    EXPIRY = 3  # a check for expired ids begins
+    TIMEOUT = 0  # The open transaction times out.
+    COMPLETE = 1  # The record that completes a transaction has to be written again.
+    WAIT_TIMEOUT = 2  # The waiting requests time out.
+    EXPIRY = 3  # A check for expired transactional ids begins.
     EXPIRY_STEP = 4
 
 
@@ -208,7 +208,8 @@ class TransactionShard:
             for handle in context.handles:
                 effects.reply(handle, refusal)
             if self._state(transactional_id) in PREPARED:
-                # The id stays in ``_writing``, so nothing else can be done with it.
+                # The id stays in ``_writing`` until the retry succeeds, so no request can change it
+                # meanwhile.
                 timer = _TimerKey(_TimerKind.COMPLETE, transactional_id)
                 self._timers.set(timer, now.seconds + RETRY)
             else:
@@ -422,7 +423,8 @@ class TransactionShard:
         known = self.known.get(transactional_id)
         own = () if known is None else (known.producer_id, known.previous_id, known.next_id)
         # Before transaction version 2, a wrong producer id is rejected at once, because no write in
-        # progress can change that answer. Newer producers wait their turn, as in Kafka.
+        # progress can make that id valid. From version 2 on, the request waits for the write in
+        # progress, as in Kafka.
         if version < EPOCH_PER_TRANSACTION and own and producer.producer_id not in own:
             effects = Effects()
             effects.reply(handle, ProducerIdResult(ErrorCode.INVALID_PRODUCER_ID_MAPPING))
@@ -547,9 +549,9 @@ class TransactionShard:
             effects.reply(asked.handle, asked.refuse(error))
 
     def _release(self, now: Moment, transactional_ids: Iterable[str], effects: Effects) -> None:
-        """Note that no write is in progress for these ids any more.
+        """Note that no write is in progress for these transactional ids any more.
 
-        Do what their state requires, then let waiting requests proceed.
+        Follow up on the new state of each id, and then let its waiting requests proceed.
         """
         for transactional_id in transactional_ids:
             self._writing.discard(transactional_id)

@@ -43,8 +43,8 @@ BEFORE: Mapping[State, frozenset[State]] = {
     State.EMPTY: IDLE,
     State.ONGOING: IDLE | {State.ONGOING},
     State.PREPARE_COMMIT: frozenset({State.ONGOING}),
-    # With a new epoch for each transaction, a producer may abort without knowing whether it has
-    # begun one.
+    # If each transaction has its own epoch, a producer may abort without knowing whether its
+    # transaction has begun.
     State.PREPARE_ABORT: IDLE | {State.ONGOING},
     State.COMPLETE_COMMIT: frozenset({State.PREPARE_COMMIT}),
     State.COMPLETE_ABORT: frozenset({State.PREPARE_ABORT}),

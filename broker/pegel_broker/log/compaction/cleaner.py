@@ -33,7 +33,7 @@ from pegel_broker.log.stats import TopicStats
 _log = logging.getLogger("pegel.broker")
 T = TypeVar("T")
 
-# An eighth of the memory is reserved for small logs.
+# An eighth of the memory for keys is reserved for compacting small logs.
 RESERVED_SHARE = 8
 # A log counts as small if its size is at most this multiple of the memory for keys. It then needs
 # few passes, even if all its keys differ.
@@ -89,8 +89,8 @@ class Cleaner:
         # A round gives one pass to each log that needs compaction. These logs are still waiting for
         # their pass in the current round.
         self._round: deque[PartitionLog] = deque()
-        # Once an interval has passed since this time, a long pass pauses so that small logs can be
-        # compacted. The time is set when a round begins, and after each such pause.
+        # A long pass pauses for the small logs once the cleaner's interval has passed since this
+        # time. The time is set when a round begins, and after each such pause.
         self._turn_at = 0.0
         # Logs whose compaction failed with an unexpected error, and when it did.
         self._failed_at: dict[PartitionLog, float] = {}
@@ -175,7 +175,7 @@ class Cleaner:
         return await self._run_pass(log, table_bytes - reserved, self._giving_way(log, table_bytes))
 
     def _giving_way(self, log: PartitionLog, table_bytes: int) -> Step:
-        """Return a ``Step`` for a pass over ``log`` that lets small logs have passes in between."""
+        """Return a ``Step`` for a pass over ``log``. Between steps, small logs may be compacted."""
         clock = self._world.clock
 
         async def step(call: Callable[[], T], size: int = 0) -> T:

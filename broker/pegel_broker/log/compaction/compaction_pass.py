@@ -43,8 +43,8 @@ class GivenUpError(Exception):
 class CompactionPass:
     """Compacts ``spans``, the oldest segments of ``log``.
 
-    ``keys`` must be empty. ``rules`` returns the current rules, except for their fields about
-    producers, which the pass fills in for each chunk.
+    ``keys`` must be empty. ``rules`` returns the current ``Rules`` without any producer state. The
+    pass adds the state of the producers in each chunk.
     """
 
     def __init__(
@@ -64,8 +64,8 @@ class CompactionPass:
         self._stats = stats
         self._disk = log.checkpoints.directory.disk
         by_base = {segment.base_offset: segment for segment in log.segments}
-        # The segments that this pass started with. A truncation would replace the objects in the
-        # log.
+        # The segments that this pass started with. They are kept here because a truncation replaces
+        # the log's ``Segment`` objects with new ones.
         self._segments = {span.base: by_base[span.base] for span in spans}
         self._newest = by_base[spans[-1].base]
 
@@ -154,7 +154,7 @@ class CompactionPass:
             await self._step(writer.close)
 
     async def _filter_into(self, writer: SegmentWriter, segment: Segment, *, is_last: bool) -> None:
-        """Write what remains of the segment. The writer is opened when the first batch changes."""
+        """Write what remains of the segment. Open the writer only once a batch has changed."""
         rules = self._rules()
         with closing(SegmentReader(self._disk, segment)) as reader:
             while (read := await self._step(partial(_next_chunk, reader))) is not None:

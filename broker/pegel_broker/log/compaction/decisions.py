@@ -136,7 +136,7 @@ class KeyMap:
             OSError: there is not enough memory.
         """
         if header.next_offset <= self.start_offset:
-            return True  # already handled by an earlier pass
+            return True  # An earlier pass has already handled this batch.
         check_crc(buffer, position, header)
         # Aborted records do not supersede others.
         if not header.is_control and self.transactions.counts(header):
@@ -165,7 +165,7 @@ class KeyMap:
         self.end_offset = max(self.end_offset, offset)
 
     def survivors(self, *, keep_tombstones: bool) -> Keep:
-        """A filter for the records whose key was not written again later."""
+        """Return a filter that keeps each record unless a later record has the same key."""
         return survivors(self._last, keep_tombstones=keep_tombstones)
 
     def release(self) -> None:
@@ -263,8 +263,7 @@ def _compact_batch(
     The result is None if nothing remains, a view of ``chunk`` if the batch is unchanged, and a new
     batch otherwise.
     """
-    # If the batch is in the dirty part, this pass is the first to remove the records that its
-    # tombstones delete.
+    # If the batch is in the dirty part, its tombstones take effect for the first time in this pass.
     is_dirty = header.last_offset >= keys.start_offset
     # Tombstones take effect only if their batch is known to be committed. Other tombstones must not
     # expire, or they could disappear while the older records of their keys remain.
@@ -289,8 +288,9 @@ def _compact_batch(
             keep_empty=keep_empty,
         )
     except CorruptBatchError:
-        # Brokers before 0.3.0 did not check all records, so a client may have written invalid
-        # ones. The batch is kept as it is: that is no reason to take the replica offline.
+        # Brokers before 0.3.0 did not check all records, so a client may have written invalid ones.
+        # Keep the batch as it is, because invalid records are no reason to take the replica
+        # offline.
         return whole
 
 
@@ -302,8 +302,8 @@ def _has_expired(header: BatchHeader, keys: KeyMap, rules: Rules) -> bool:
     return (
         header.has_delete_horizon
         and rules.now_ms >= header.base_timestamp
-        # A tombstone in the dirty part never counts as expired: this pass is only now removing the
-        # records that it deletes, so its horizon starts anew.
+        # A tombstone in the dirty part never counts as expired. This pass is the first to apply the
+        # tombstone, so the delete horizon starts anew.
         and header.last_offset < keys.start_offset
         and rules.all_in_sync
     )
@@ -421,7 +421,7 @@ def is_due(
 def group(
     spans: Sequence[SegmentSpan], *, max_bytes: int, max_offsets: int
 ) -> list[list[SegmentSpan]]:
-    """Group neighbouring segments that together fit into one, and are worth merging."""
+    """Group neighbouring segments that fit into one segment together and are worth merging."""
     groups: list[list[SegmentSpan]] = []
     size = 0
     for span in spans:

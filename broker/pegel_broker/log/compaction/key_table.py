@@ -73,7 +73,8 @@ class KeyTable:
         self._mask = slots - 1
         self._position_mask = (1 << size.bit_length()) - 1
         self._count = 0
-        self._end = slots * _SLOT_BYTES  # the end of the entries, which follow the slots
+        # The position at which the entries end. The entries are stored after the slots.
+        self._end = slots * _SLOT_BYTES
 
     @staticmethod
     def size_for(count: int, key_bytes: int) -> int:

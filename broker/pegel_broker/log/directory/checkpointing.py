@@ -69,24 +69,24 @@ class DirectoryCheckpoints:
         self.set_aside = SetAsideFolders(directory)
         self._random = random
         self.logs: dict[tuple[str, int], LogState] = {}
-        # The checkpoint lines of logs that could not be loaded, by file. They are written again
-        # unchanged.
+        # The checkpoint entries of logs that could not be loaded, by checkpoint file. Each new
+        # checkpoint repeats these entries unchanged.
         self.refused: dict[tuple[str, int], Mapping[str, int]] = {}
         self._dirty_files: dict[str, None] = {}
-        # Deleted logs that the checkpoint files may still contain.
+        # Deleted logs that may still be listed in the checkpoint files.
         self._named: dict[tuple[str, int], None] = {}
         self._awaited: list[Callable[[], None]] = []
         self._awaited_handle: asyncio.Handle | None = None
         self._dirty_epochs: dict[LogState, None] = {}
         self._dirty_ids: dict[LogState, None] = {}
         self._files_handle: asyncio.Handle | None = None
-        self._batches_in_flight = 0  # batches of small files being written
+        self._batches_in_flight = 0  # The number of groups of small files that are being written.
         self._renames: list[tuple[str, str, Callable[[bool], None]]] = []
         self._timer: asyncio.TimerHandle | None = None
         self._loop = asyncio.get_running_loop()
 
     def on_loaded(self) -> None:
-        """Save the logs that took long to recover right away (see ``write/saving.py``).
+        """Save the logs right away if their recovery took long (see ``write/saving.py``).
 
         A regular save and its checkpoint would take about ten seconds. If the broker crashed again
         within that time, it would have to recover the same records again.
@@ -153,11 +153,11 @@ class DirectoryCheckpoints:
         return sorted([*failed, *self.refused])
 
     def on_gone(self, keys: Iterable[tuple[str, int]]) -> None:
-        """Note that these logs are in the checkpoint files but no longer exist."""
+        """Note that these logs are listed in the checkpoint files but no longer exist."""
         self._named.update(dict.fromkeys(keys))
 
     def before_making(self, key: tuple[str, int], make: Callable[[], None]) -> None:
-        """Call ``make`` to create a log, but first remove its predecessor from the checkpoints.
+        """Call ``make`` to create a log, once no checkpoint lists an older log of the same name.
 
         A deleted log with the same name may still be listed in the checkpoints. After a crash,
         recovery would compare the new log with the old log's offsets, and conclude that synced

@@ -77,7 +77,7 @@ class DiskReserve:
 
     @property
     def refuses_all(self) -> bool:
-        """Whether the records of followers and internal topics are rejected too."""
+        """Whether even replicated records and those of internal topics are rejected."""
         return self._own.closed or self.exhausted
 
     def admits(self, size: int, *, own: bool) -> bool:

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 
 class FlushTimer:
-    """Calls each log's ``sync`` function when it is due.
+    """Calls each log's ``sync`` function when a sync of that log is due.
 
     The function identifies the log, so a log must always pass the same function.
     """

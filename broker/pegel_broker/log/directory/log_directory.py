@@ -94,7 +94,7 @@ class WritableLog(Protocol):
         ...
 
     def on_written(self, batch: WriteBatch) -> None:
-        """Note that ``batch`` is written, and synced if it asked for that."""
+        """Note that ``batch`` is written, and also synced if a sync was requested."""
         ...
 
     def fail(self, reason: str) -> None:
@@ -113,7 +113,7 @@ _TIDY_AT = 100
 
 
 class Writers:
-    """The segments that are open for appends, up to a limit. Belongs to the write queue."""
+    """The segments that are open for appends, up to a limit. Only the write queue uses this."""
 
     def __init__(self, disk: Disk, most: int) -> None:
         self.disk = disk
@@ -124,7 +124,7 @@ class Writers:
         self._tidy_at = _TIDY_AT
 
     def of(self, segment: Segment) -> File:
-        """Return the segment's file. Opening it may close the file that was opened first."""
+        """Return the segment's open file. At the limit, close the file that was opened first."""
         if segment.writer is None:
             if len(self._open) >= self._tidy_at:
                 self._open = OrderedDict((s, None) for s in self._open if s.writer is not None)
@@ -174,7 +174,7 @@ def write_all(
 
 
 def write_at_once(batches: list[WriteBatch]) -> bool:
-    """Try to write the batches on the event loop; return False if ``write_all`` has to finish."""
+    """Try to write the batches on the event loop; return False if ``write_all`` must go on."""
     size = pieces = 0
     for batch in batches:
         size += batch.size
@@ -227,7 +227,8 @@ class LogDirectory:
         self._files = files
         self.segment_bytes_max = files.size_max
         self._writers = Writers(world.disk, files.writers)
-        # Whether the directory is offline only because a shutdown gave up waiting for a resource.
+        # Whether the directory is offline only because a shutdown stopped waiting for a resource,
+        # such as disk space.
         self.lacks = False
         # Queues that are waiting for disk space, file handles or memory.
         self._short: set[str] = set()
@@ -239,8 +240,10 @@ class LogDirectory:
         self._dirty: dict[WritableLog, None] = {}
         self._writing: list[WriteBatch] | None = None
         self._writing_since = 0.0  # when the current write began, in monotonic seconds
-        self._at_once_from = 0.0  # until this time, the write queue does all writes
-        self._reading = 0  # unfinished reads
+        # Until this time, the event loop does no writes itself and leaves all of them to the write
+        # queue.
+        self._at_once_from = 0.0
+        self._reading = 0  # The number of unfinished reads.
         # When the last read finished, or when a read was requested while no other was pending.
         self._reading_since = 0.0
         self._closed = False
@@ -323,7 +326,7 @@ class LogDirectory:
             self._loop.call_soon(self._loop.call_soon, self._submit)
 
     def write_at_once(self) -> None:
-        """Write what is pending on the event loop if that is quick, because a client is waiting."""
+        """Do the pending writes on the event loop if that is quick, because a client is waiting."""
         if self._may_write_at_once(self.clock.monotonic()):
             self._write(at_once=True)
 
@@ -395,7 +398,7 @@ class LogDirectory:
             self._submit()
 
     def give_back(self, size: int) -> None:
-        """Stop counting ``size`` bytes as unwritten, because they will not be written."""
+        """Stop counting ``size`` bytes as waiting for the disk, as they will not be written."""
         self.unwritten_bytes -= size
         if self._awaiting_room and self.unwritten_bytes <= CROWDED_BYTES // 2:
             self._make_room()
@@ -410,7 +413,7 @@ class LogDirectory:
             self._cached_bytes -= size + CACHED_BATCH_BYTES
 
     def forget(self, log: WritableLog) -> None:
-        """Write nothing more of ``log``, which is deleted."""
+        """Write nothing more for ``log``, because the log was deleted."""
         self._dirty.pop(log, None)
 
     def stalled_seconds(self) -> float:
@@ -446,9 +449,9 @@ class LogDirectory:
             return
         if outcome.error is None:
             total, free, is_held = outcome.result()
-            # After a write has failed for lack of space, the disk counts as having room again only
-            # once the reserved space could be allocated again. The reported free space is not
-            # enough, because it reflects neither quotas nor other processes that write there.
+            # After a write has failed for lack of space, the disk counts as full until the reserved
+            # space can be allocated again. The reported free space does not prove that there is
+            # room, because it reflects neither quotas nor other processes that write to the disk.
             if self.room.exhausted and is_held and not self._short:
                 self.room.exhausted = False
             self.room.look(total, free, self.unwritten_bytes)
@@ -575,7 +578,7 @@ class LogDirectory:
     # --- reading handles ---
 
     def keep_reader(self, segment: Segment, file: File) -> None:
-        """Keep ``file`` as the segment's reader. If there are too many, the oldest is closed."""
+        """Keep ``file`` as the segment's reader. If too many are open, close the oldest."""
         if segment.reader is not None or self.offline is not None or self._closed:
             self.close_file(file)
             return

@@ -15,8 +15,9 @@ from pegel_broker.log.directory.log_directory import LogDirectory
 
 # Seconds between two saves.
 INTERVAL = 2.0
-# A save is urgent once the log's tail is ``URGENT`` times the length at which a save becomes due.
-# While any save is urgent, saves are only ``URGENT_INTERVAL`` seconds apart.
+# A save becomes due when a log's unsaved tail reaches a certain length, and urgent when the tail is
+# ``URGENT`` times that long. While any save is urgent, saves are only ``URGENT_INTERVAL`` seconds
+# apart.
 URGENT, URGENT_INTERVAL = 8, 0.1
 
 
@@ -25,14 +26,14 @@ class Tail(Protocol):
 
     @property
     def urgency(self) -> float:
-        """The tail's length, as a multiple of the length at which a save is worth its cost."""
+        """Return the tail's length, as a multiple of the length at which a save becomes due."""
         ...
 
     def save(self) -> None: ...
 
 
 class SaveTurns:
-    """Lets the logs save in turns. There is no timer while no log is waiting."""
+    """Saves one log after another. No timer runs while no log is waiting for a save."""
 
     def __init__(self, directory: LogDirectory) -> None:
         self._directory = directory

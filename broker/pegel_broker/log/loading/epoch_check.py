@@ -60,8 +60,8 @@ def epochs_are_of_log(
     for number, (epoch, start) in enumerate(entries[first:], first):
         following = entries[number + 1][1] if number + 1 < len(entries) else log_end_offset
         at = max(start, log_start_offset)
-        # If ``at`` has reached the next epoch, all records of this one are deleted, and there is
-        # nothing to compare.
+        # If ``at`` has reached the start of the next epoch, all records of this epoch were deleted,
+        # and there is nothing to compare.
         found = epoch_at(at) if at < following else None
         if found is not None:
             # The log start may be in the middle of a batch.

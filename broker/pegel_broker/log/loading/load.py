@@ -191,8 +191,8 @@ def finish_swaps(disk: Disk, folder: str) -> None:
             path = f"{folder}/{name}{SWAP_SUFFIX}"
             file = disk.open(path)
             try:
-                # A log may start in the middle of a batch, whose base offset is then lower than the
-                # segment's.
+                # A log may start in the middle of a batch. That batch's base offset is then lower
+                # than the segment's base offset.
                 size = file.size()
                 first = base
                 if size >= HEADER_SIZE:
@@ -348,8 +348,8 @@ class _Loader:
                     raise CorruptLogError(path, len(intact), problem)
                 kept = entries_below(intact, min(replay.start, end))
             again = entries_between(replay.aborted, base, end)
-            # ``again`` has the entries that the replay found. Write them even if the file has them
-            # already, because they may not be synced.
+            # ``again`` has the entries that the replay found. Write them even if the file already
+            # has them, because the file may not be synced.
             if again or kept != data:
                 write_tail(self._disk, path, len(kept), again, sync=True)
             pieces += kept, again
@@ -485,9 +485,9 @@ class _Loader:
             segment.first_timestamp = read_header(read(0, HEADER_SIZE)).newest_ms
         replay.catch_up(resumed.offset)
         newest = NO_EPOCH
-        # ``epochs.assign`` drops all later epochs. That is safe in the tail of the log, where all
-        # later batches are scanned too and restore those epochs. Earlier in the log, an epoch is
-        # assigned only if it is newer than all known ones.
+        # ``epochs.assign`` drops all later epochs. That is safe in the tail of the log, because the
+        # scan reaches all later batches and assigns their epochs again. Before the tail, an epoch
+        # is assigned only if it is newer than all known epochs.
         is_tail = following is None or (
             not options.clean and following.base_offset > options.recovery_point
         )

@@ -75,7 +75,7 @@ async def close_directory(
         if directory.offline is None:
             directory.writes.submit(finish).add_done_callback(on_done)
         # The directory is offline, so skip the final saves. An earlier save may have failed, and a
-        # later one would make recovery trust its incomplete files.
+        # later save would make recovery trust the incomplete files of the failed one.
         else:
             done.set_result(None)
 

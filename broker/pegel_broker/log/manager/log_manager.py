@@ -133,7 +133,8 @@ class LogManager:
             for number, found in enumerate(opened.logs, 1):
                 self._adopt(checkpoints, found)
                 if number % ADOPTED_AT_ONCE == 0:
-                    await asyncio.sleep(0)  # let a controller in the same process run
+                    # Yield, so that a controller in the same process can run.
+                    await asyncio.sleep(0)
             checkpoints.on_gone(
                 opened.checkpointed - checkpoints.logs.keys() - checkpoints.refused.keys()
             )
@@ -180,7 +181,7 @@ class LogManager:
         self._logs[key] = log
 
     def await_room(self, resume: Callable[[], None]) -> bool:
-        """Like ``LogDirectory.await_room``, for the first directory that is behind."""
+        """Call ``LogDirectory.await_room`` for the first directory that lags with its writes."""
         for checkpoints in self._checkpoints:  # noqa: SIM110 (a generator costs more, at every write)
             if checkpoints.directory.await_room(resume):
                 return True
@@ -192,7 +193,7 @@ class LogManager:
         return [checkpoints.directory for checkpoints in self._checkpoints]
 
     def set_aside(self) -> list[str]:
-        """The paths of the folders with records that no replica uses."""
+        """Return the paths of the folders that were set aside. No replica uses their records."""
         paths = []
         for checkpoints in self._checkpoints:
             paths += checkpoints.set_aside.paths()
@@ -330,7 +331,7 @@ class LogManager:
         return log.delete(keeps_files=keeps_files)
 
     def _on_deleted(self, log: PartitionLog, done: asyncio.Future[None]) -> None:
-        """Note that ``log`` is being deleted, and that its folder is in use until ``done``."""
+        """Note that ``log`` is being deleted. Its folder is in use until ``done`` completes."""
         key = (log.topic, log.partition)
         if self._logs.get(key) is log:
             del self._logs[key]

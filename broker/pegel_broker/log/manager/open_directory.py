@@ -101,7 +101,8 @@ class OpenedDirectory:
     logs: list[FoundLog] = field(default_factory=list)
     to_remove: list[str] = field(default_factory=list)
     set_aside: list[str] = field(default_factory=list)
-    checkpointed: set[tuple[str, int]] = field(default_factory=set)  # logs in the checkpoint files
+    # The logs that are listed in the checkpoint files.
+    checkpointed: set[tuple[str, int]] = field(default_factory=set)
 
 
 def open_directory(disk: Disk, path: str, options: OpenOptions) -> OpenedDirectory:
@@ -276,7 +277,8 @@ def _doubt_old_segments(disk: Disk, path: str, logs: list[FoundLog]) -> None:
     ends = {key: contents.log_end_offset for key, contents in found.items()}
     rows = None
     if data is not None:
-        with contextlib.suppress(CheckpointError):  # a torn file marks all segments as doubtful
+        # If the file is torn, all segments are marked as doubtful.
+        with contextlib.suppress(CheckpointError):
             rows = decode_offsets(data)
     unchecked = {}
     for key, contents in found.items():
@@ -291,6 +293,6 @@ def _doubt_old_segments(disk: Disk, path: str, logs: list[FoundLog]) -> None:
             disk.write_file(f"{path}/{UNCHECKED_FILE}", content)
         except OSError as error:
             if not lacks_room(error):
-                # Only a full disk is tolerated. The next start then writes the file. It marks more
-                # segments as doubtful than necessary, but nothing is lost.
+                # Only a full disk is tolerated, and then the next start writes the file. That file
+                # will mark more segments as doubtful than necessary, but nothing is lost.
                 raise

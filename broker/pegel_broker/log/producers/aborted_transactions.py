@@ -42,7 +42,7 @@ class AbortedTransaction(NamedTuple):
 
 
 def intact_entries(data: bytes, base_offset: int) -> bytes:
-    """Return the content of a ``.txnindex`` file, without any end torn by a power failure."""
+    """Return the content of a ``.txnindex`` file, without an end that a power failure has torn."""
     markers = column(data, _MARKER_AT, _ENTRY.size, len(data) // _ENTRY.size, "q")
     if markers and markers[0] < max(base_offset, 1):
         return b""

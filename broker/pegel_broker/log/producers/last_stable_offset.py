@@ -13,22 +13,23 @@ from collections.abc import Mapping
 
 
 class OpenTransactions:
-    """Open transactions by their first offset, which increases as transactions begin.
+    """The open transactions, ordered by their first offset.
 
-    So the oldest is always the first, and each change takes constant time.
+    Each new transaction has a higher first offset than all earlier ones. So the oldest transaction
+    is always at the front, and each change takes constant time.
 
-    Attributes:
-        first_offset: where the oldest transaction starts, or None. Every fetch needs this value.
+    ``first_offset`` is where the oldest transaction starts, or None. Every fetch needs this value.
     """
 
     __slots__ = ("_markers", "_oldest_before", "_open", "first_offset")
 
     def __init__(self, begun: Mapping[int, int]) -> None:
         """Start with ``begun``, which maps each open transaction's first offset to its producer."""
-        self._open = OrderedDict(sorted(begun.items()))  # the transactions without a marker
-        # Two parallel arrays: the offset of each uncommitted marker, and the first offset of the
-        # oldest open transaction just before that marker. Arrays save memory: a replica that does
-        # not know the high watermark yet may have very many such markers.
+        self._open = OrderedDict(sorted(begun.items()))  # The transactions that have no marker yet.
+        # These two arrays are parallel. One has the offset of each uncommitted marker. The other
+        # has the offset at which the oldest open transaction began, just before that marker was
+        # appended. Arrays save memory, because a replica that does not know the high watermark yet
+        # may have very many uncommitted markers.
         self._markers, self._oldest_before = array("q"), array("q")
         self.first_offset = self.first_open_offset
 
@@ -42,7 +43,7 @@ class OpenTransactions:
 
     @property
     def blocking_producer(self) -> int | None:
-        """The producer id of the oldest transaction, or None if its marker is appended already."""
+        """Return the oldest transaction's producer id, or None if that transaction has a marker."""
         first_offset = self.first_offset
         return None if first_offset is None else self._open.get(first_offset)
 

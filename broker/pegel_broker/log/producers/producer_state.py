@@ -85,7 +85,7 @@ class ProducerTable:
         return found
 
     def marked_epochs(self, producer_ids: Iterable[int]) -> dict[int, int]:
-        """Return the epochs of those producers that have no batch since their last marker."""
+        """Return the epoch of each producer that has written no batch since its last marker."""
         return {
             producer_id: producer.epoch
             for producer_id in producer_ids
@@ -126,7 +126,7 @@ class ProducerTable:
         verification = self._verification.get(producer_id)
         if verification is not None and verification.epoch == epoch:
             _check_order(header, verification, is_first=producer is None or not producer.batches)
-        if producer is None:  # an unknown or expired producer may start anywhere
+        if producer is None:  # An unknown or expired producer may start with any sequence number.
             return None
         known = NO_SEQUENCE
         if epoch == producer.epoch and producer.batches:
@@ -148,7 +148,7 @@ class ProducerTable:
         return None
 
     def leaves_gap(self, header: BatchHeader) -> bool:
-        """Whether batches before this one are missing, as far as this log knows.
+        """Whether this batch skips sequence numbers, as far as this log knows.
 
         This is stricter than ``check``, which accepts any sequence number from an unknown producer
         because its earlier batches may have been deleted. Here, a producer without known batches
@@ -242,7 +242,7 @@ class ProducerTable:
             )
 
     def revoke_verification(self, producer_id: int) -> None:
-        """Require a new verification for the next batch, unless the transaction is open here."""
+        """Require a new verification for the next batch, unless a transaction is open here."""
         verification = self._verification.get(producer_id)
         if verification is not None:
             verification.revoke()
@@ -318,7 +318,7 @@ class ProducerTable:
             self.store.to_change(producer_id, producer.epoch).batches = batches
 
     def expire_verifications(self, until_ms: int) -> None:
-        """Forget verifications that were requested up to this time, and never used."""
+        """Forget the unused verifications that were requested at or before this time."""
         for producer_id, verification in list(self._verification.items()):
             if verification.asked_ms <= until_ms:
                 del self._verification[producer_id]

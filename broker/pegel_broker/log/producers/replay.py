@@ -29,8 +29,8 @@ from pegel_broker.log.segments.segment import (
 # the log before the snapshot.
 REFILL_BYTES = 512 << 10
 # To bound its memory, a long replay encodes the producer objects into a snapshot after every
-# ``PACK_AFTER`` producer batches. That copies all producers, so if there are very many, the replay
-# waits for proportionally more batches.
+# ``PACK_AFTER`` batches with a producer id. Encoding copies all producers, so the interval grows in
+# proportion if there are very many producers.
 PACK_AFTER = 20_000
 PRODUCERS_PER_BATCH = 50
 

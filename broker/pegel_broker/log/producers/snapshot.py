@@ -24,7 +24,9 @@ from pegel_broker.log.producers.producer import Producer
 from pegel_broker.log.producers.snapshot_part import ENTRY, SnapshotPart, encode_producer, split
 
 _VERSION = 1
-_HEAD = struct.Struct(">hIi")  # version, CRC-32C of everything after it, number of entries
+# The header has the version, the CRC-32C of everything after the checksum, and the number of
+# entries.
+_HEAD = struct.Struct(">hIi")
 _CRC_END = 6
 _EMPTY_PART = SnapshotPart(b"", array("q"))
 
@@ -40,8 +42,8 @@ class Snapshot:
 
     def __init__(self, parts: Sequence[SnapshotPart], producers: int) -> None:
         self._parts = parts or [_EMPTY_PART]
-        # The highest id in each part, for bisecting. The last part is left out, because all higher
-        # ids belong to it.
+        # The highest producer id in each part, for binary search. The last part needs no entry,
+        # because all higher ids belong to that part.
         self._last_ids = [part.ids[-1] for part in self._parts[:-1]]
         self._entries = sum(len(part.ids) for part in parts)
         self._producers = producers

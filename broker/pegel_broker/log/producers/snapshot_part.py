@@ -36,7 +36,7 @@ _NO_BATCH = ProducedBatch(NO_SEQUENCE, NO_SEQUENCE, -1, -1, -1)
 
 
 class SnapshotPart:
-    """Entries that are sorted by id. It has all entries of its producers, and never changes.
+    """Snapshot entries, sorted by producer id. A part has all entries of each of its producers.
 
     Attributes:
         ids: the producer id of each entry.
@@ -49,7 +49,7 @@ class SnapshotPart:
         self.ids = ids
 
     def entries_of(self, producer_id: int) -> tuple[int, int]:
-        """Return the numbers of the producer's first entry, and of the one after its last."""
+        """Return the index of the producer's first entry, and the index after its last entry."""
         start = bisect_left(self.ids, producer_id)
         return start, bisect_right(self.ids, producer_id, start)
 
@@ -61,8 +61,8 @@ class SnapshotPart:
 
     def open_transactions(self) -> dict[int, int]:
         """Return the producer id of each open transaction, by the transaction's first offset."""
-        # The offset is -1 if no transaction is open, so the sign bit in its first byte is enough to
-        # find the open transactions.
+        # An entry's transaction offset is -1 if no transaction is open. So the sign bit in the
+        # first byte of that offset is enough to find the open transactions.
         first_bytes = self.entries[_TRANSACTION_AT :: ENTRY.size]
         numbers = (match.start() for match in _NOT_NEGATIVE.finditer(first_bytes))
         found = (ENTRY.unpack_from(self.entries, number * ENTRY.size) for number in numbers)

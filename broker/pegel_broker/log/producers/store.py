@@ -42,7 +42,7 @@ class FrozenProducers:
             yield producer_id, producer
 
     def packed(self, *, expire_until_ms: int | None = None) -> FrozenProducers:
-        """The same producers in one snapshot. This takes time; do it in a disk queue.
+        """Encode these producers as one snapshot. This takes time, so call it in a disk queue.
 
         Args:
             expire_until_ms: leave out producers that wrote nothing after this time.
@@ -100,7 +100,7 @@ class ProducerStore:
         return self._frozen
 
     def adopt(self, packed: FrozenProducers) -> None:
-        """Use ``packed`` in place of the snapshot and the changes that it was made from.
+        """Replace the old snapshot and its changes with ``packed``, which was made from them.
 
         Does nothing if a newer result has already been adopted.
         """

@@ -55,5 +55,5 @@ class VerificationState:
         return self._granted_epoch == epoch
 
     def outlives(self, marker_epoch: int) -> bool:
-        """Whether this verification is for the transaction after the one that the marker ends."""
+        """Whether this verification belongs to the next transaction, and so outlives the marker."""
         return self.has_own_epoch and marker_epoch in (self.epoch, self._granted_epoch)

@@ -27,8 +27,9 @@ from pegel_broker.log.state import LogState
 
 _UNKNOWN = -1
 # How many bytes are read at a time to find the end of a response whose records stay in the file.
-# Only the batch headers are needed. Still, a read from the device uses a much larger window. That
-# takes no longer, and it loads the records into the page cache before they are sent.
+# The first value is small because only the batch headers are needed. A read that has to go to the
+# device uses the larger value: it takes no longer, and loads the records into the page cache before
+# they are sent.
 _WINDOW_BYTES = 16 << 10
 _DEVICE_WINDOW_BYTES = 1 << 20
 
@@ -85,8 +86,8 @@ class FileReader:
         while not segments.all[number].size and number + 1 < len(segments.all):
             number += 1
         segment = segments.all[number]
-        # Take these three limits together, before the read. Anything that is written during the
-        # read lies beyond them.
+        # Take these three limits together, before the read begins. Records that are written during
+        # the read then lie beyond all three.
         end, end_offset = segment.written, self._end_offset(number)
         gap_end = min(end_offset, self._state.written_offset, limit_offset)
         if not end:
@@ -123,7 +124,7 @@ class FileReader:
     def _read_blocking(
         self, segment: Segment, position: int, wanted: _Wanted, *, to_send: bool
     ) -> asyncio.Future[ReadResult | None]:
-        """Read in the read queue. The future has what ``_result`` returns."""
+        """Do the read in the read queue. The future completes with the value of ``_result``."""
         state, directory = self._state, self._reads.directory
         disk = directory.disk
         pick = partial(find_batches, window=_DEVICE_WINDOW_BYTES) if to_send else read_batches

@@ -70,13 +70,14 @@ class ReadQueue:
         return error
 
     def _judge(self, error: BaseException) -> LogError:
-        if isinstance(error, FileNotFoundError):  # removed by retention
+        if isinstance(error, FileNotFoundError):  # Retention has removed the file.
             return LogError(ErrorCode.OFFSET_OUT_OF_RANGE, "the segment was removed")
         if isinstance(error, CorruptLogError):
             return self.damaged(error)
         if isinstance(error, LogError):
             return error
-        if is_temporary(error):  # for example, too many open files: the client retries
+        # The client retries after a temporary error, such as too many open files.
+        if is_temporary(error):
             self.directory.on_shortage(error)
         else:
             self.directory.fail(f"{type(error).__name__}: {error}")

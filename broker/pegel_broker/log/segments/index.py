@@ -163,9 +163,9 @@ class SegmentIndex:
             bytearray(times[: TIME_ENTRY_SIZE * _valid_time_entries(times)]),
         )
         if len(index.times) < len(times):
-            # The time index is damaged, and its last valid-looking entry may be wrong too. Drop
-            # that entry and shorten the offset index to match, because the largest timestamp is
-            # known only up to there.
+            # The time index is damaged, so its last entry may be wrong even though it looks valid.
+            # Drop that entry. Shorten the offset index to match, because the largest timestamp is
+            # known only up to the last remaining time entry.
             del index.times[-TIME_ENTRY_SIZE:]
             index.truncate(last_time_entry(index.times)[1])
         return index
@@ -189,7 +189,7 @@ class SegmentIndex:
         self.bytes_since_entry += size
 
     def add_time_entry(self) -> None:
-        """Add an entry for the largest timestamp so far, if there is none.
+        """Add a time index entry for the largest timestamp so far, unless it has one already.
 
         This is also called whenever the index is saved to its files.
         """

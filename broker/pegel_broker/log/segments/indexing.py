@@ -65,7 +65,7 @@ def index_rest(
     gaps: bool,
     checksums: bool,
 ) -> recovery.ScanEnd:
-    """Scan the segment from ``resumed`` on: index its valid batches, and pass them on."""
+    """Scan the segment from ``resumed`` on. Index each valid batch, and pass it to the caller."""
     index, base = segment.index, segment.base_offset
     assert index is not None
 

@@ -13,7 +13,8 @@ from pegel_broker.log.results import Buffer, ReadResult, TimestampOffset, nothin
 
 Reader = Callable[[int, int], Buffer]
 
-_PLACE = struct.Struct(">qi11xi")  # base offset, length, last offset delta
+# The fields are the base offset, the length and the last offset delta of a batch.
+_PLACE = struct.Struct(">qi11xi")
 _TIME_CHUNK_BYTES = 64 << 10
 
 
@@ -22,7 +23,7 @@ class WouldBlockError(Exception):
 
 
 class MisreadError(Exception):
-    """There is no valid batch at ``position`` of a segment, where one must be."""
+    """A segment has no valid batch at ``position``, although one must begin there."""
 
     def __init__(self, position: int, problem: str) -> None:
         super().__init__(problem)
@@ -233,7 +234,8 @@ def find_timestamp(
                 return found
         position += size
         if next_offset > start_offset:
-            # A large batch counts as only one chunk, because no more was read to get its header.
+            # A large batch counts as only one chunk, because only one chunk was read to get its
+            # header.
             most_bytes -= min(size, _TIME_CHUNK_BYTES)
             if most_bytes <= 0:
                 return next_offset

@@ -8,7 +8,7 @@ from struct import Struct
 from pegel_broker.log.results import Buffer, ReadResult, nothing_before
 
 _COMPACT_AT = 64
-_PLACE = Struct(">q15xi")  # base offset, last offset delta
+_PLACE = Struct(">q15xi")  # The fields are the base offset and the last offset delta of a batch.
 
 
 def _end_of(batch: Buffer) -> int:
@@ -57,7 +57,7 @@ class RecentBatches:
             self._head = 0
 
     def drop_below(self, offset: int) -> None:
-        """Drop the batches that begin below ``offset``. They must be written."""
+        """Drop the batches that begin below ``offset``. Those batches must be written already."""
         while 0 <= self.first_offset < offset:
             self.drop_first()
 

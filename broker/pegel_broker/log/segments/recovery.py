@@ -26,8 +26,8 @@ SCAN_CHUNK_BYTES = 1 << 20
 # A scan of headers reads this much at a time. The rest of a larger batch is skipped unread.
 HEADER_SCAN_CHUNK_BYTES = 64 << 10
 # The search for valid batches after an invalid one computes checksums over at most this many bytes.
-# Beyond that it assumes that a valid batch exists, so the log counts as damaged. Taking a log
-# offline by mistake loses no data, but truncating it by mistake does.
+# If that budget runs out, the search assumes that a valid batch follows, so the log counts as
+# damaged. Taking a log offline by mistake loses no data, but truncating it by mistake does.
 SEARCH_BUDGET_BYTES = 256 << 20
 
 

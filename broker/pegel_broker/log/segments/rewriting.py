@@ -31,12 +31,12 @@ from pegel_broker.log.segments.segment import (
     write_tail,
 )
 
-# Compaction reads, filters and writes this many bytes at a time. Small chunks make compaction slow,
-# because each step waits for an iteration of the event loop. Large chunks slow down the event loop
-# for longer, while a step runs.
+# Compaction reads, filters and writes this many bytes at a time. Smaller chunks would make
+# compaction slow, because each step waits for an iteration of the event loop. Larger chunks would
+# make each step longer, and the event loop is slowed down while a step runs.
 CHUNK_BYTES = 512 * 1024
-# While a file system writes out or frees a file, syncs of other files wait, which takes seconds for
-# a whole segment. So at most this many bytes are written out or freed at a time.
+# While a file system writes back or frees one file, syncs of other files have to wait. For a whole
+# segment, that wait takes seconds. So at most this many bytes are written back or freed at a time.
 BURST_BYTES = 16 * 1024 * 1024
 
 

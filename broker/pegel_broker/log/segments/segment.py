@@ -80,7 +80,8 @@ class Segment:
         self.size = 0
         self.written = 0
         self.cut_at = _NOT_CUT
-        self.entry_synced = False  # whether its directory entry is known to be synced
+        # Whether the segment file's directory entry is known to be synced.
+        self.entry_synced = False
         self.index: SegmentIndex | None = None
         self.first_timestamp = -1  # the largest timestamp of the first batch
         self.max_timestamp = -1

@@ -48,7 +48,7 @@ class SegmentList:
         return max(0, bisect_right(self.all, offset, key=_BASE_OFFSET) - 1)
 
     def has(self, segment: Segment) -> bool:
-        """Whether the segment has been neither removed, replaced nor truncated."""
+        """Whether the segment is still in this list: not removed, replaced or truncated."""
         return self.all[self.number_of(segment.base_offset)] is segment
 
     def saved_up_to(self, offset: int) -> int:

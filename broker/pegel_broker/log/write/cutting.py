@@ -86,7 +86,8 @@ class Cut:
         index = saved_index(disk, segment) if segment.index is None else segment.index
         index.truncate(self.offset - segment.base_offset)
         segment.index = index
-        if not disk.exists(segment.path()):  # nothing has been written to it
+        # The segment has no file, because nothing has been written to it.
+        if not disk.exists(segment.path()):
             return segment.base_offset
         with open_batches(disk, segment) as file:
             resumed = resume(segment, index, file.read)

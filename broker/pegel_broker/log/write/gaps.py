@@ -13,7 +13,7 @@ from pegel_broker.log.state import LogState
 
 
 def note_gaps(state: LogState, directory: LogDirectory) -> None:
-    """Write the file that marks this log as one that may have gaps, before the first gap appears.
+    """Before a log gets its first gap in the offsets, write the file that says it may have gaps.
 
     This is done in the write queue, so later appends are written after it. A damaged log is left
     unchanged: it may be missing offsets that it should have.

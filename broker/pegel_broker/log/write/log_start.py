@@ -20,7 +20,8 @@ from pegel_broker.log.segments.segment import (
 from pegel_broker.log.state import LogState
 from pegel_broker.log.write.writing import LogWriter
 
-# This many batch headers are read at a time, while other work in the queue waits.
+# This many batch headers are read at a time. Other work in the same disk queue has to wait
+# meanwhile.
 _LOOKED_AT_ONCE = 10_000
 
 
@@ -145,7 +146,7 @@ class LogStart:
 
         def looked(found: tuple[int, int] | CorruptLogError) -> None:
             if state.truncation is not None or segment not in state.segments.all:
-                return  # the file was truncated, or belongs to another segment now
+                return  # The file was truncated, or now belongs to another segment.
             if isinstance(found, CorruptLogError):
                 self._writer.fail(str(found))
                 return
@@ -210,7 +211,7 @@ class LogStart:
 
 
 def _facts(segments: Sequence[Segment], log_end_offset: int, now_ms: int) -> list[SegmentFacts]:
-    """Input for ``expired_segments``. Segments of uncertain age count as new."""
+    """Return the input for ``expired_segments``. A segment of uncertain age counts as new."""
     bases = [s.base_offset for s in segments[1:]] + [log_end_offset]
     return [
         SegmentFacts(next_base, s.size, now_ms if s.doubtful else s.largest_timestamp)

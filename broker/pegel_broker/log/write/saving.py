@@ -60,8 +60,8 @@ class SavePoint:
     def of(cls, state: LogState, *, closes: bool = False) -> SavePoint:
         """Take a save point now.
 
-        It must be written after all earlier ones, because its index entries count as saved from now
-        on.
+        The save point must be written after all earlier ones, because its index entries count as
+        saved from now on.
         """
         active = state.segments.all[-1]
         assert active.index is not None
@@ -104,7 +104,7 @@ class SavePoint:
 
 
 class LogSaver:
-    """Saves one log. ``on_saved(point)`` is called when everything below its offset is synced.
+    """Saves one log, and calls ``on_saved(point)`` once everything below that point is synced.
 
     Attributes:
         unwritten: save points that wait for their batches to be written, in order.
@@ -129,7 +129,7 @@ class LogSaver:
     # --- when ---
 
     def on_loaded(self) -> None:
-        """Request a save if much is unsaved, or if a crash interrupted a closed segment's save.
+        """Request a save if the unsaved tail is long, or if a closed segment was never saved.
 
         The save of a closed segment matters because compaction waits for the recovery point to pass
         the segment, and retention needs the producer snapshot.
@@ -228,8 +228,8 @@ class LogSaver:
         """Forget the producers that wrote nothing after this time, in the background."""
         producers = self._state.producers
         producers.expire_verifications(until_ms)
-        # Hold on to this store, because a truncation may give the log a new one before the packing
-        # is done.
+        # Keep a reference to the current store, because a truncation may give the log a new store
+        # before the packing is done.
         store = producers.store
         if len(store):
             pack = partial(store.freeze().packed, expire_until_ms=until_ms)

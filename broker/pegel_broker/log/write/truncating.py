@@ -25,7 +25,7 @@ from pegel_broker.log.write.writing import LogWriter
 
 
 class LogTruncation:
-    """Carries out ``truncation``, which ``state`` refers to until it is done or the log fails."""
+    """Carries out ``truncation``. ``state`` refers to it until it is done or the log has failed."""
 
     def __init__(
         self,
@@ -60,8 +60,8 @@ class LogTruncation:
             self._lower_checkpoints()
             return
         unique = f"{self._checkpoints.next_unique():032x}"
-        # The copy is made under the ``-delete`` name, so if the process dies before the copy is
-        # complete, the next start removes it.
+        # The copy has the ``-delete`` suffix until it is complete. So if the process dies earlier,
+        # the next start removes the incomplete copy.
         incomplete, target = (
             f"{directory.path}/{renamed_directory_name(state.topic, state.partition, unique, end)}"
             for end in (DELETED_DIRECTORY_SUFFIX, STRAY_DIRECTORY_SUFFIX)
@@ -86,11 +86,11 @@ class LogTruncation:
         which recovery rightly treats as damage.
         """
         state, truncation, checkpoints = self._state, self._truncation, self._checkpoints
-        if state.truncation is not truncation:  # deleted or failed meanwhile
+        if state.truncation is not truncation:  # The log was deleted or has failed in the meantime.
             return
         segments = state.segments
         # The new log end is not known yet, because the offset may be within a batch. ``floor`` and
-        # ``saved`` are certainly not above it.
+        # ``saved`` are chosen so that they cannot be above the new log end.
         floor = saved = 0
         if not truncation.fully and truncation.offset > segments.first_offset:
             floor = segments.all[segments.number_of(truncation.offset)].base_offset
@@ -99,7 +99,7 @@ class LogTruncation:
             state.recovery_point = saved
             checkpoints.mark(RECOVERY_POINT_FILE)
         if state.cleaned_offset > floor:
-            # What is appended in place of the truncated records has not been compacted.
+            # The records that will replace the truncated ones have not been compacted.
             state.cleaned_offset = floor
             checkpoints.mark(CLEANER_FILE)
         if truncation.fully or state.high_watermark > truncation.offset:
@@ -152,7 +152,8 @@ class LogTruncation:
     def _take_over(self, contents: Contents | None) -> None:
         """Continue with the part of the log that is left after the truncation."""
         state, truncation = self._state, self._truncation
-        if state.truncation is not truncation or contents is None:  # deleted or failed meanwhile
+        # The log was deleted or has failed in the meantime.
+        if state.truncation is not truncation or contents is None:
             return
         end = contents.log_end_offset
         if truncation.fully:

@@ -153,7 +153,7 @@ class LogWriter:
         )
         pending = self._pending
         if not pending and (not sync or state.truncation is not None):
-            # There is nothing to do, or only a sync, which has to wait until the truncation is
+            # Nothing is pending, except perhaps a sync, which has to wait until the truncation is
             # done.
             return None
         size, self._pending_bytes = self._pending_bytes, 0
@@ -169,7 +169,7 @@ class LogWriter:
         return WriteBatch(self, pending, list(self._unsynced) if sync else [], sync, end, size)
 
     def on_written(self, batch: WriteBatch) -> None:
-        """Note that ``batch`` is written, and synced if it asked for that."""
+        """Note that ``batch`` is written, and also synced if a sync was requested."""
         self._in_flight = False
         state = self._state
         if state.deleted or state.offline is not None:
@@ -270,7 +270,7 @@ class LogWriter:
         call()
 
     def set_ready(self) -> None:
-        """Write what was appended before the log's directory existed."""
+        """Note that the log's directory exists now, and write what was appended before."""
         self._state.ready = True
         note_gaps(self._state, self._directory)
         self._checkpoints.mark_epochs(self._state)
@@ -306,14 +306,14 @@ class LogWriter:
         self._on_offline(reason)
 
     def release(self) -> None:
-        """Drop the batches of a deleted log, and fail whoever waits for it."""
+        """Drop the batches of a deleted log, and fail the callers that wait for the log."""
         self.saver.unwritten.clear()
         self._stop_writing()
         self._checkpoints.syncs.forget(self._sync_soon)
         self._directory.forget(self)
 
     def _stop_writing(self) -> None:
-        """Stop writing, and fail whoever waits."""
+        """Stop writing, and fail the callers that wait for the log."""
         size, self._pending_bytes = self._pending_bytes, 0
         self._pending.clear()
         self.tail.clear()

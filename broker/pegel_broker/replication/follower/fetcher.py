@@ -157,16 +157,18 @@ class ReplicaFetcher:
         # Whether the current response has brought records or a higher log start offset.
         self._has_stored = False
         self._round_began = 0.0
-        self._asks_since: float | None = None  # when the first unanswered fetch was sent
+        self._asks_since: float | None = None  # The time when the first unanswered fetch was sent.
         self._answered_at = 0.0
-        self._changed = asyncio.Event()  # set when there may be something to fetch
+        self._changed = asyncio.Event()  # This event is set when there may be something to fetch.
         # The response to the request in flight.
         self._answer: asyncio.Future[_Answer] | None = None
-        # The response to the request that interrupts the one in flight.
+        # The response to the second request, which was sent to interrupt the request in flight.
         self._interrupting_answer: asyncio.Future[_Answer] | None = None
-        self._may_wait = True  # whether the leader may delay the response to the request in flight
-        self._longest_wait = 0.0  # seconds for which the leader may delay that response
-        self._silence: asyncio.TimerHandle | None = None  # times out the request in flight
+        self._may_wait = True  # Whether the leader may delay its response to the request in flight.
+        # Seconds for which the leader may delay its response to the request in flight.
+        self._longest_wait = 0.0
+        # This timer abandons the request in flight if the leader stays silent.
+        self._silence: asyncio.TimerHandle | None = None
         self._interrupt_timer: asyncio.TimerHandle | None = None
         self._task = asyncio.create_task(
             self._run(),
@@ -632,7 +634,8 @@ class ReplicaFetcher:
             start = min(data.log_start_offset, replica.core.high_watermark)
             self._has_stored |= start > log.log_start_offset
             replica.log.delete_records_before(start)
-            self._touch(key)  # a DeleteRecords request may be waiting for this (KIP-107)
+            # A DeleteRecords request may be waiting to hear of the new log start offset (KIP-107).
+            self._touch(key)
 
     def _on_error(self, key: Key, following: FetchedPartition, data: PartitionData) -> None:
         replica = following.replica

@@ -156,7 +156,8 @@ class FetcherSession:
             self.dirty = dict.fromkeys(self.partitions)
         keys = list(islice(self.dirty, NAMED_MAX))
         if self.session_id == 0 and len(keys) < len(self.partitions):
-            for key in keys:  # the next request starts with the other partitions
+            # Move these partitions to the end, so that the next request starts with the others.
+            for key in keys:
                 self.partitions[key] = self.partitions.pop(key)
         if len(keys) == len(self.dirty):
             self.dirty.clear()

@@ -40,7 +40,8 @@ class ReplicaFetchers:
         clients: ClientActivity,
         has_room: Callable[[], bool],
     ) -> None:
-        self.limit = RateLimit()  # follower.replication.throttled.rate
+        # This limit enforces the setting follower.replication.throttled.rate.
+        self.limit = RateLimit()
         self._throttled = ThrottledFetchers(
             self.limit,
             asyncio.Lock(),

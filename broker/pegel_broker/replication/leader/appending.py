@@ -30,7 +30,7 @@ from pegel_broker.replication.results import ACKS_ALL, ACKS_LEADER, PartitionPro
 
 
 class Appender:
-    """Checks that this broker may append, does so, and notifies followers and the ISR manager."""
+    """Appends batches if this broker may, and notifies the followers and the ISR manager."""
 
     def __init__(
         self,
@@ -158,7 +158,7 @@ class Appender:
     def _write(
         self, replica: LocalReplica, write: Callable[[int, int], AppendResult], now: float
     ) -> AppendResult | PartitionProduceResult:
-        """Call ``write(leader_epoch, now_ms)`` if this broker may append."""
+        """Call ``write(leader_epoch, now_ms)`` if this broker may append to the replica."""
         refusal = self._refusal(replica, ACKS_ALL, now)
         if refusal is not None:
             return refusal

@@ -169,7 +169,7 @@ class CompressionQueue:
         )
 
     def _pass_turn(self, replica: LocalReplica) -> None:
-        """Note that the partition's first batch is checked; submit its sender's next batch."""
+        """Note that the partition's first batch is checked, and submit the sender's next batch."""
         sender = self.lines[replica][0].sender
         unchecked = self._unchecked[sender]
         unchecked.remove(replica)
@@ -250,6 +250,6 @@ def _is_idempotent(records: memoryview) -> bool:
 
 
 def _internal_error(replica: LocalReplica, error: BaseException) -> PartitionProduceResult:
-    """Report an internal error to the client, so that the batches queued after it continue."""
+    """Report an internal error to the client, so that the later batches in the queue go on."""
     _log.error("processing a batch for %s failed", replica.name, exc_info=error)
     return PartitionProduceResult(ErrorCode.UNKNOWN_SERVER_ERROR, message=str(error))

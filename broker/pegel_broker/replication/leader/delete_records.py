@@ -29,7 +29,8 @@ class RecordDeletion:
         self._metadata = metadata
         self._partitions = partitions
         self._lease = lease
-        self._waited_for: dict[LocalReplica, None] = {}  # replicas with a waiting request
+        # The replicas for which a DeleteRecords request is waiting.
+        self._waited_for: dict[LocalReplica, None] = {}
 
     def delete_records(
         self, topic: str, partition: int, offset: int, timeout_ms: int

@@ -19,7 +19,9 @@ NO_SESSION = 0
 FINAL_EPOCH = -1
 INITIAL_EPOCH = 0
 MAX_SESSION_ID = 0x7FFFFFFF
-STALE_AFTER = 120.0  # Kafka's min.incremental.fetch.session.eviction.ms
+# Seconds until an unused session may be evicted (Kafka's
+# min.incremental.fetch.session.eviction.ms).
+STALE_AFTER = 120.0
 
 # Identifies a partition by topic name, topic id and partition number. The topic id is stored as an
 # integer, which is quicker to hash than a UUID.
@@ -48,7 +50,7 @@ class SessionPartition:
     log_start_offset: int = -2
 
     def note(self, result: PartitionFetchResult) -> bool:
-        """Remember the result, and return whether it has anything that the last response lacked."""
+        """Remember the result, and return whether it tells the client anything new."""
         is_news = bool(
             result.size
             or result.error
@@ -161,10 +163,9 @@ class SessionRequest(NamedTuple):
 class FetchSessionCache:
     """The fetch sessions of a broker, at most ``max_sessions``.
 
-    If the cache is full, a new session evicts one that was unused for ``STALE_AFTER`` seconds.
-
-    If no session is that old, a follower's new session may evict the least recently used session of
-    a client.
+    If the cache is full, a new session evicts one that was unused for ``STALE_AFTER`` seconds. If
+    no session is that old, a follower's new session may evict the least recently used session of a
+    client.
     """
 
     def __init__(self, random: Random, max_sessions: int = 1_000) -> None:

@@ -90,7 +90,7 @@ class FollowerFetches:
         self._heard_at = {f: at for f, at in self._heard_at.items() if self.knows(f)}
 
     def on_heard(self, follower: int) -> None:
-        """Note that a follower has sent a fetch outside of these sessions."""
+        """Note that a follower has sent a fetch that belongs to no follower session."""
         self._heard_at[follower] = self._source.clock.monotonic()
 
     def heard_at(self) -> dict[int, float]:
@@ -108,7 +108,7 @@ class FollowerFetches:
         return found
 
     def round_trip(self, follower: int) -> float:
-        """The follower's shortest time from a response to its next fetch; 0 if it is unknown."""
+        """Return the shortest time from a response to the follower's next fetch; 0 if unknown."""
         watches = self._by_follower.get(follower, {}).values()
         shortest = min((watch.round_trip for watch in watches), default=float("inf"))
         return 0.0 if shortest == float("inf") else shortest
@@ -210,7 +210,8 @@ class FollowerFetch(FetchWaiter):
         # The response to the waiting request. It is sent the moment it is complete, so that this
         # follower can process it while the leader is still reading for the next follower.
         self._response: PromptFuture | None = None
-        self.heard_at = float("-inf")  # time of the last response; infinity while a request waits
+        # The time of the last response, or infinity while a request waits.
+        self.heard_at = float("-inf")
         # The shortest time so far from a response to the follower's next fetch, in seconds.
         self.round_trip = float("inf")
         self._scheduled = False
@@ -223,7 +224,7 @@ class FollowerFetch(FetchWaiter):
     # -- what is watched
 
     def _mark(self, request: SessionRequest) -> None:
-        """Mark for reading the partitions that are new, or have a new offset or epoch."""
+        """Mark partitions to be read if they are new, or have a new fetch offset or epoch."""
         for number in request.forgotten_numbers:
             self._unwatch(number)
             self._changed.pop(number, None)
@@ -332,7 +333,7 @@ class FollowerFetch(FetchWaiter):
             self._end_wait(found)
 
     def expire(self, wait: _Wait) -> None:
-        """Respond with whatever there is, because the request has timed out."""
+        """Respond with the data that is available, because the request has timed out."""
         if wait is self._wait:
             self._at_once = True
             self._respond_if_ready()
@@ -396,7 +397,7 @@ class FollowerFetch(FetchWaiter):
         return result
 
     def _on_missed(self, replica: LocalReplica | None, item: FetchItem) -> None:
-        """Count and log a change that only the full read has found."""
+        """Count and log a change that was missed until the periodic full read found it."""
         self._stats.missed_wakeups += 1
         name = f"{item.topic or item.topic_id}-{item.partition}"
         _log.warning(

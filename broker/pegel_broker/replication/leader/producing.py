@@ -135,7 +135,7 @@ class ProduceRequests:
     def _check_if_quick(
         self, replica: LocalReplica, records: memoryview
     ) -> CheckedBatch | memoryview | None:
-        """Run ``check_if_quick``. Return None if this event loop turn has no time left for it."""
+        """Run ``check_if_quick``, or return None if this turn's budget for checks is spent."""
         if self._budget.is_spent:
             return None
         clock, config = self._clock, replica.log.config

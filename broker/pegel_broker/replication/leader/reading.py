@@ -69,7 +69,8 @@ class FetchReader:
         self.plan = plan
         self.size = size
         self._in_memory = 0  # bytes of records that the response holds in memory
-        self.urgent = False  # set by an error or a divergence: respond without waiting
+        # An error or a divergence sets this flag, so that the response is sent without waiting.
+        self.urgent = False
         # The replicas for which a consumer's fetch should wait briefly. The consumer has reached
         # the high watermark, but there are newer, acknowledged records that had not been sent to
         # followers yet.
@@ -143,7 +144,8 @@ class FetchReader:
             result.find_aborted = log.aborted_from(item.fetch_offset)
         if isinstance(read, asyncio.Future):
             self.pending[number] = read
-            self.size += max(room, 1)  # reserve the most that this read may return
+            # Reserve space in the response for the most bytes that this read may return.
+            self.size += max(room, 1)
             return
         result.take(read)
         self.size += read.size

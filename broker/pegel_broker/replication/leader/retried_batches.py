@@ -57,7 +57,7 @@ class _RejectedBatch:
 
 
 class RetriedBatches:
-    """Rejected batches by partition and producer id. The object is false while it is empty."""
+    """Rejected batches by partition and producer id. An empty instance is falsy."""
 
     __slots__ = ("_first",)
 

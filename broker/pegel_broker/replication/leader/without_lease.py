@@ -55,7 +55,7 @@ class _Confirmation(NamedTuple):
 
 
 class WithoutLease:
-    """Decides what the leaders on this broker may do without a lease, by asking other brokers."""
+    """Decides what this broker may do as a leader without a lease, by asking other brokers."""
 
     def __init__(
         self,
@@ -96,7 +96,7 @@ class WithoutLease:
         return len(state.isr) == len(state.replicas) or not self._allows_unclean(replica)
 
     def _is_replaced(self) -> bool:
-        """Whether this broker knows that it is fenced or stopping, so that others will lead."""
+        """Whether this broker knows that it is fenced or stopping, and so must not lead."""
         own = self._metadata.image.brokers.get(self._metadata.node_id)
         return self._lease.is_revoked or own is None or own.fenced
 
@@ -157,7 +157,7 @@ class WithoutLease:
             _settle(self._waiting.popleft(), is_confirmed=has_lease)
 
     def on_brokers_changed(self) -> None:
-        """Stop asking if this broker was fenced.
+        """Stop asking other brokers for confirmations if this broker was fenced.
 
         The waiting confirmations must fail now. This broker may get a new lease later, but that
         lease would not prove that the broker was still the leader when they were requested.
@@ -207,7 +207,7 @@ class WithoutLease:
                     await self._question_wanted.wait(ROUND_SECONDS)
 
     def _is_listed(self, answer: DescribeClusterResponse) -> bool:
-        """Whether the answer lists this broker, and not another process that has taken its id."""
+        """Whether the answer lists this very process, and not another with its broker id."""
         own = self._metadata.image.brokers.get(self._metadata.node_id)
         return own is not None and any(
             (listed.broker_id, listed.host, listed.port) == (own.node_id, own.host, own.port)

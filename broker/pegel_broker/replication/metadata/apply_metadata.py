@@ -164,7 +164,7 @@ class MetadataApplier:
         pending_replicas.all_here()
 
     def _update_replica(self, key: _Key, *, one_of_many: bool = False) -> None:
-        """Create one replica, remove it or set its role, as the metadata says now."""
+        """Create the replica, remove it or set its role, according to the current metadata."""
         topic_id, number = key
         topic = self._metadata.image.topics_by_id.get(topic_id)
         if topic is None:

@@ -17,7 +17,7 @@ _log = logging.getLogger("pegel.broker")
 
 
 class ReplicaRoles:
-    """Starts and stops what each role needs: fetchers, ISR checks, waiting requests."""
+    """Starts and stops what a leader or follower needs: fetchers, ISR checks, waiting requests."""
 
     def __init__(self, clock: Clock, fetchers: ReplicaFetchers, isr: AlterPartitionManager) -> None:
         self._clock = clock

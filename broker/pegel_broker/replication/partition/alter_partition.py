@@ -88,8 +88,8 @@ class AlterPartitionManager:
         self._lagging: dict[LocalReplica, None] = {}
         self._timer: asyncio.TimerHandle | None = None
         # The partitions with a live follower that may not rejoin the ISR yet, because it is silent,
-        # is slow, or has only just reconnected. A timer checks these partitions, because no fetch
-        # triggers a check while a partition is idle.
+        # is slow, or has only just reconnected. A timer checks these partitions, because an idle
+        # partition has no fetch that would trigger a check.
         self._unsteady: dict[LocalReplica, None] = {}
         self._rejoin_timer: asyncio.TimerHandle | None = None
         self._failed = False  # whether an error occurred in this round
@@ -272,7 +272,7 @@ class AlterPartitionManager:
                 await asyncio.sleep(FAILURE_DELAY)
 
     def _guard(self, replica: LocalReplica, step: Callable[[LocalReplica], T]) -> T | None:
-        """Run one step for one partition, so that its error does not affect the others."""
+        """Run one step for one partition, so that an error does not affect other partitions."""
         try:
             return step(replica)
         except Exception:

@@ -15,11 +15,11 @@ from pegel_broker.replication.results import DeleteRecordsResult, PartitionProdu
 class WakeUrgency(IntEnum):
     """How urgently a waiting fetch should respond to a change in one of its partitions."""
 
-    NO = 0  # the change can wait for the next response
+    NO = 0  # The change can wait for the next response.
     # The new records are small and may be delayed, unless a client is waiting for them.
     SOON = 1
-    NOW = 2  # there may be enough data to respond
-    ANYWAY = 3  # respond even without records
+    NOW = 2  # There may be enough data to respond.
+    ANYWAY = 3  # The fetch has to respond even without records.
 
 
 @dataclass(slots=True, eq=False)
@@ -109,7 +109,7 @@ class FetchWaiter(DelayedOperation):
     def __init__(self, deadline: float, follower: int) -> None:
         super().__init__(deadline)
         self.follower = follower
-        # Followers are woken by an append, consumers by the high watermark.
+        # An append wakes a follower's fetch, but a consumer's fetch waits for the high watermark.
         self.waits_for_appends = follower >= 0
 
     def signal(self, item: int, wake: WakeUrgency) -> None:

@@ -13,7 +13,8 @@ from collections.abc import Callable
 from pegel.runtime import Clock
 
 BATCHING_SECONDS = 0.010
-# This many bytes or more are sent at once, because grouping would not make them cheaper.
+# Records of at least this many bytes are sent at once, because holding them back to form a larger
+# response would save nothing.
 ENOUGH_BYTES = 64 * 1024
 
 

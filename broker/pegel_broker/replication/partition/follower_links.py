@@ -52,7 +52,7 @@ class FollowerLinks:
         self.slow: dict[int, str] = {}
 
     def on_standstill(self, now: float) -> None:
-        """Restart the silence timeouts, because this process was paused and could read no fetch."""
+        """Restart the silence timeouts, because this process was paused and read no fetches."""
         self._awake_since = now
 
     def look(self, now: float, heard_at: Mapping[int, float]) -> None:

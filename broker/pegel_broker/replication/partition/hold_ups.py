@@ -16,7 +16,7 @@ from statistics import median_high
 
 from pegel.runtime.plurals import counted
 
-# Seconds for which hold-ups are remembered.
+# Seconds for which hold-ups (overlong waits of producers for one replica) are remembered.
 WINDOW = 30.0
 # A slow broker has caused at least this many hold-ups, spread over at least this many seconds.
 HOLD_UPS_MIN = 6
@@ -43,7 +43,7 @@ FORGIVEN_AFTER = 600.0
 class _HoldUp:
     """A wait for one replica that lasted longer than the threshold.
 
-    ``busy_before`` is the total of the seconds passed to ``on_busy`` before the wait began.
+    ``busy_before`` is the total time with writes (see ``on_busy``) when the wait began.
     """
 
     began: float
@@ -53,7 +53,7 @@ class _HoldUp:
 
 @dataclass(slots=True)
 class _Record:
-    """What is known about one broker."""
+    """The recent hold-ups of one broker, and whether it counts as slow."""
 
     hold_ups: deque[_HoldUp] = field(default_factory=deque)
     watched_at: float = float("-inf")
@@ -72,11 +72,12 @@ class HoldUps:
         self._node_id = node_id
         self._records: dict[int, _Record] = {}
         self._busy = 0.0
-        # The end and the length of each period in which this process was too busy to watch others.
+        # The end and the length of each period in which this process was too busy to measure other
+        # brokers.
         self._overloads: deque[tuple[float, float]] = deque()
 
     def on_busy(self, seconds: float) -> None:
-        """Add these seconds to the time in which there were writes."""
+        """Add ``seconds`` to the total time during which there were writes."""
         self._busy += seconds
 
     def on_watched(self, now: float, broker: int) -> None:
@@ -87,7 +88,7 @@ class HoldUps:
         self._records.setdefault(broker, _Record()).watched_at = now
 
     def on_overloaded(self, now: float, seconds: float) -> None:
-        """Note that this process was delayed by its own workload, as any leader would have been."""
+        """Note that this process was delayed by its own workload, which does not make it slow."""
         self._overloads.append((now, seconds))
         self._forget_old(now)
 

@@ -22,7 +22,7 @@ from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 
 THRESHOLD_KEY = "replica.slow.threshold.ms"
-# Seconds between two samples: half the threshold, but no less than this.
+# The fewest seconds between two samples. The usual interval is half the threshold.
 INTERVAL_MIN = 0.010
 # Partitions examined for one sample.
 SAMPLED_MAX = 100
@@ -73,7 +73,7 @@ class ReplicaPace:
         self._round_trip = round_trip
         self._on_found = on_found
         self._hold_ups = HoldUps(metadata.node_id)
-        self._samples: dict[int, _Sample] = {}  # by broker
+        self._samples: dict[int, _Sample] = {}  # The current sample of each broker.
         self._found: dict[int, str] = {}
         self._reported_by_others: dict[int, str] = {}
         self._timer: asyncio.TimerHandle | None = None
@@ -106,7 +106,7 @@ class ReplicaPace:
         self._update()
 
     def on_gone(self, broker: int) -> None:
-        """Forget the delays of a broker that is fenced or shutting down, as they are expected."""
+        """Forget a fenced or stopping broker's delays, because such delays are expected."""
         self._samples.pop(broker, None)
         self._hold_ups.on_gone(self._clock.monotonic(), broker)
 
@@ -120,7 +120,7 @@ class ReplicaPace:
         slow = self._reported_by_others | self._found
         if slow and not self._threshold():
             self._found, slow = {}, {}
-        # This broker counts as slow only once the controller confirms it.
+        # A leader counts itself as slow only once the controller has confirmed its report.
         if own not in self._reported_by_others:
             slow.pop(own, None)
         self.held_up_by = {broker: self._hold_ups.held_up_by(now, broker) for broker in slow}

@@ -136,7 +136,8 @@ class Partition:
                 replication_factor=metadata.replication_factor,
                 reported_partition_epoch=metadata.partition_epoch,
             )
-            if isinstance(state, Leader):  # requests that waited in the old epoch keep waiting
+            # The requests that were waiting in the old leader epoch keep waiting.
+            if isinstance(state, Leader):
                 leader.left_isr_at = state.left_isr_at
                 leader.left_isr_at.update((r, now) for r in state.isr if r not in metadata.isr)
                 leader.new_until = state.new_until
@@ -261,9 +262,9 @@ class Partition:
 
         The new value is the minimum of the offset that the leader has written (``stable_offset``)
         and the log end offsets of the followers in the *maximal* ISR. A replica whose addition is
-        still in flight counts, because the controller may already have committed it and may elect
-        that replica. A replica that has not fetched from this leader yet has the end -1 and holds
-        the high watermark back.
+        still in flight counts, because the controller may already have committed the addition and
+        may elect that replica. A replica that has not fetched from this leader yet has the log end
+        offset -1 and holds the high watermark back.
 
         The high watermark does not advance while fewer than ``min.insync.replicas`` are in sync, so
         that the replicas that left the ISR last can be elected again without loss (KIP-966).
@@ -391,7 +392,7 @@ class Partition:
     def lag_of(
         self, now: float, leader_end: int, isr: tuple[int, ...], links: FollowerLinks = _ALL_HEARD
     ) -> str:
-        """Describe the lag of the replicas that ``isr`` removes, for the partition's history."""
+        """Describe the lag of the replicas that ``isr`` leaves out, for the history."""
         state = self.state
         assert isinstance(state, Leader)
         reported = []
@@ -414,7 +415,7 @@ class Partition:
         ) and self._may_be_in_sync(replica, progress.broker_epoch)
 
     def is_outside(self, replica: int) -> bool:
-        """Whether this follower is not in the ISR, so that its next fetch may let it join."""
+        """Whether this follower is outside the ISR, in which case a fetch may let it join."""
         state = self.state
         return isinstance(state, Leader) and replica not in state.isr
 

@@ -78,7 +78,7 @@ class PendingReplicas:
         return found
 
     def afterwards(self, call: Callable[[], None]) -> None:
-        """Run ``call`` when nothing is pending any more. Adding it twice still runs it once."""
+        """Run ``call`` when nothing is pending any more. A call that is added twice runs once."""
         self._afterwards[call] = None
 
     def all_here(self) -> None:

@@ -37,7 +37,7 @@ _log = logging.getLogger("pegel.broker")
 # Seconds for which a consumer may read from a follower before it asks the leader again. Clients go
 # back to the leader when their metadata is this old (metadata.max.age.ms in Kafka's clients).
 READ_ELSEWHERE_TIME = 300.0
-# A consumer that got a response fetches again within this time.
+# A consumer that got a response is expected to fetch again within this many seconds.
 LOOKS_AGAIN_SECONDS = 0.2
 # Seconds that a consumer's fetch, ListOffsets or DeleteRecords waits for followers to replicate
 # records that were already acknowledged.
@@ -111,8 +111,8 @@ class LocalReplica:
         # DeleteRecords requests waiting for every live replica.
         self.delayed_delete_records: list[DelayedDeleteRecords] = []
         # Until this time, consumers may be reading from a follower, so each new high watermark is
-        # sent to followers at once. At other times it is not, because that would cost an extra
-        # fetch for each batch.
+        # sent to followers at once. Afterwards the high watermark waits for the next response,
+        # which saves a fetch for each batch.
         self.read_elsewhere_until = float("-inf")
         # The offset after the last batch with acks=0 or 1. Such batches are acknowledged before
         # followers have them.
@@ -325,7 +325,7 @@ class LocalReplica:
         return ErrorCode.NONE
 
     def advance(self) -> None:
-        """Advance the high watermark as far as possible and wake whoever waits for it."""
+        """Advance the high watermark as far as possible, and wake the requests that wait for it."""
         log = self.log.state
         if log.truncation is None and self.core.advance(
             log.stable_offset, self.min_insync_replicas

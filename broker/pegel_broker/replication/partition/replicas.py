@@ -24,8 +24,8 @@ class LocalReplicas:
     def __init__(self, metadata: MetadataCache) -> None:
         self._metadata = metadata
         self._by_name: dict[tuple[str, int], LocalReplica] = {}
-        # The key has the topic id as a number, because hashing a UUID takes longer than the rest of
-        # a lookup.
+        # The topic id in the key is an integer, because hashing a UUID takes longer than the rest
+        # of a lookup.
         self._by_id: dict[tuple[int, int], LocalReplica] = {}
         self._count: dict[str, int] = {}  # the number of replicas of each topic
         self.offline: dict[tuple[UUID, int], str] = {}

@@ -14,8 +14,9 @@ UNLIMITED = 2**63 - 1
 BURST_SECONDS = 1.0
 # Clients count as present for this long after a request that wrote or read records.
 PRESENCE_SECONDS = 1.0
-# While clients are present, reassignments copy for a share of the time that lies between these
-# limits. Brokers that receive replicas at the same time divide that share among themselves.
+# While clients are present, reassignments copy for only a share of the time, which lies between
+# these limits. If several brokers receive replicas at once, they divide that share among
+# themselves.
 SHARE_MAX = 1 / 2
 SHARE_MIN = 1 / 8
 SHARE_STEP = 1 / 64
@@ -25,10 +26,11 @@ FLOOR_MIN = 1 / 64
 BUSY_FACTOR = 2.0
 BUSY_ANSWERS = 4
 QUICKEST_WINDOW_SECONDS = 30.0
-# The longest pause, in seconds, between two fetches of a reassignment, however slow they are.
+# The longest pause, in seconds, between two fetches of a reassignment, however long the fetches
+# take.
 LONGEST_REST = 0.25
-# One fetch asks for about as much as the event loop can append in this many seconds. While clients
-# are present the shorter time applies, because they need the same event loop.
+# One fetch asks for about as much as the event loop can append in this many seconds. The shorter
+# time applies while clients are present, because clients need the same event loop.
 SLICE_SECONDS = 0.010
 SLICE_SECONDS_BESIDE_CLIENTS = 0.002
 SLICE_BYTES_MIN = 16 * 1024
@@ -67,7 +69,7 @@ class RateLimit:
             self._balance -= size
 
     def wait(self, now: float) -> float:
-        """Seconds until more may be sent or received; 0 if that is now."""
+        """Return the seconds until more bytes may be sent or received; 0 if no wait is needed."""
         if not self.limited:
             return 0.0
         self._fill(now)
@@ -94,7 +96,7 @@ class ClientActivity:
         self._present_until = self._clock.monotonic() + PRESENCE_SECONDS
 
     def on_leader_has_clients(self, seconds: float) -> None:
-        """Note that the leader has clients, and treat them like local clients for ``seconds``."""
+        """Treat the leader's clients like this broker's own clients for the next ``seconds``."""
         if seconds > 0:
             self._present_until = max(
                 self._present_until, self._clock.monotonic() + min(seconds, PRESENCE_SECONDS)
@@ -124,7 +126,8 @@ class ReassignmentPace:
         self.slice_bytes = SLICE_BYTES_MIN
         self._share = SHARE_MAX / 2
         self._receivers = 1
-        self._floor = FLOOR_MIN  # the share that the reassignment needs to complete at all
+        # The smallest share of the time with which the reassignment can still complete.
+        self._floor = FLOOR_MIN
         self._reviewed: tuple[int, int] | None = None
         self._reviewed_at = float("-inf")
 
@@ -187,10 +190,10 @@ class ResponseDelays:
         self._began_at = float("-inf")
         self._this: dict[int, float] = {}
         self._last: dict[int, float] = {}
-        self._slow = 0  # slow responses in a row
+        self._slow = 0  # The number of slow responses in a row.
 
     def is_busy(self, now: float, took: float, size: int) -> bool:
-        """Record a response of ``size`` bytes. Return whether it completes a run of slow ones."""
+        """Record a response of ``size`` bytes; return whether several in a row were slow."""
         if now - self._began_at >= QUICKEST_WINDOW_SECONDS:
             self._began_at = now
             self._last, self._this = self._this, {}

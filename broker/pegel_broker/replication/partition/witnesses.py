@@ -43,13 +43,14 @@ class Witnesses:
         self._last_round_at = float("-inf")
 
     def on_round(self, now: float, brokers: Iterable[int]) -> None:
-        """Begin a round in which these brokers are asked."""
+        """Begin a round of queries to these brokers."""
         self._missed_rounds = {b: self._missed_rounds.get(b, -1) + 1 for b in brokers}
         self.silent = {b for b, missed in self._missed_rounds.items() if missed >= SILENT_ROUNDS}
         self.objecting &= self._missed_rounds.keys()
-        # This broker is in the ISR too, so it records a confirmation of itself, with the time of
-        # the previous round. After a pause of the process, that time is too old to count as recent
-        # until the next round. This leaves time to read the requests that arrived during the pause.
+        # This broker is in the ISR too, so it records a confirmation from itself. That confirmation
+        # gets the time of the previous round, so after a pause of the process it is not recent
+        # until the next round. The broker thus has time to read the requests that arrived during
+        # the pause.
         self._confirmed_at[self._node_id], self._last_round_at = self._last_round_at, now
 
     def on_answer(self, broker: int, question: int, asked_at: float, *, is_live: bool) -> None:
@@ -67,7 +68,7 @@ class Witnesses:
             self.objecting.add(broker)
 
     def doubt(self, brokers: Collection[int]) -> bool:
-        """Whether one of these brokers is silent, or any broker says that this one is fenced."""
+        """Whether one of these brokers is silent, or any broker says that this broker is fenced."""
         return bool(self.objecting) or not self.silent.isdisjoint(brokers)
 
     def have_confirmed(self, brokers: Iterable[int], question: int) -> bool:

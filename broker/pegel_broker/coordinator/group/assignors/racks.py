@@ -23,9 +23,9 @@ MAX_ROUNDS = 16
 _MOST_LOOKS = 16
 
 _Place: TypeAlias = tuple[int, int]
-# The partitions that are available for swapping. The key is the owner's rack and a rack that has a
-# replica of the partition. If the second rack is None, the entry lists the partitions that have no
-# replica in their owner's rack.
+# The partitions that are available for swapping, by a pair of racks. The first rack is the owner's,
+# and the second has a replica of the partition. The second rack is None for the partitions that
+# have no replica in their owner's rack.
 _Offers: TypeAlias = dict[tuple[str | None, str | None], deque[_Place]]
 
 
@@ -63,7 +63,8 @@ def trade_with_spares(
     for member in members:
         if sizes[member.member_id]:
             padded[member.member_id] = target[member.member_id]
-        # A rack never needs more members with placeholders than there are real partitions.
+        # Each rack gets at most as many placeholder partitions as there are real partitions,
+        # because more could never be traded.
         elif spares[member.rack] < places:
             padded[member.member_id] = {topic: frozenset([count + spares.total()])}
             spares[member.rack] += 1
@@ -81,8 +82,8 @@ def _trade_all(
     members: Sequence[Subscriber], target: Mapping[str, Numbered], racks: Racks
 ) -> dict[str, Numbered]:
     known = {member.member_id: member for member in members}
-    # Sort by partition, so that the order does not depend on the owners. Running the trades again
-    # on the result then changes nothing.
+    # Sort by partition, so that the order does not depend on the owners. A second run on the result
+    # then makes no further trades.
     owners = dict(
         sorted(
             ((topic, partition), known[member_id])
@@ -131,8 +132,8 @@ def _trade(owners: dict[_Place, Subscriber], racks: Racks) -> bool:
         if not _is_far(place, owner, racks):  # the partition was already traded in this round
             continue
         where = racks[place[0]][place[1]]
-        # Prefer a swap that gives the owner a partition with a replica in its own rack. Otherwise
-        # accept a partition that has no replica in its current owner's rack either.
+        # Prefer a swap that gives the owner a partition with a replica in the owner's rack. Failing
+        # that, accept a partition whose current owner has no nearby replica either.
         choice = [
             *((near, owner.rack) for near in (*where, None)),
             *((near, None) for near in where),
@@ -162,6 +163,6 @@ def _find_exchange(
             continue
         if other[0] in owner.topics and place[0] in giver.topics:
             return other
-        offers.append(other)  # the offer may still fit another member
+        offers.append(other)  # Keep the offer, because it may still suit another member.
         looks += 1
     return None

@@ -17,7 +17,7 @@ from pegel_broker.coordinator.group.assignors.spec import Numbered, Subscriber, 
 
 
 class _TopicClass(NamedTuple):
-    """Topics that are divided in the same way.
+    """A set of topics that the range assignor divides in the same way.
 
     Attributes:
         size: how many partitions each of the topics has.
@@ -107,8 +107,8 @@ def _divide(
 ) -> dict[str, list[int]]:
     """The partition numbers of each subscriber."""
     held: dict[str, list[int]] = {member.member_id: [] for member in alike.takers}
-    # The topics may have been divided differently until now. Each partition number goes to the
-    # member that owns it in the most topics.
+    # The topics may have been divided differently until now. So each partition number goes to the
+    # member that owns that number in the largest number of topics.
     had = Counter(
         place for topic in alike.topics for place in owners.get(topic, ()) if place[0] < alike.size
     )
@@ -135,8 +135,8 @@ def _divide(
 def _nearest_racks(near: Counter[str], read_in: set[str | None]) -> list[str]:
     """Return the racks that have a replica of this partition number in the most topics.
 
-    ``near`` counts those topics by rack. If any of its racks has a consumer (``read_in``), only
-    such racks are considered.
+    ``near`` has the number of such topics for each rack. If a consumer runs in any of those racks
+    (``read_in``), racks without a consumer are ignored.
     """
     where = {rack: count for rack, count in near.items() if rack in read_in} or near
     most = max(where.values(), default=0)

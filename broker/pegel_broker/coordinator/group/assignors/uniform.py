@@ -161,7 +161,7 @@ def _hand_out(topic: _Topic, loads: list[int]) -> None:
 
 
 def _even_out(topic: _Topic, loads: list[int], least: int) -> int:
-    """Move partitions from the subscribers with the most to those with the fewest.
+    """Move partitions from the most loaded subscribers to the least loaded ones.
 
     ``least`` is the smallest number of partitions that any member of the group has. Returns how
     many partitions have moved.

@@ -61,7 +61,7 @@ class ClassicGroup:
         self.protocol_name: str | None = None
         self.leader_id: str | None = None
         self.roster = Roster()
-        # Member ids given (KIP-394) to clients that have not joined with them yet.
+        # The member ids that were given to clients (KIP-394) but have not been used to join yet.
         self.pending: dict[str, None] = {}
         # Members of this generation that have not requested their assignment yet.
         self.pending_sync: set[str] = set()
@@ -115,7 +115,7 @@ class ClassicGroup:
     # -- members
 
     def add(self, now: Moment, member: Member, protocol_type: str) -> None:
-        """Add a new member, which waits for the rebalance that it triggers."""
+        """Add a new member and start a rebalance, which the member then waits for."""
         assert member.joining is not None
         self.pending.pop(member.member_id, None)
         if not self.members:
@@ -153,7 +153,7 @@ class ClassicGroup:
             self.pending_sync.add(member_id)
 
     def forget_pending(self, now: Moment, member_id: str, effects: Effects) -> None:
-        """Stop waiting for a client that was given a member id but will not join with it."""
+        """Stop waiting for a client that was given a member id but will not use it to join."""
         del self.pending[member_id]
         self.timers.cancel(self.member_key(member_id))
         if self.state is State.PREPARING_REBALANCE:
@@ -379,7 +379,7 @@ class ClassicGroup:
         effects.write([record], GroupAssignment(self.group_id, self.generation))
 
     def assign(self, effects: Effects, assignments: dict[str, bytes]) -> None:
-        """Write the leader's assignment, unless that write has already begun in this generation."""
+        """Write the leader's assignment, unless this generation's is already being written."""
         if self._assigning != self.generation:
             self._assigning = self.generation
             self._write(effects, assignments)

@@ -45,7 +45,7 @@ class Member:
         return self.joining is not None or self.syncing is not None
 
     def metadata(self, protocol: str | None) -> bytes:
-        """The member's metadata for ``protocol``, or nothing."""
+        """Return the member's metadata for ``protocol``, or empty bytes if it has none."""
         return next((data for name, data in self.protocols if name == protocol), b"")
 
     @property

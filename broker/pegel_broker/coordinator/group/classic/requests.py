@@ -27,7 +27,7 @@ from pegel_broker.coordinator.group.options import (
 from pegel_broker.coordinator.group.records import group_record
 from pegel_broker.coordinator.runtime.effects import Effects, Handle, Moment
 
-# The first JoinGroup versions in which clients support these features.
+# The first JoinGroup version in which clients support each of the following features.
 KNOWS_MEMBER_ID_REQUIRED = 4
 KNOWS_SKIP_ASSIGNMENT = 9
 
@@ -104,8 +104,8 @@ def _has_room(group: ClassicGroup, request: JoinGroupRequest) -> bool:
     if size > MAX_MEMBER_METADATA_BYTES or others + size > MAX_GROUP_METADATA_BYTES:
         return False
     if group.state is State.PREPARING_REBALANCE:
-        # If the group is too large (the limit may have been lowered), the members that rejoin first
-        # keep their places.
+        # The group may have more members than the limit allows, if the limit was lowered. The
+        # members that rejoin first then keep their places.
         return (known is not None and known.joining is not None) or group.joined < limit
     if group.state is State.EMPTY:
         return request.member_id in group.pending or len(group.pending) < limit
@@ -134,7 +134,7 @@ def _member(request: JoinGroupRequest, caller: Caller, member_id: str) -> Member
 
 
 def _protocols(request: JoinGroupRequest) -> tuple[tuple[str, bytes], ...]:
-    """Return the protocols without duplicates, because a member has one vote for each."""
+    """Return the protocols without duplicates, so that a member votes only once for each."""
     by_name: dict[str, bytes] = {}
     for protocol in request.protocols:
         by_name.setdefault(protocol.name, bytes(protocol.metadata))
@@ -176,8 +176,8 @@ def _join_known(
     protocols = _protocols(request)
     same = member.protocols == protocols
     # A member with unchanged protocols gets the current generation without a rebalance. The
-    # exception is the leader of a stable group, which rejoins to request a rebalance because
-    # something that it monitors has changed.
+    # exception is the leader of a stable group. A leader rejoins to request a rebalance, for
+    # example after a subscribed topic has changed.
     lost_answer = group.state is State.COMPLETING_REBALANCE and same
     up_to_date = group.state is State.STABLE and same and member_id != group.leader_id
     if lost_answer or up_to_date:
@@ -396,8 +396,8 @@ def may_commit(group: ClassicGroup, now: Moment, request: OffsetCommitRequest) -
     if group.state is State.DEAD:
         return ErrorCode.COORDINATOR_NOT_AVAILABLE
     if generation < 0 and group.state is State.EMPTY:
-        # A commit without a generation is allowed in an empty group, because there is no member
-        # whose progress it could undo.
+        # A commit without a generation is allowed in an empty group, because such a commit cannot
+        # undo any member's progress.
         return ErrorCode.NONE
     if generation < 0 and not member_id and request.group_instance_id is None:
         return ErrorCode.UNKNOWN_MEMBER_ID

@@ -88,7 +88,7 @@ class Roster:
         return ErrorCode.NONE
 
     def supports(self, protocol_type: str, names: list[str]) -> bool:
-        """Whether a member with these protocols would have one in common with all others."""
+        """Whether a member with these protocols would share a protocol with all other members."""
         if not protocol_type or not names:
             return False
         if not self.members:

@@ -58,8 +58,8 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
         self.assignors: Counter[str] = Counter()
         self.classic_members = 0
         self.classic_protocols: Counter[str] = Counter()
-        # Whether the log has a partition metadata record for this group, as Kafka wrote before 4.1.
-        # The record is deleted when the group's topics are next checked for changes.
+        # Whether the log has a partition metadata record for this group. Kafka wrote such records
+        # before 4.1. The record is deleted when the group's topics are next checked for changes.
         self.has_partition_metadata = False
 
     # -- records

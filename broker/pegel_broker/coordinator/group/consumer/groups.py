@@ -102,7 +102,7 @@ class ConsumerGroups:
     # -- the log
 
     def replay(self, record: Record) -> bool:
-        """Apply a record of a consumer group; return False for others. Raises RecordError."""
+        """Apply the record if it is of a consumer group, else return False. Raises RecordError."""
         return self._groups.replay(record, ConsumerGroup, self._order)
 
     def on_loaded(self, now: Moment, group: ConsumerGroup) -> None:

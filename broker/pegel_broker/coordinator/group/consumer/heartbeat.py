@@ -96,7 +96,7 @@ def new_member_id(random: Random) -> str:
 def heartbeat(
     work: GroupOperation, group: ConsumerGroup, request: ConsumerGroupHeartbeatRequest
 ) -> ConsumerGroupHeartbeatResponse:
-    """Let a member join, or renew its session. Raises GroupRequestError."""
+    """Let a member join, or renew the member's session. Raises GroupRequestError."""
     assert work.caller is not None
     limit = work.options.max_size
     if not group.has_room_for(request.member_id, request.instance_id, limit):
@@ -265,7 +265,7 @@ def leaving_member(group: ConsumerGroup, request: ConsumerGroupHeartbeatRequest)
 
 
 def leave_temporarily(work: GroupOperation, group: ConsumerGroup, member: ConsumerMember) -> None:
-    """Mark a static member as away. It keeps its partitions until its session times out."""
+    """Mark a static member as away. The member keeps its partitions until its session ends."""
     kept = {t: dict.fromkeys(partitions, 0) for t, partitions in member.assigned.items()}
     away = replace(member, epoch=AWAY, state=MemberState.STABLE, assigned=kept, revoking=NOTHING)
     work.timers.cancel(TimerKey(TimerKind.REVOCATION, group.group_id, member.member_id))

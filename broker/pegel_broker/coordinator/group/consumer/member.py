@@ -105,7 +105,7 @@ class ConsumerMember(ModernMember):
                     yield topic_id, partition
 
     def epoch_of(self, topic_id: UUID, partition: int) -> int | None:
-        """Return the epoch in which the member got the partition; None if it is not the owner."""
+        """Return the epoch in which the member got the partition; None if the member lacks it."""
         epoch = self.assigned.get(topic_id, {}).get(partition)
         return self.revoking.get(topic_id, {}).get(partition) if epoch is None else epoch
 

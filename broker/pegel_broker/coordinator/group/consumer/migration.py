@@ -132,7 +132,7 @@ def to_classic(
     leaving: Iterable[str],
     effects: Effects,
 ) -> None:
-    """Move the remaining members of ``group`` to ``new``, each with its part of the target."""
+    """Move the remaining members of ``group`` to ``new``, each with its target assignment."""
     gone = set(leaving)
     members = [
         _member(member) for member_id, member in group.members.items() if member_id not in gone

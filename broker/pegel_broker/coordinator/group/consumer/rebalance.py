@@ -42,7 +42,7 @@ ASSIGNORS: Mapping[str, Assignor] = {"uniform": assign_uniform, "range": assign_
 
 
 class GroupOperation(NamedTuple):
-    """One request to a group, or a timer that is due, with everything that it needs.
+    """One request to a group, or one expired timer, with the context needed to handle it.
 
     ``caller`` is None for a timer. ``may_describe(topic)`` returns whether the caller may see that
     topic.
@@ -192,7 +192,7 @@ def advance(
     *,
     resubscribed: bool,
 ) -> ConsumerMember:
-    """Move the member one step towards its part of the target."""
+    """Move the member one step towards its target assignment."""
     member = group.members[member_id]
     if group.is_reconciled(member) and not resubscribed:
         return member

@@ -42,7 +42,7 @@ class ReportedPartitions(NamedTuple):
 
 
 class MemberTarget(NamedTuple):
-    """A member's part of the target assignment, and what it takes to get there.
+    """A member's target assignment, and the facts that ``reconcile`` needs to reach it.
 
     Attributes:
         epoch: the epoch of the target assignment.
@@ -88,7 +88,7 @@ _NO_EPOCHS: Mapping[int, int] = {}
 
 
 def _split(owned: Owned, keep: Callable[[UUID, int], bool]) -> tuple[Owned, Owned]:
-    """Split the partitions into the kept and the lost ones."""
+    """Split the partitions into those that the member keeps and those that it loses."""
     kept: dict[UUID, dict[int, int]] = {}
     lost: dict[UUID, dict[int, int]] = {}
     for topic_id, partitions in owned.items():

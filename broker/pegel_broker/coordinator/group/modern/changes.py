@@ -46,7 +46,7 @@ class Changes:
         group.apply(record)
 
     def add(self, record: Record, undo: Undo | None = None) -> None:
-        """Add a record that the caller applies itself, and optionally a function to undo it."""
+        """Add a record that the caller applies itself, and optionally a function that undoes it."""
         self.records.append(record)
         if undo is not None:
             self._undo.append(undo)
@@ -114,7 +114,7 @@ class CommitOrder:
     def finish(
         self, effects: Effects, group_id: str, changes: Changes, reply: Reply | None = None
     ) -> None:
-        """Write the changes, and respond when these and all earlier ones are committed."""
+        """Write the changes, and respond once they and the group's earlier writes are committed."""
         replies = [] if reply is None else [reply]
         if changes.records:
             write = GroupWrite(group_id, changes, changes.ahead, replies)
@@ -160,7 +160,7 @@ class CommitOrder:
         self.delayed(effects, write, error)
 
     def delayed(self, effects: Effects, write: GroupWrite, error: ErrorCode) -> None:
-        """Fail the requests that wait for a write, which may still be committed."""
+        """Fail the requests that wait for a late write. The write may still be committed."""
         write.late = True
         for handle, _, failed in write.replies:
             effects.reply(handle, failed(error))

@@ -26,7 +26,7 @@ def missing_group(group_id: str, kind: str, *, exists: bool) -> GroupRequestErro
 
 
 def why_not_committed(error: ErrorCode) -> str:
-    """Return the error message for a member whose change to the group was not committed."""
+    """Return the message that tells a member why its change was not committed."""
     if error is ErrorCode.GROUP_MAX_SIZE_REACHED:
         return (
             "The group has too many members or partitions: its new assignment does not fit into a "

@@ -100,8 +100,8 @@ class ModernGroup(ABC, Generic[M]):
     protocol_type: ClassVar[str]
     formats: ClassVar[Mapping[int, RecordFormat]]
     kinds: ClassVar[RecordTypes]
-    # The attributes that records replace as a whole, so that ``undo`` can simply restore their
-    # values.
+    # The names of the attributes that a record replaces as a whole. ``undo`` only has to restore
+    # their previous values.
     plain: ClassVar[tuple[str, ...]] = (
         "epoch",
         "metadata_hash",

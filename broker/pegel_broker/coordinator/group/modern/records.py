@@ -31,7 +31,7 @@ class TopicPartitions(Struct):
 
 
 class TargetAssignmentValue(Struct):
-    """One member's part of the target."""
+    """The target assignment of one member."""
 
     topic_partitions: list[TopicPartitions] = array(TopicPartitions, "0+")
 
@@ -60,7 +60,7 @@ class RecordFormat(NamedTuple):
 
 
 class RecordTypes(NamedTuple):
-    """The record type numbers that one kind of group uses for the records common to all kinds."""
+    """The type numbers that one kind of group uses for the records that all kinds have."""
 
     group: int
     member: int

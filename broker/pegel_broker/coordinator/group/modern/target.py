@@ -19,8 +19,8 @@ from pegel_broker.coordinator.group.modern.topics import TopicIndex
 
 M = TypeVar("M", bound=ModernMember)
 
-# For each assignor, the function that makes its target rack-aware. The assignor of share groups has
-# no entry, because it ignores racks, as in Kafka.
+# For each assignor, the function that makes its target assignment rack-aware. The assignor of share
+# groups has no entry, because it ignores racks, as in Kafka.
 _TRADES: Mapping[
     Assignor, Callable[[Sequence[Subscriber], Mapping[str, Numbered], Racks], dict[str, Numbered]]
 ] = {assign_uniform: trade_for_racks, assign_range: trade_numbers_for_racks}

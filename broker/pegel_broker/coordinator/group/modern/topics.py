@@ -58,8 +58,8 @@ class TopicIndex:
                 try:
                     names.update(filter(pattern.matches, created))
                 except PatternError:
-                    # Drop the pattern from the cache. Its next use matches all topics again and
-                    # gets the error.
+                    # Drop the pattern from the cache. The next request that uses the pattern
+                    # matches all topics again, and gets the error.
                     del self._matches[text]
 
     def named(self, name: str) -> TopicState | None:
@@ -117,8 +117,7 @@ class TopicIndex:
         racks = {node_id: broker.rack for node_id, broker in brokers.items()}
         hosts = [sorted(filter(None, map(racks.get, p.replicas))) for p in topic.partitions]
         if known is not None and (known.topic.topic_id, known.racks) == (topic.topic_id, hosts):
-            # The hash stays valid, because the change was to something that it ignores, such as a
-            # leader.
+            # The hash stays valid, because it does not cover what has changed, such as a leader.
             value = known.value
         else:
             value = _hash([topic.topic_id.hex, hosts])
