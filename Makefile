@@ -12,7 +12,7 @@ QUICK_TESTS := tests/controller/raft tests/controller/control tests/controller/m
 	tests/broker/replication tests/broker/coordinator tests/client/protocol tests/system/simulation/test_scripted.py
 QUICK_MARKERS := not (process or long or java or prometheus or browser or monitoring)
 # ARGS, with these tests unless ARGS names some itself.
-tests_or = $(if $(filter tests tests/%,$(ARGS)),,$(1)) $(ARGS)
+tests_or = $(if $(filter tests tests/% ./tests ./tests/%,$(ARGS)),,$(1)) $(ARGS)
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell sed -n 's/^\([a-z][a-z-]*\):.*/\1/p' Makefile)
@@ -88,14 +88,20 @@ docs: $(STAMP) ## write all generated pages: settings, ACLs, metrics, difference
 site: $(STAMP) ## build the manual as a searchable site, in site/
 	@$(BIN)/python -m dev.manual.site
 
+# An action of awk that prints a target with its description, within 80 columns.
+DESCRIBE = {line = sprintf("  make %-16s", $$1); count = split($$2, words, " "); \
+	for (i = 1; i <= count; i++) { \
+		if (length(line words[i]) >= 80) {print line; line = sprintf("%23s", "")} \
+		line = line " " words[i]} \
+	print line}
 help: ## show the everyday targets; ALL=1 describes all
 ifdef ALL
 	@awk -F ':.*## ' '/^##@/ {printf "%s%s\n", end, substr($$0, 5); end = "\n"} \
-		/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+		/^[a-z-]+:.*## / $(DESCRIBE)' $(MAKEFILE_LIST)
 else
-	@awk -F ':.*## ' '/^##@/ && seen++ {exit} /^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^##@/ && seen++ {exit} /^[a-z-]+:.*## / $(DESCRIBE)' $(MAKEFILE_LIST)
 	@echo; awk -F ':' '/^##@/ && seen++ {printf "%s%s:", end, substr($$0, 5); end = "\n"} \
-		seen > 1 && /^[a-z-]+:.*## / {printf " %s", $$1} END {print ""}' $(MAKEFILE_LIST) | fold -s -w 100
+		seen > 1 && /^[a-z-]+:.*## / {printf " %s", $$1} END {print ""}' $(MAKEFILE_LIST) | fold -s -w 80
 endif
 
 ##@ Set up and build
@@ -131,7 +137,10 @@ check-monitoring: $(STAMP) ## cause each alert on a running cluster, and follow 
 	$(BIN)/python -m dev.install_programs prometheus
 	$(BIN)/python -m pytest -q -m 'prometheus or monitoring' tests/grafana
 
+# Variables of other targets. A tool would ignore them, and run for much longer than was asked.
+NOT_FOR_TOOLS = $(strip $(foreach name,SECONDS MINUTES ROUNDS SEED SEEDS,$(if $(filter command,$(origin $(name))),$(name))))
 tool: $(STAMP) ## run one of the other campaigns and tools, such as NAME=registry ARGS='--seconds 60'; without NAME, list them
+	@test -z '$(NOT_FOR_TOOLS)' || { echo 'Tools do not read $(NOT_FOR_TOOLS). Put options into ARGS: see ARGS=--help.' >&2; exit 2; }
 	@exec $(BIN)/python -m dev '$(NAME)' $(ARGS)
 
 ##@ Simulate and fuzz

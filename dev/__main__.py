@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
+import textwrap
 from typing import NamedTuple
 
 
@@ -59,7 +60,7 @@ def main(name: str = "", *arguments: str) -> int:
         print(f"There is no tool {name!r}. `make help` lists the tools that have a target.")
     print("Run one of these with `make tool NAME=…`; ARGS=--help shows its options.\n")
     for known, tool in TOOLS.items():
-        print(f"  {known:15} {tool.purpose}")
+        print(textwrap.fill(f"  {known:15} {tool.purpose}", 80, subsequent_indent=" " * 18))
     return 2 if is_wrong else 0
 
 
