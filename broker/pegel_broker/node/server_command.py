@@ -200,17 +200,18 @@ def server(
             click.echo(f"pegel server: node {config.node_id} is {words}", err=True)
 
     lifeline = sys.stdin.fileno() if until_eof else None
-    sys.exit(
-        run_node(
-            config,
-            on_ready,
-            lifeline,
-            is_breakable=breakable,
-            is_clock_breakable=breakable_clock,
-            service=service_manager(os.environ),
-            on_progress=on_progress,
-        )
+    exit_code = run_node(
+        config,
+        on_ready,
+        lifeline,
+        is_breakable=breakable,
+        is_clock_breakable=breakable_clock,
+        service=service_manager(os.environ),
+        on_progress=on_progress,
     )
+    if exit_code and log_file:
+        click.echo(f"pegel server: node {config.node_id} has failed; {log_file} says why", err=True)
+    sys.exit(exit_code)
 
 
 def read_config(

@@ -272,6 +272,10 @@ def test_a_second_process_on_a_directory_is_rejected_and_the_first_continues(
         )
         pid = cluster.nodes[1].pid
         assert f"is used by another process, pid {pid}: stop that first (kill {pid})" in said
+        log = tmp_path / "second.log"
+        said = _refusal(_pegel("server", "--config", str(config), "--log-file", str(log)))
+        assert said == f"pegel server: node 1 has failed; {log} says why"
+        assert "is used by another process" in log.read_text()
         files = {p: p.read_bytes() for p in (config, tmp_path / "cluster.json")}
         said = _refusal(_pegel("up", "--data-dir", str(tmp_path), "--base-port", "0"))
         assert re.search(r"another `pegel up` \(pid [1-9]\d*\).*: stop it first", said)
