@@ -45,7 +45,6 @@ include them.
 33 kB compressed (responses are compressed only for other hosts).
 
 **Time.** A response is written on a thread, in pieces, so that the event loop can run in between.
-[Performance](performance.md#other-features) says how to measure what a scrape costs.
 """
 
 
