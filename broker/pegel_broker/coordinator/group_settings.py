@@ -15,7 +15,7 @@ _COMMON = ""
 
 
 class EffectiveSettings(NamedTuple):
-    """The settings of one group, of any kind. ``own`` are the values of its group configs."""
+    """The settings of one group of any kind. ``own`` has the values of the group's configs."""
 
     consumer: ConsumerOptions
     own: Mapping[str, Value]

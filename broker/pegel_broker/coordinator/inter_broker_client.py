@@ -21,12 +21,12 @@ from pegel.runtime.plurals import span
 from pegel_broker.security.sasl.sasl import BrokerCredentials
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 
-# Seconds to wait for a connection. The timeout is short so that a restarted broker is reached soon,
-# but long enough for the kernel to retry the connection after one second.
+# Seconds to wait for a connection. The timeout is short, so that a restarted broker is reached
+# soon. It is still long enough for the kernel to retry the connection after one second.
 CONNECT_TIMEOUT = 2.0
 _RECONNECT_BACKOFF_MAX = 0.25
-# The bounds, in seconds, of the adaptive timeout for responses. When that timeout expires, the
-# connection is replaced, even if the caller would wait longer.
+# The lower and upper bound, in seconds, of the adaptive timeout for responses. When that timeout
+# expires, the connection is replaced, even if the caller would wait longer.
 ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX = 2.0, 30.0
 
 
@@ -49,8 +49,8 @@ class InterBrokerClient:
         self._image = image
         self._here = here
         self._pool: ConnectionPool | None = None
-        # The secret that the pool authenticates with. Brokers of a running cluster may get a new
-        # one.
+        # The secret with which the pool authenticates. The secret can change while the cluster is
+        # running.
         self._secret = b""
         self._replaced: list[ConnectionPool] = []
         self._timeouts: defaultdict[tuple[int, str], AnswerTimeout] = defaultdict(
@@ -60,7 +60,7 @@ class InterBrokerClient:
     async def ask(
         self, node_id: int, message: Message, timeout: float, *, min_version: int = 0
     ) -> Message:
-        """Send a request to a broker, in the newest version that both know.
+        """Send a request to a broker, in the newest version that both brokers support.
 
         ``timeout`` is in seconds. The request may time out earlier than that, and the caller then
         has to retry, although the broker may have processed the request.

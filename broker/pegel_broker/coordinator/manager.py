@@ -50,15 +50,15 @@ NO_PARTITION = -1
 
 
 Machine = TypeVar("Machine", bound=StateMachine)
-# Creates the groups of an add-on's kind for one partition of ``__consumer_offsets``.
+# This function creates an add-on's groups for one partition of ``__consumer_offsets``.
 GroupKind = Callable[[GroupSettings, ShardState], AddOnGroups]
-# The names of the topics that have just been deleted, by id. None means that any topic may have
-# been deleted.
+# This maps the id of each topic that has just been deleted to its name. None means that any topic
+# may have been deleted.
 DeletedTopics = Mapping[UUID, str] | None
 
 
 class CoordinatorManager:
-    """Has one runtime for each kind of coordinator, and keeps them in step with the metadata.
+    """Runs one runtime for each kind of coordinator, and applies new metadata to them.
 
     Call everything on the event loop.
     """
@@ -113,8 +113,8 @@ class CoordinatorManager:
                 lambda: transaction_version(self.image),
                 self.markers.of(partition),
             ),
-            # Never time out a write. A write that timed out could still be committed, so the
-            # coordinator has to wait for the outcome before it decides anything else about that
+            # Never time out a write, because a write that timed out could still be committed. The
+            # coordinator has to know the outcome before it decides anything else about that
             # transactional id.
             commit_timeout=math.inf,
         )
@@ -213,7 +213,7 @@ class CoordinatorManager:
         return any(runtime.is_loading() for runtime in self.runtimes)
 
     def loading(self) -> tuple[tuple[UUID, int], ...]:
-        """Return the (topic id, partition) pairs that this broker is still loading as a standby.
+        """Return the (topic id, partition) pairs for which a standby here is still loading.
 
         The controller should prefer other leaders for these partitions.
         """
@@ -263,7 +263,7 @@ class CoordinatorManager:
         return self.partition_of(GROUPS, group_id)
 
     def locate(self, kind: CoordinatorKind, key: str) -> tuple[ErrorCode, int]:
-        """Return an error code, and the broker that coordinates ``key`` (-1 on error)."""
+        """Return an error code, and the id of the broker that coordinates ``key`` (-1 on error)."""
         partition = self.partition_of(kind, key)
         if partition != NO_PARTITION:
             leader = self.image.topics_by_name[kind.topic].partitions[partition].leader

@@ -28,14 +28,14 @@ class ProducerIds:
         return self._next - 1
 
     async def prepare(self) -> None:
-        """Make sure that an id is available. Raises what ``allocate`` raises."""
+        """Make sure that an id is available. Errors of ``allocate`` are passed on."""
         async with self._lock:
             if self._next == self._end:
                 first, count = await self._allocate()
                 self._next, self._end = first, first + count
 
     async def next(self) -> int:
-        """An id that no other producer of the cluster has ever had."""
+        """Return an id that no other producer of the cluster has ever had."""
         while (taken := self.take()) is None:
             await self.prepare()
         return taken

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-# RE2's memory limit for one pattern's program and cached states. It allows about 20,000
-# instructions.
+# RE2's memory limit for the program and the cached states of one pattern. The limit allows about
+# 20,000 instructions.
 MEMORY_BYTES_MAX = 256 * 1024
 # Matching takes linear time, but a large pattern may still take milliseconds for each of thousands
 # of topics. A pattern is rejected once its processor time exceeds that of a typical pattern by this
@@ -53,8 +53,8 @@ class Pattern:
         """Whether the pattern matches the whole of ``text``."""
         began = self._thread_time()
         found = self._compiled.fullmatch(text.encode())
-        # Cap the measured time at the most that RE2 could have needed, so that a pause of the
-        # garbage collector does not count against the pattern.
+        # Cap the measured time at the longest time that RE2 could have needed. A pause of the
+        # garbage collector then does not count against the pattern.
         used = min(self._thread_time() - began, self._instructions * len(text) * _STEP_SECONDS_MAX)
         self._extra_seconds = max(0.0, self._extra_seconds + used - _USUAL_SECONDS_PER_TEXT)
         if self._extra_seconds > EXTRA_SECONDS_MAX:

@@ -32,7 +32,8 @@ _log = logging.getLogger("pegel.broker")
 # Seconds to wait for a coordinator. If the request adds a partition to the transaction, the
 # coordinator has to commit a record before it responds.
 TIMEOUT = 10.0
-# The first version of AddPartitionsToTxn for brokers: one request can contain many transactions.
+# Brokers use AddPartitionsToTxn from this version on, in which one request can contain many
+# transactions.
 _BROKERS_FROM = 4
 
 
@@ -58,7 +59,7 @@ class _PendingVerification(NamedTuple):
 
 
 class TransactionVerification:
-    """Asks the coordinator to confirm a transaction before its first batch in a partition.
+    """Asks the coordinator to confirm a transaction before a partition takes its first batch.
 
     ``log/producers/verification.py`` explains why.
     """
@@ -173,7 +174,7 @@ def _granting(
 def split_into_requests(
     questions: Sequence[_PendingVerification],
 ) -> list[list[_PendingVerification]]:
-    """Split verifications into requests with only one producer per transactional id.
+    """Split the verifications into requests, each with one producer per transactional id.
 
     The results could not be told apart otherwise: a response names the transactional id, but not
     the producer id or epoch.

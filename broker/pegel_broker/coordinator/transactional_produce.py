@@ -22,11 +22,11 @@ from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.results import PartitionProduceResult
 
-# The most bytes of waiting batches, for all producers together. Beyond this, producers get a
-# retriable error.
+# The most bytes that the waiting batches of all producers may take. Beyond this limit, producers
+# get a retriable error.
 WAITING_BYTES_MAX = 64 << 20
 _NOT_APPENDED = 2**63 - 1
-# An error after which all clients, old ones too, retry without refreshing their metadata.
+# All clients, including old ones, retry after this error without refreshing their metadata.
 _AGAIN = ErrorCode.NOT_ENOUGH_REPLICAS
 _NOT_NOW = {
     ErrorCode.NETWORK_EXCEPTION,
@@ -115,9 +115,9 @@ class TransactionalProduce:
             if error:
                 result = self._refuse(key, records, error, version)
             else:
-                # Append the batch even if its request has timed out, because the producer's next
-                # batches would otherwise be out of order. The producer's retry is then recognized
-                # as a duplicate.
+                # Append the batch even if its request has timed out. Otherwise the producer's next
+                # batches would be out of order. When the producer retries this batch, the retry is
+                # recognized as a duplicate.
                 result = self._replicas.produce(*replica.key, records, acks, timeout_ms)
             if isinstance(result, DelayedProduce) and not result.done:
                 result.on_done = lambda produced, operation=operation: self._answer(
@@ -149,7 +149,7 @@ class TransactionalProduce:
 def refusal(
     error: ErrorCode, producer: TransactionalProducer, version: int
 ) -> PartitionProduceResult:
-    """The response to a producer whose coordinator did not confirm the transaction."""
+    """Return the response for a producer whose transaction the coordinator did not confirm."""
     if error in _NOT_NOW or (error is ErrorCode.CONCURRENT_TRANSACTIONS and not producer.joins):
         return PartitionProduceResult(
             _AGAIN, message=f"the transaction coordinator is not available: {error.name}"

@@ -52,7 +52,7 @@ class CheckpointError(ValueError):
 
 
 def encode_offsets(offsets: Iterable[tuple[str, int, int]]) -> bytes:
-    """A checkpoint of (topic, partition, offset): version, count, then one line for each."""
+    """Encode (topic, partition, offset) entries: the version, the count, then a line each."""
     lines = [f"{topic} {partition} {offset}" for topic, partition, offset in offsets]
     return "\n".join((_VERSION, str(len(lines)), *lines, "")).encode()
 
@@ -66,7 +66,7 @@ def decode_offsets(data: bytes) -> dict[tuple[str, int], int]:
 
 
 def encode_epochs(entries: Iterable[tuple[int, int]]) -> bytes:
-    """A ``leader-epoch-checkpoint`` of (epoch, start offset)."""
+    """Encode (epoch, start offset) pairs as a ``leader-epoch-checkpoint``."""
     lines = [f"{epoch} {start}" for epoch, start in entries]
     return "\n".join((_VERSION, str(len(lines)), *lines, "")).encode()
 
@@ -116,7 +116,7 @@ def decode_partition_metadata(data: bytes) -> uuid.UUID:
 
 
 def encode_uuid(value: uuid.UUID) -> str:
-    """Kafka's text form: URL-safe base64 without padding."""
+    """Encode an id in Kafka's text form, which is URL-safe base64 without padding."""
     return base64.urlsafe_b64encode(value.bytes).decode().rstrip("=")
 
 
@@ -129,7 +129,7 @@ def decode_uuid(text: str) -> uuid.UUID:
 
 
 def encode_properties(properties: Mapping[str, str]) -> bytes:
-    """Java properties, keys sorted."""
+    """Encode the values as Java properties, sorted by key."""
     rows = (
         f"{key}={_PROPERTY_SPECIAL.sub(_escaped, value)}"
         for key, value in sorted(properties.items())
@@ -168,7 +168,7 @@ def encode_clean_shutdown(broker_epoch: int, offline: Iterable[tuple[str, int]] 
 
 
 def decode_clean_shutdown(data: bytes) -> tuple[int, frozenset[tuple[str, int]]]:
-    """The broker epoch of the last run (-1 if unknown) and its offline logs."""
+    """Return the last run's broker epoch (-1 if unknown) and that run's offline logs."""
     try:
         content = json.loads(data)
     except ValueError:
@@ -195,7 +195,7 @@ def parse_directory_name(name: str) -> tuple[str, int] | None:
 
 
 def renamed_directory_name(topic: str, partition: int, unique: str, ending: str) -> str:
-    """Return the name ``topic-partition.unique-delete``, or the same with another ``ending``.
+    """Return the directory name ``topic-partition.unique-delete``, or one with ``ending``.
 
     As in Kafka, the topic is shortened if the name would be too long for a directory.
     """

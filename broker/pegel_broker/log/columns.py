@@ -51,5 +51,5 @@ def positions_after(values: Sequence[int], holds: Callable[[int, int], bool]) ->
 
 
 def ordered_prefix(values: Sequence[int], is_wrong: Callable[[int, int], bool]) -> int:
-    """Count the leading values, up to the first pair of neighbours for which ``is_wrong`` holds."""
+    """Count the leading values before the first neighbours for which ``is_wrong`` is true."""
     return next(positions_after(values, is_wrong), len(values))

@@ -46,7 +46,7 @@ class NoRoomError(LogError):
 
 
 class CorruptLogError(LogError):
-    """A file is damaged in a way that no crash explains; the replica goes offline, unrepaired."""
+    """A file has damage that no crash explains. The replica goes offline and is not repaired."""
 
     def __init__(self, path: str, position: int, problem: str) -> None:
         super().__init__(
@@ -57,7 +57,10 @@ class CorruptLogError(LogError):
 
 
 class LogDirectoryError(LogError):
-    """A log directory cannot be used: locked, from another cluster or node, or failed."""
+    """A log directory cannot be used because it is locked, foreign or has failed.
+
+    A directory is foreign if it belongs to another cluster or node.
+    """
 
     def __init__(self, path: str, problem: str) -> None:
         super().__init__(ErrorCode.KAFKA_STORAGE_ERROR, f"log directory {path}: {problem}")

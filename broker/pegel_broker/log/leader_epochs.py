@@ -9,7 +9,7 @@ NO_OFFSET = -1
 
 
 class LeaderEpochs:
-    """Epochs and their start offsets, both strictly increasing.
+    """The leader epochs of a log and their start offsets. Both increase strictly.
 
     ``latest`` is the newest epoch, or -1. ``dirty`` is set by every change and cleared by the code
     that writes the entries to ``leader-epoch-checkpoint``.
@@ -18,7 +18,7 @@ class LeaderEpochs:
     __slots__ = ("_epochs", "_starts", "dirty", "latest")
 
     def __init__(self, entries: list[tuple[int, int]] | None = None) -> None:
-        """``entries`` are (epoch, start offset) pairs from the checkpoint, in any order."""
+        """Start with ``entries``, the checkpoint's (epoch, start offset) pairs in any order."""
         self._epochs: list[int] = []
         self._starts: list[int] = []
         self.latest = NO_EPOCH
@@ -30,7 +30,7 @@ class LeaderEpochs:
         return list(zip(self._epochs, self._starts, strict=True))
 
     def assign(self, epoch: int, start_offset: int) -> None:
-        """Record that the records from ``start_offset`` (the log end) on belong to ``epoch``.
+        """Record that the records from ``start_offset``, the current log end, belong to ``epoch``.
 
         Entries that start at or after ``start_offset`` never got a record, and are removed even if
         their epoch is newer than ``epoch``. That happens when a leader writes nothing, becomes a

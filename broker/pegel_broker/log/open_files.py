@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 _log = logging.getLogger("pegel.node")
 
-# The node keeps half of the open-file limit for its own files, but at most this many.
+# The node keeps half of the open-file limit for its own files, but no more than this many files.
 OWN_FILES_MAX = 20_000
 # A quarter of the node's own files is set aside for files that are open only briefly, such as
 # indexes, checkpoints and connections to other nodes.
@@ -21,7 +21,7 @@ OPEN_MAX_OF_MACOS = 10_240
 
 @dataclass(frozen=True, slots=True)
 class OpenFiles:
-    """Shares of ``limit`` files.
+    """How the process's limit on open files, ``limit``, is divided among their uses.
 
     Attributes:
         connections: client connections.
@@ -53,7 +53,7 @@ UNLIMITED_FILES = OpenFiles.within(ANY_NUMBER)
 
 
 def raise_limit() -> int:
-    """Raise the limit of open files as far as allowed, like a JVM. Returns the limit.
+    """Raise the limit on open files as far as allowed, as a JVM does, and return the limit.
 
     The default soft limit is low for the sake of programs that use ``select``, which Pegel does not
     use.
@@ -81,7 +81,7 @@ def largest_file() -> int:
 
 
 def advise_on_connections(files: OpenFiles, max_connections: int) -> str | None:
-    """A warning if fewer clients can connect than ``max.connections`` allows, else None."""
+    """Return a warning if fewer clients can connect than ``max.connections`` allows."""
     if files.connections >= max_connections:
         return None
     needed = max_connections + min(max_connections, OWN_FILES_MAX)

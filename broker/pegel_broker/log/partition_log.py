@@ -56,15 +56,16 @@ from pegel_controller.metadata.image import INTERNAL_TOPICS
 # many times larger than the batch.
 _PINNED_FACTOR = 4
 # Large responses are normally sent from their files. Once ``MAX_SENDING_FILES`` files are open for
-# that, further reads go into memory instead, and are limited to this many bytes per partition.
+# that purpose, further reads go into memory instead. Such reads are limited to this many bytes per
+# partition.
 _BYTES_WITHOUT_FILE = 16 << 10
-# Up to this size, records are read into memory at once, even if the caller would accept them as a
-# slice of the file.
+# Records up to this size are read into memory at once, even if the caller would accept a slice of
+# the file instead.
 _AT_ONCE_BYTES = 64 << 10
 
 
 class PartitionLog:
-    """Combines the parts of a log, and appends to it. Used only on the event loop.
+    """One partition's log, which combines the other parts. Use it only on the event loop.
 
     Invariants: ``log_start_offset`` <= ``high_watermark`` <= ``log_end_offset`` (the offset of the
     next record), and ``stable_offset`` <= ``log_end_offset``. Everything below ``stable_offset`` is
@@ -122,8 +123,8 @@ class PartitionLog:
         self.on_deleted: Callable[[PartitionLog, asyncio.Future[None]], None] | None = None
         self.state = state = LogState(topic, partition, folder, config, loaded, ready=ready)
         if state.cleaned_offset > state.log_end_offset:
-            # The cleaner checkpoint is beyond the log end, so it is unknown which part of this log
-            # is compacted.
+            # The cleaner checkpoint is beyond the log end, so it does not show which part of this
+            # log is compacted. Treat the whole log as dirty.
             self.cleaned_offset = 0
         self._directory = checkpoints.directory
         self._segments = state.segments
@@ -231,7 +232,7 @@ class PartitionLog:
 
     @property
     def latest_epoch(self) -> int:
-        """The leader epoch of the last batch, or the one assigned last; -1 if there is none."""
+        """The leader epoch of the last batch, or the last epoch assigned; -1 if there is none."""
         return self.state.epochs.latest
 
     @property
@@ -269,7 +270,7 @@ class PartitionLog:
         now_ms: int,
         check: AppendCheck[Any] | None = None,
     ) -> AppendResult:
-        """Append a client's batch, writing the offsets and the epoch into it in place.
+        """Append a client's batch. The offsets and the leader epoch are written into its buffer.
 
         Args:
             records: the batch, or the result of ``check_client_batch`` if that was done elsewhere.
@@ -448,7 +449,7 @@ class PartitionLog:
             begin_at(state, self._writer, self.checkpoints, first_offset)
         first = state.log_end_offset
         # If only a small part of ``records`` is appended, ``_own`` copies that part, so that the
-        # whole buffer does not stay in memory.
+        # rest of the buffer can be freed.
         view = _own(memoryview(records)[:size])
         now_ms = self._directory.clock.wall_ms()
         count = 0
@@ -548,7 +549,7 @@ class PartitionLog:
     def roll(self, now_ms: int) -> None:
         """Close the active segment, unless it is empty, and start a new one at the log end.
 
-        Does nothing during a truncation, which owns the files.
+        This does nothing during a truncation, because the truncation is changing the files.
         """
         if self.state.truncation is None:
             self._writer.roll(now_ms)
@@ -571,7 +572,7 @@ class PartitionLog:
         min_one: bool = True,
         memory_bytes: int | None = None,
     ) -> ReadResult | asyncio.Future[ReadResult]:
-        """Read whole batches, from the first that ends after ``offset`` up to ``limit_offset``.
+        """Read whole batches, from the one that contains or follows ``offset`` to ``limit_offset``.
 
         They total at most ``max_bytes``, but with ``min_one`` there is at least one batch of any
         size. The result is returned directly if the data is in memory or in the page cache. If it
@@ -601,8 +602,8 @@ class PartitionLog:
         if offset >= limit:
             return ReadResult([], 0, offset, offset)
         first = self._tail.first_offset
-        # Read from the cache if it has the offset, or if the offset lies in a gap just before the
-        # unwritten batches.
+        # Read from the cache if it has the offset. Do the same if the offset lies in a gap between
+        # the written and the unwritten batches.
         if 0 <= first <= offset or offset >= state.written_offset:
             found = self._tail.read(offset, max_bytes, limit, end, min_one)
             if memory_bytes is None or found.size <= memory_bytes or offset >= state.written_offset:
@@ -626,7 +627,7 @@ class PartitionLog:
         )
 
     def aborted_from(self, start: int) -> FindAborted:
-        """Return a function that finds the aborted transactions of a read that begins now.
+        """Return a function that finds the aborted transactions for a read that begins now.
 
         The function takes the offset at which the read ends. It returns the producer id and first
         offset of each aborted transaction between ``start`` and that offset, even if retention or
@@ -645,7 +646,7 @@ class PartitionLog:
     # --- leader epochs ---
 
     def assign_epoch(self, leader_epoch: int) -> None:
-        """Record that ``leader_epoch`` starts at the log end, when this replica becomes the leader.
+        """Record that ``leader_epoch`` starts at the log end, because this replica now leads.
 
         An offline log is left unchanged: a new checkpoint would hide the damage.
         """
@@ -686,7 +687,7 @@ class PartitionLog:
     def truncate_fully_and_start_at(
         self, offset: int, *, keeps_copy: bool = False
     ) -> asyncio.Future[None]:
-        """Remove everything and continue, empty, at ``offset``; otherwise like ``truncate_to``."""
+        """Remove all records, and start an empty log at ``offset``. See ``truncate_to``."""
         return self._truncate(offset, fully=True, keeps_copy=keeps_copy)
 
     def _truncate(
@@ -736,7 +737,7 @@ class PartitionLog:
     def replace_segments(
         self, old: Sequence[Segment], compacted: SegmentWriter, aborted: bytes | None = None
     ) -> asyncio.Future[None]:
-        """Replace the neighbouring segments ``old`` with a compacted one.
+        """Replace the neighbouring segments ``old`` with one compacted segment.
 
         The log uses the new segment at once; the future completes when the files are replaced.
         """
@@ -774,7 +775,7 @@ class PartitionLog:
 
 
 def _own(records: Buffer, *, writable: bool = False) -> memoryview:
-    """Return a view of ``records`` that is suitable for keeping in memory.
+    """Return a view of ``records`` that can be kept in memory without wasting space.
 
     The bytes are copied if they are a small part of a large buffer, or if they are read-only and
     ``writable`` is true.

@@ -30,13 +30,13 @@ class AppendResult:
     count: int
 
 
-# Takes the end offset of a read and returns its aborted transactions; see
-# ``PartitionLog.aborted_from``.
+# This function takes the end offset of a read, and returns the aborted transactions in that read;
+# see ``PartitionLog.aborted_from``.
 FindAborted = Callable[[int], list[tuple[int, int]]]
 
 
 class ReadResult(NamedTuple):
-    """Whole batches from a log; ``records`` are the pieces in order, not joined.
+    """Whole batches that were read from a log. ``records`` is a list of buffers, in log order.
 
     Callers that only pass the batches on may get them as ``stored`` instead; ``records`` is empty
     then.

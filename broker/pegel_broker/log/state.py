@@ -32,7 +32,7 @@ class Truncation:
 
 
 class LogState:
-    """Plain data, owned by the event loop.
+    """The state of one log, as plain data that belongs to the event loop.
 
     The disk queues also read ``folder``, ``deleted`` and the base offset of the first segment.
 
@@ -133,7 +133,7 @@ class LogState:
         self.adopt(loaded.contents)
 
     def adopt(self, contents: Contents) -> None:
-        """Continue with what was just read from the files. No write may be in flight."""
+        """Adopt the state that was just read from the files. No write may be in flight."""
         self.segments.adopt(contents.segments, contents.snapshots)
         self.producers = contents.producers
         self.producers.unstable.on_committed(self.high_watermark)
@@ -147,7 +147,7 @@ class LogState:
         return LogError(ErrorCode.KAFKA_STORAGE_ERROR, self.offline or why)
 
     def is_cut_since(self, cuts: int) -> bool:
-        """Whether files may have been truncated since ``cuts`` had this value.
+        """Whether files may have been truncated since the counter ``cuts`` had this value.
 
         If so, what was read from them in the meantime is invalid.
         """

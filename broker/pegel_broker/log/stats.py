@@ -18,7 +18,7 @@ from pegel_controller.metadata import PartitionState
 
 @dataclass(slots=True)
 class ApiStats:
-    """Requests of one API. Durations are in seconds.
+    """The statistics of the requests for one API. Durations are in seconds.
 
     ``allowed_wait`` is how long a request may take without counting as slow.
     """

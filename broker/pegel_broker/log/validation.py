@@ -36,19 +36,19 @@ from pegel_broker.log.errors import LogError, MissingKeyError, RejectedRecordsEr
 from pegel_broker.log.results import Buffer
 
 NO_TIMESTAMP = -1
-# A batch that is smaller than this and not compressed is always checked on the event loop.
+# An uncompressed batch below this size is always checked on the event loop.
 SMALL_BYTES = 16 << 10
-# The event loop can check a batch within these limits in about a millisecond. They limit the size
-# of an uncompressed batch, the size of a compressed batch before and after decompression, and the
-# number of records.
+# The event loop can check a batch in about a millisecond if the batch is within the following
+# limits. The limits apply to the size of an uncompressed batch, to the size of a compressed batch
+# before and after decompression, and to the number of records.
 _QUICK_PLAIN_BYTES = 2 << 20 if IS_COMPILED else 256 << 10
 _QUICK_COMPRESSED_BYTES, _QUICK_DECOMPRESSED_BYTES = 32 << 10, 256 << 10
 _QUICK_RECORDS = 32_768 if IS_COMPILED else 2_048
 # A response names at most this many invalid records of a batch, because a compressed batch can have
 # millions.
 REJECTED_RECORDS_MAX = 10_000
-# Attributes that a producer sets: the codec, and whether the batch is transactional. The broker
-# sets the others.
+# A producer sets two attributes: the codec, and whether the batch is transactional. The broker sets
+# all other attributes.
 CODEC_MASK, _CLIENT_ATTRIBUTES, _LOG_APPEND_TIME = 0x07, 0x17, 0x08
 ATTRIBUTES_AT = 22  # The position of the lower byte of a batch's attributes.
 # With this value of compression.type, the producer's codec is kept. Every other value names a
@@ -61,13 +61,13 @@ _CODECS = {
     "lz4": Codec.LZ4,
     "zstd": Codec.ZSTD,
 }
-# Kafka's default lz4 level, 9, selects the fast compressor. Any other level is clamped to the range
-# of the slow, high-compression levels, 3 to 12.
+# Kafka's default lz4 level, 9, selects the fast compressor. Any other level selects the slow,
+# high-compression mode, and is clamped to that mode's range of 3 to 12.
 _LZ4_FAST, _LZ4_SLOW_MIN, _LZ4_SLOW_MAX = 9, 3, 12
 
 
 class CheckedBatch(NamedTuple):
-    """A valid batch and its header, unchanged or corrected.
+    """A valid batch and its header. The batch may have been corrected by the check.
 
     ``found`` is what an ``AppendCheck`` has read from the batch, or None if no check has read it.
     """
@@ -78,7 +78,7 @@ class CheckedBatch(NamedTuple):
 
 
 class _TooLongError(Exception):
-    """Decompressing the batch would take longer than the caller has time."""
+    """Decompressing the batch would take more time than the caller allows."""
 
 
 def check_if_quick(
@@ -292,7 +292,7 @@ def _written(
     *,
     same: bool,
 ) -> CheckedBatch:
-    """Return the batch with this header and codec.
+    """Encode a batch with this header and codec, and return it.
 
     ``same`` is true if ``section`` has the same records as the original batch, ``records``.
     """
@@ -326,7 +326,7 @@ def _numbered(section: bytes, header: BatchHeader) -> Iterator[tuple[int, Walked
 
 
 def _refuse_without_key(section: bytes, header: BatchHeader) -> None:
-    """Reject records without a key, which compaction could not keep."""
+    """Reject records without a key, because compaction could not keep them."""
     rejected = (
         (number, "Compacted topic cannot accept message without key.")
         for number, (_, _, key, _, _, _) in _numbered(section, header)

@@ -208,7 +208,7 @@ class ReplicaManager:
         return self._metadata.are_all_in_sync(topic, partition)
 
     def log_ends(self, wanted: Iterable[Wanted]) -> tuple[LogEnd, ...]:
-        """Log ends of leaderless partitions, for the controller's elections (KIP-966)."""
+        """Return the log ends of leaderless partitions, for controller elections (KIP-966)."""
         return log_ends(self._partitions, wanted)
 
     # -- the lease
@@ -249,7 +249,7 @@ class ReplicaManager:
         return self._lease.handed_over()
 
     async def acknowledge(self, given_up: Iterable[tuple[UUID, int, int]], timeout: float) -> None:
-        """Wait up to ``timeout`` seconds until the ISR has everything written to these partitions.
+        """Wait up to ``timeout`` seconds until the ISR has all records of these partitions.
 
         Without this wait, records that only this broker has would be lost when the leader changes.
         Also, a producer with acks=all could learn of the new leader before it gets its response.
@@ -291,10 +291,10 @@ class ReplicaManager:
         return has_lease or self._without_lease.may_go_on(replica)
 
     def may_act(self, replica: LocalReplica) -> bool:
-        """Whether this leader may act of its own accord, for example to expire a group's member.
+        """Whether this leader may act without a request, for example to expire a member.
 
-        That takes a valid lease or a recent confirmation by the in-sync replicas. Either shows that
-        the replica still leads and that this process has not been paused for long.
+        Acting takes a valid lease or a recent confirmation by the in-sync replicas. Either one
+        shows that the replica still leads, and that this process has not been paused for long.
         """
         now = self.clock.monotonic()
         has_lease = self._lease.may_write(replica.core.state, now)
@@ -382,7 +382,7 @@ class ReplicaManager:
         timeout_ms: int,
         peer: str = "",
     ) -> PartitionProduceResult | DelayedProduce:
-        """Append one batch. Returns a delayed operation if the acknowledgement has to wait."""
+        """Append one batch. Return a delayed operation if the acknowledgement has to wait."""
         self.clients.on_records()
         return self._producing.produce(topic, partition, records, acks, timeout_ms, peer)
 

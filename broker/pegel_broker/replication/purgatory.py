@@ -21,7 +21,7 @@ T = TypeVar("T")
 
 @dataclass(slots=True, eq=False)
 class DelayedOperation:
-    """A delayed operation. ``on_timeout`` runs once, unless ``done`` was set before."""
+    """An operation that waits. ``on_timeout`` runs once, unless ``done`` was set before."""
 
     deadline: float
     done: bool = field(default=False, init=False)
@@ -76,7 +76,7 @@ class PromptFuture(asyncio.Future[Any]):
 
 
 class Purgatory:
-    """Calls ``on_timeout`` of each operation that is not done by its deadline (loop time).
+    """Calls an operation's ``on_timeout`` if it is not done by its deadline (in loop time).
 
     ``on_timeout`` may be called slightly before the deadline, because event loop timers may fire
     early. Waiting for the exact deadline would cost a second wake-up each time.
@@ -110,7 +110,7 @@ class Purgatory:
             self._arm(operation.deadline)
 
     def finished(self) -> None:
-        """Note that an operation is done. Call this whenever one completes before its deadline.
+        """Note that an operation is done. Call this for each one that ends before its deadline.
 
         The operation stays in the heap until its deadline, or until enough finished operations have
         piled up to remove them together.

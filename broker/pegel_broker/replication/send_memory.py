@@ -15,9 +15,9 @@ from __future__ import annotations
 # ``MAX_NODE_MEMORY_BYTES`` is in use, responses take nothing from the cache.
 MAX_ANSWER_MEMORY_BYTES = 4 << 20
 # Each connection reads this many bytes from a file at a time. With this size, a fetch costs no more
-# CPU than reading and writing everything at once; half the size would cost an eighth more. sendfile
-# would halve the cost, but it blocks the event loop, and with it all other clients, whenever the
-# data is not in the page cache.
+# CPU than reading and writing everything at once. Half the size would cost an eighth more. sendfile
+# would halve the cost, but it blocks the event loop, and so all other clients, whenever the data is
+# not in the page cache.
 PIECE_BYTES = 512 << 10
 # The bytes that a connection reads at a time once ``MAX_NODE_MEMORY_BYTES`` is reached.
 LEAST_PIECE_BYTES = 16 << 10
@@ -36,7 +36,7 @@ class SendMemory:
         self._spare: memoryview | None = None
 
     def take_piece(self, size: int) -> memoryview:
-        """Return a buffer of ``size`` bytes, reused if possible.
+        """Return a buffer of ``size`` bytes, reusing an earlier buffer if possible.
 
         The kernel usually accepts a whole piece at once, so the next piece can use the same buffer.
         Allocating fresh memory would take as long as copying the data.
@@ -60,5 +60,5 @@ class SendMemory:
         return MAX_ANSWER_MEMORY_BYTES if self.bytes < MAX_NODE_MEMORY_BYTES // 2 else 0
 
     def piece_bytes(self) -> int:
-        """How much to read from a file next."""
+        """Return how many bytes to read from a file next."""
         return LEAST_PIECE_BYTES if self.is_full else PIECE_BYTES

@@ -33,7 +33,7 @@ LONG_AGO = 0.0  # This time on the monotonic clock lies before all events.
 
 @dataclass(slots=True)
 class Session:
-    """In-memory state of one broker. A new active controller starts with fresh sessions.
+    """The controller's in-memory state of one broker. A new active controller starts afresh.
 
     ``serve_from_index``, ``shutdown_index`` and ``unfenced_index`` are Raft indexes. Each is
     ``NEVER`` until its entry is committed.
@@ -79,8 +79,8 @@ class BrokerControl:
         # The brokers whose last heartbeat named a slow broker. The set is usually empty, and then a
         # heartbeat can skip the search for slow brokers.
         self._reporting_slow: set[int] = set()
-        # The other controllers, with the feature levels that they support, or None if they have not
-        # been heard from.
+        # This maps each other controller to the feature levels that it supports, or to None if it
+        # has not been heard from.
         self.controllers: dict[int, levels.Abilities | None] = {}
 
     def take_over(self, now: float, proposed: ProposedState, lull: float) -> None:
@@ -104,7 +104,7 @@ class BrokerControl:
         }
 
     def on_failure(self, image: MetadataImage) -> None:
-        """Restore the sessions to match ``image`` after a handler has failed.
+        """Make the sessions match ``image`` again after a handler has failed.
 
         Every unfenced broker must have a session; without one, the controller would never notice
         that the broker is gone. A broker that the handler was fencing gets an expired session, so
@@ -186,8 +186,7 @@ class BrokerControl:
             return [], HeartbeatResponse(error)
         session = self.sessions.get(broker_id)
         if session is None:
-            # A broker without a session is fenced, but the entry that fences it may not be
-            # committed yet.
+            # A broker without a session is fenced, but its fence record may not be committed yet.
             known = committed.brokers.get(broker_id)
             fence_committed = known is not None and known.fenced
             session = Session(now, committed.index if fence_committed else NEVER)
@@ -268,7 +267,7 @@ class BrokerControl:
     def fence(
         self, now: float, proposed: ProposedState, broker_id: int, reason: str
     ) -> list[Record]:
-        """Fence a broker, and return the fence record and the first batch of partition changes.
+        """Fence a broker. Return the fence record and the first batch of partition changes.
 
         The records are already applied to ``proposed``.
         """
@@ -301,7 +300,7 @@ class BrokerControl:
         self._gaps.pop(broker_id, None)
 
     def abilities(self) -> dict[int, levels.Abilities]:
-        """The feature levels that each broker supports, for those that have reported them."""
+        """Return the feature levels that each broker supports, if the broker has reported them."""
         return {i: s.features for i, s in self.sessions.items() if s.features is not None}
 
     def full(self) -> frozenset[int]:
@@ -309,7 +308,7 @@ class BrokerControl:
         return frozenset(broker for broker, s in self.sessions.items() if s.disk_full)
 
     def slow(self, image: MetadataImage) -> dict[int, str]:
-        """Return the live brokers that a live leader finds slow, each with a description.
+        """Return the live brokers that some live leader finds slow, each with a description.
 
         A leader may report itself as slow, but its report counts only if most other brokers have
         been running without stalls. If half of the brokers or more are found slow, the cause must
@@ -336,7 +335,7 @@ class BrokerControl:
         return frozenset((key, broker) for broker, s in self.sessions.items() for key in s.loading)
 
     def replayed(self, record: Record, index: int) -> None:
-        """Note at which index registrations, fences, unfencings and shutdowns were committed."""
+        """Note the index at which a registration, fence, unfencing or shutdown was committed."""
         if (
             isinstance(record, BrokerRegisteredRecord | BrokerFencedRecord)
             and record.node_id in self.sessions
@@ -364,12 +363,12 @@ def check_epoch(proposed: ProposedState, broker_id: int, broker_epoch: int) -> i
 
 
 def _lost_data(old: BrokerState, request: RegisterBrokerRequest) -> bool:
-    """Whether acknowledged data may be gone: the host has rebooted without a clean shutdown."""
+    """Whether the host has rebooted without a clean shutdown, and so may have lost records."""
     return not request.clean_shutdown and (not request.boot_id or request.boot_id != old.boot_id)
 
 
 def _is_old_copy(old: BrokerState, request: RegisterBrokerRequest) -> bool:
-    """Whether the log directory was restored from a copy that is older than the last registration.
+    """Whether the log directory was restored from a copy made before the last registration.
 
     Such a directory lacks acknowledged records, however cleanly the broker had been shut down
     before the copy was made.

@@ -35,7 +35,7 @@ from pegel_controller.rpc.messages import ConfigOperation, ConfigResource
 UNCLEAN = "unclean.leader.election.enable"
 SET, DELETE, APPEND, SUBTRACT = range(4)
 RESOURCE_CLIENT_METRICS = 16
-# The error message for each resource type that has settings in Kafka but none in Pegel.
+# This has the error message for each type of resource that has settings in Kafka but none in Pegel.
 _NOTHING_TO_SET = {
     RESOURCE_CLIENT_METRICS: "Clients are not asked for their metrics, so there is nothing to "
     "subscribe to.",
@@ -57,7 +57,7 @@ def plan_configs(
     full: bool,
     twice: frozenset[tuple[int, str]] = frozenset(),
 ) -> list[Record]:
-    """Records for one resource. Raises `TopicError` with its code and message."""
+    """Return the records that change one resource's configs. Raises ``TopicError``."""
     kind, name = resource.resource_type, resource.resource_name
     if (kind, name) in twice:
         raise _refused("Each resource must appear at most once.")
@@ -193,7 +193,7 @@ def _check_dead_letters(proposed: ProposedState, topic: str) -> None:
 def _operate(
     key: ConfigKey | None, values: dict[str, str], operation: ConfigOperation, mode: int
 ) -> None:
-    """Apply one operation to `values`. Unknown keys can only be deleted."""
+    """Apply one operation to ``values``. The only operation allowed on an unknown key is delete."""
     if mode == DELETE:
         values.pop(operation.key, None)
         return

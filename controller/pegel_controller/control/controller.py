@@ -108,7 +108,8 @@ class Controller:
         self.extension = None if extension is None else extension(random, self.brokers)
         self._random = random
         self._proposed: ProposedState | None = None
-        self._slow: frozenset[int] = frozenset()  # the slow brokers at the last heartbeat
+        # The brokers that counted as slow at the last heartbeat.
+        self._slow: frozenset[int] = frozenset()
         self._next_balance = 0.0
         self._next_advance = 0.0
 
@@ -188,7 +189,7 @@ class Controller:
 
     @_atomic
     def note(self, record: r.Record) -> ControllerResult:
-        """Commit a record that comes from this node itself rather than from a request."""
+        """Commit a record that this node has created itself, rather than for a request."""
         return self._done([record], None)
 
     # -- brokers
@@ -260,7 +261,7 @@ class Controller:
         return ControllerResult(tuple(self.brokers.fence(now, self.proposed, broker_id, "killed")))
 
     def brokers_behind(self, index: int) -> list[int]:
-        """Live brokers that have not applied `index`; CreateTopics responds when there are none."""
+        """Return the live brokers that have not applied ``index``. CreateTopics waits for them."""
         return self.brokers.behind(self.proposed, index)
 
     def on_metadata_applied(self, broker_id: int, index: int) -> None:
@@ -315,7 +316,7 @@ class Controller:
 
     @_atomic
     def report_log_ends(self, now: float, request: ReportLogEndsRequest) -> ControllerResult:
-        """Record a broker's log ends of leaderless partitions, and elect leaders if possible."""
+        """Record a broker's log ends for leaderless partitions, and elect leaders if possible."""
         error = check_epoch(self.proposed, request.broker_id, request.broker_epoch)
         if error:
             return ControllerResult((), ReportLogEndsResponse(error))
@@ -492,12 +493,12 @@ class Controller:
 
     @property
     def is_awaited(self) -> bool:
-        """Whether clients or brokers are waiting for the `unfinished` changes."""
+        """Whether clients or brokers are waiting for the deferred partition changes."""
         return self.brokers.deferred_changes.is_awaited(self.proposed)
 
     @_atomic
     def next_deferred_batch(self) -> ControllerResult:
-        """The next batch of `unfinished` changes."""
+        """Return the next batch of deferred partition changes."""
         return ControllerResult(
             tuple(self.brokers.deferred_changes.next_deferred_batch(self.proposed))
         )
@@ -531,7 +532,7 @@ class Controller:
         return ControllerResult(tuple(records))
 
     def _relieve(self) -> None:
-        """Ask leaders that are full or slow to hand over."""
+        """Ask leaders that are slow or have a full disk to hand over their partitions."""
         most = self.options.balance_batch_max
         elections.relieve(self.proposed, most, self.handovers, self._impaired())
 

@@ -8,13 +8,13 @@ costly, because each new coordinator waits a whole session timeout for members t
 # If a broker stops after running for this many seconds, the stop does not count towards a crash
 # loop.
 STABLE_AFTER = 60.0
-# The minimum number of seconds that a broker in a crash loop has to stay up. ``pegel up``, systemd
-# and Kubernetes restart a process within seconds.
+# A broker in a crash loop has to stay up for at least this many seconds before it leads again. For
+# comparison, ``pegel up``, systemd and Kubernetes restart a process within seconds.
 WAIT_MIN = 10.0
 
 
 class CrashLoops:
-    """Tracks how long brokers stay up. This is not in the log, so a new controller starts afresh.
+    """Tracks how long brokers stay up. A new active controller starts without this history.
 
     The first crash after a short uptime counts as an accident. After each further one, the broker
     has to stay up for at least twice its last uptime before it is given leadership.

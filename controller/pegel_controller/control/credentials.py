@@ -34,7 +34,7 @@ TOO_MANY_CHANGES = f"More than {MAX_CHANGES} changes in a request: send several 
 def plan_credentials(
     proposed: ProposedState, request: AlterCredentialsRequest
 ) -> tuple[list[Record], list[CredentialResult]]:
-    """Return the records and a result per user. All of a user's changes are made, or none.
+    """Return the records and one result per user. A user's changes are all made, or none is.
 
     A cluster's initial users (``first_users``) are loaded from a file, and only while the cluster
     has no users. So either all of them are created or none, which lets an operator correct the file
@@ -105,8 +105,8 @@ def _unacceptable(change: CredentialChange) -> str:
         return f"Too many iterations, at most {MAX_ITERATIONS}"
     if len(change.salt) > MAX_SALT_BYTES:
         return f"Salt is too long, at most {MAX_SALT_BYTES} bytes"
-    # Brokers normally compute the keys themselves. Keys that are restored from a backup come from a
-    # client, so their size has to be checked.
+    # Brokers normally compute the keys themselves. But keys that are restored from a backup come
+    # from a client, so their size has to be checked.
     size = hashlib.new(Mechanism(change.mechanism).hash_name).digest_size
     if {len(change.stored_key), len(change.server_key)} != {size}:
         return f"The keys must have {size} bytes each"

@@ -19,7 +19,7 @@ from itertools import islice
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState, Replica
 from pegel_controller.metadata.records import Record
 
-# Partitions examined for one Raft entry.
+# The most partitions that are examined for one Raft entry.
 PIECE = 1_000
 
 
@@ -36,7 +36,7 @@ class DeferredChanges:
         return bool(self._gone or self._leaderless)
 
     def is_awaited(self, proposed: ProposedState) -> bool:
-        """Whether a leaderless partition or a controlled shutdown waits for these changes."""
+        """Whether a leaderless partition or a controlled shutdown is waiting for these changes."""
         return bool(self._leaderless) or any(
             proposed.brokers[broker].shutting_down
             for broker in self._gone

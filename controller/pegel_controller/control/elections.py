@@ -39,7 +39,7 @@ FAILURE_LENGTH_MAX = 500
 def alter_partitions(
     proposed: ProposedState, request: m.AlterPartitionRequest, handovers: Handovers
 ) -> tuple[list[Record], list[m.AlterPartitionResult]]:
-    """Return one result per item, in order, and apply accepted changes to the proposed state."""
+    """Apply the accepted ISR changes to the proposed state, and return one result per item."""
     records: list[Record] = []
     results = []
     topics, brokers = proposed.image.topics_by_id, proposed.image.brokers
@@ -256,7 +256,7 @@ def adopt_minimum(
 def elect_where_allowed(
     proposed: ProposedState, configs: Sequence[Record], recoveries: Recoveries
 ) -> list[Record]:
-    """Elect leaders for leaderless partitions where these configs now allow an unclean election.
+    """Elect leaders for the leaderless partitions that may now have an unclean election.
 
     The best live replica is chosen at once, and the changes are applied to ``proposed``. Kafka
     waits for its next periodic check (unclean.leader.election.interval.ms, five minutes), but an
@@ -287,7 +287,7 @@ def elect_where_allowed(
 
 
 def _topics_with(key: str, proposed: ProposedState, configs: Sequence[Record]) -> list[str]:
-    """Return the topics whose ``key`` has changed, or all topics if the default has changed."""
+    """Return the topics whose config ``key`` has changed; all topics if its default has."""
     names = {c.resource_name for c in configs if isinstance(c, ConfigRecord) and c.key == key}
     topics = proposed.image.topics_by_name
     return sorted(topics if "" in names else names & topics.keys())
@@ -299,7 +299,7 @@ def balances(proposed: ProposedState) -> bool:
 
 
 def relieve(proposed: ProposedState, limit: int, handovers: Handovers, impaired: Impaired) -> None:
-    """Ask leaders that are full or slow to hand over, if a healthier replica is in sync."""
+    """Ask leaders that are slow or have a full disk to hand over to a healthier replica."""
     brokers = impaired.brokers
     if not brokers:
         return
@@ -347,7 +347,7 @@ def balance(
 def offline_replicas(
     proposed: ProposedState, request: m.UpdateOfflineReplicasRequest
 ) -> list[Record]:
-    """Process a broker's list of failed replicas; newly failed ones leave ISR and ELR.
+    """Process a broker's list of failed replicas. Newly failed ones leave the ISR and ELR.
 
     The list is valid until the broker registers again. A listed replica can neither lead nor join
     an ISR, even if it was the last one in sync. The changes are applied to ``proposed``.

@@ -14,7 +14,7 @@ from pegel_controller.metadata.wire import Wire
 
 
 class ControlExtension(Protocol):
-    """Decides about an add-on's requests and deadlines. It is pure, like ``Controller``.
+    """Handles an add-on's requests and deadlines. Like ``Controller``, this does no I/O.
 
     ``now`` is in monotonic seconds, ``now_ms`` is the wall clock, and ``index`` is that of the
     newest committed entry. Records that a method returns are already applied to ``proposed``.
@@ -27,19 +27,19 @@ class ControlExtension(Protocol):
     def decide(
         self, now: float, now_ms: int, proposed: ProposedState, index: int, request: Wire
     ) -> tuple[list[Record], Wire]:
-        """The records that the request leads to, and its response."""
+        """Decide on the request, and return the resulting records and the response."""
         ...
 
     def next_deadline(self) -> float | None:
-        """When ``expire`` has something to do."""
+        """Return the next time at which ``expire`` has something to do."""
         ...
 
     def expire(self, now: float, proposed: ProposedState, index: int) -> list[Record]:
-        """The records for deadlines that have passed."""
+        """Return the records for the deadlines that have passed."""
         ...
 
     def on_failure(self, image: MetadataImage) -> None:
-        """Go back to ``image``, because a decision has raised an exception."""
+        """Reset the state to ``image``, because a decision has raised an exception."""
         ...
 
 

@@ -34,12 +34,13 @@ from pegel_controller.rpc.feature_messages import (
     UpdateFeaturesResponse,
 )
 
-# The highest level of each feature that a broker supports. Features that the broker does not know
-# are absent.
+# This maps each feature to the highest level that a broker supports. Features that the broker does
+# not know are left out.
 Abilities = Mapping[str, int]
-# The feature levels that each controller supports, or None if it has not reported them.
+# This maps each controller to the feature levels that it supports, or to None if it has not
+# reported them.
 Controllers = Mapping[int, Abilities | None]
-# Upgrade types, as in Kafka: 2 is a safe downgrade, 3 an unsafe one.
+# These are Kafka's upgrade types. Type 2 is a safe downgrade, and type 3 an unsafe downgrade.
 UPGRADE, UNSAFE_DOWNGRADE = 1, 3
 DOWNGRADES = {2, UNSAFE_DOWNGRADE}
 
@@ -58,7 +59,7 @@ def why_not(proposed: ProposedState, abilities: Abilities) -> str:
 
 
 def _level_in_use(proposed: ProposedState, name: str) -> int:
-    """Return the feature level that the cluster really needs.
+    """Return the lowest feature level that covers what the cluster actually uses.
 
     The level that adds dead letters is needed only if some group has a dead-letter topic.
     """

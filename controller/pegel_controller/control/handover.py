@@ -15,13 +15,13 @@ from pegel_controller.metadata.image import NO_LEADER, PartitionState
 from pegel_controller.metadata.records import Record
 from pegel_controller.rpc import messages as m
 
-# The most handovers that one heartbeat response asks for. Later responses ask for the rest.
+# One heartbeat response asks for at most this many handovers. Later responses ask for the rest.
 HAND_OVERS_PER_HEARTBEAT_MAX = 1_000
 
 
 @dataclass(frozen=True, slots=True)
 class Impaired:
-    """The live brokers that are full or slow. They lead only if no healthier replica can."""
+    """The live brokers that are slow or have a full disk. They lead only as a last resort."""
 
     full: frozenset[int] = frozenset()
     slow: frozenset[int] = frozenset()
@@ -62,7 +62,7 @@ class Handovers:
         self._asked[key] = leader_epoch
 
     def of(self, proposed: ProposedState, broker: int) -> tuple[tuple[PartitionKey, int], ...]:
-        """Return the partitions that ``broker`` should hand over, and forget finished handovers."""
+        """Return the partitions that ``broker`` should hand over. Forget the finished handovers."""
         found: list[tuple[PartitionKey, int]] = []
         for key, epoch in list(self._asked.items()):
             state = proposed.find(key)
@@ -79,7 +79,7 @@ class Handovers:
         partitions: Iterable[tuple[PartitionKey, int]],
         impaired: Impaired = _NONE_IMPAIRED,
     ) -> list[Record]:
-        """Elect successors of a leader that has resigned, and apply the changes to ``proposed``.
+        """Elect successors for a leader that has resigned, and apply the changes to ``proposed``.
 
         If the old leader is elected again, it gets a new epoch, because it must not accept writes
         in the epoch from which it resigned.

@@ -14,12 +14,16 @@ from pegel_controller.metadata.image import MetadataImage
 from pegel_controller.metadata.quotas import CONTROLLER_MUTATION_RATE, kept, limit_of
 from pegel_controller.rpc.quota_messages import QuotaClient
 
-# Buckets kept at a time. Beyond that, the least recently used are dropped.
+# At most this many token buckets are kept. Beyond that, the least recently used buckets are
+# dropped.
 MAX_BUCKETS = 10_000
 
 
 class TokenBucket:
-    """Refills at `rate` tokens per second up to `most`. Times are monotonic seconds."""
+    """A token bucket that refills at ``rate`` tokens per second, up to ``most`` tokens.
+
+    Times are monotonic seconds.
+    """
 
     __slots__ = ("_at", "_tokens", "most", "rate")
 
@@ -42,14 +46,14 @@ class TokenBucket:
 
 
 class Allowance:
-    """The quota of one request. Without a bucket, the request is unlimited."""
+    """The quota that applies to one request. If there is no bucket, the request is unlimited."""
 
     def __init__(self, now: float = 0.0, bucket: TokenBucket | None = None, strict: bool = False):
         self._now, self._bucket, self._strict = now, bucket, strict
         self.wait_ms = 0
 
     def take(self, partitions: int) -> None:
-        """Use up tokens for this many partitions.
+        """Take the tokens for changing this many partitions.
 
         Raises:
             TopicError: the bucket is overdrawn. This is raised only for clients that understand the
@@ -68,7 +72,7 @@ class Allowance:
 
 
 class Mutations:
-    """The token buckets of all clients. Tokens can be saved up for `span` seconds."""
+    """The token buckets of all clients. A client can save up tokens for ``span`` seconds."""
 
     def __init__(self, span: float) -> None:
         self._span = span
@@ -101,7 +105,7 @@ class Mutations:
             bucket = self._buckets[key] = TokenBucket(now, limit.rate, most)
         else:
             self._buckets.move_to_end(key)
-            # Add the tokens earned so far at the old rate, before the rate changes.
+            # Before the rate changes, add the tokens that have accrued at the old rate.
             bucket.tokens(now)
             bucket.rate, bucket.most = limit.rate, most
         return Allowance(now, bucket, quota_client.strict)

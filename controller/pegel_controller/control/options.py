@@ -44,7 +44,7 @@ class ControllerOptions:
 
 @immutable
 class ControllerResult:
-    """A decision of the controller: the records to propose, and the response.
+    """A decision of the controller, which consists of records to propose and a response.
 
     The records must be proposed as ONE entry, and the response sent only once that is committed.
     They are already applied to the controller's proposed state. `response` is None for events that

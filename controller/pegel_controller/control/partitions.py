@@ -29,8 +29,8 @@ def change_to(
     Every change bumps the partition epoch; for the leader epoch see `next_epoch`.
 
     Raises:
-        AssertionError: `new` violates an invariant, or loses track of which replicas have all
-            acknowledged records.
+        AssertionError: `new` violates an invariant, or loses track of which replicas hold every
+            acknowledged record.
     """
     assert new.leader == NO_LEADER or new.leader in new.isr
     assert not set(new.isr) & set(new.elr)
@@ -68,15 +68,14 @@ def change_to(
 def next_epoch(old: PartitionState, leader: int, *, resigned: bool = False) -> int:
     """Return the next leader epoch.
 
-    The epoch rises if the leader changes, or if it has ``resigned`` and is elected again.
-
-    `change_to` also bumps it when a replica is removed.
+    The epoch rises if the leader changes, or if the leader has ``resigned`` and is elected again.
+    ``change_to`` also raises the epoch when a replica is removed.
     """
     return old.leader_epoch + (leader != old.leader or resigned)
 
 
 def election_inputs(state: PartitionState) -> tuple[object, ...]:
-    """Return everything that ``next_partition`` depends on; equal inputs give equal changes."""
+    """Return all inputs of ``next_partition``. Equal inputs lead to equal changes."""
     return (
         state.replicas,
         state.isr,
@@ -114,7 +113,7 @@ def change_like(
 
 
 def last_holders(state: PartitionState) -> tuple[int, ...]:
-    """Replicas that have every acknowledged record, or the last ones known to have had them.
+    """Return the replicas that hold every acknowledged record, or were the last to do so.
 
     The result is empty only in metadata from releases that could lose track of these replicas. Such
     a partition stays offline until an unclean election is requested or allowed.
@@ -143,7 +142,7 @@ def next_partition(
     reason: str = "",
     recovery_state: int | None = None,
 ) -> PartitionChangeRecord | None:
-    """Return the change that follows from the ISR becoming ``isr``, or None if there is none.
+    """Return the partition change that results if the ISR becomes ``isr``, or None.
 
     Args:
         lost: a replica that has lost its page cache, and therefore leaves the ELR too.
@@ -230,7 +229,7 @@ def _elect(
     ranking: Sequence[int],
     prefer: int,
 ) -> tuple[int, bool]:
-    """Return the leader, and whether it may be missing acknowledged records."""
+    """Return the new leader, and whether that leader may lack acknowledged records."""
     if prefer in isr and eligible(prefer):
         return prefer, False
     if old.leader in isr and eligible(old.leader):
@@ -245,7 +244,7 @@ def _elect(
         # The partition has only this replica, so there is no other log to wait for.
         return known[0], True
     if unclean:
-        # Replicas that a reassignment is adding come last, because they may still be empty.
+        # Replicas that a reassignment is adding are ranked last, because they may still be empty.
         by_metadata = sorted(old.replicas, key=lambda r: (r not in known[:1], r in old.adding))
         for replica in ranking or by_metadata:
             if eligible(replica):

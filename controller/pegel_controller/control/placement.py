@@ -9,7 +9,7 @@ from pegel_controller.metadata.image import BrokerState
 def place(
     brokers: Sequence[BrokerState], partitions: int, replication_factor: int, random: Random
 ) -> list[tuple[int, ...]]:
-    """Replicas of each partition, preferred leader first. Only eligible brokers lead.
+    """Return each partition's replicas, preferred leader first. Only eligible brokers lead.
 
     Brokers that are fenced or shutting down are the last choice for the other replicas.
     """
@@ -19,7 +19,8 @@ def place(
     assert replication_factor <= len(live) + len(fenced)
     start = random.randrange(len(live))
     placed = []
-    # A replica list depends only on its leader and ``shift`` (below), so the lists are cached.
+    # A list of replicas depends only on its leader and on ``shift`` (below), so the lists are
+    # cached.
     chosen: dict[tuple[int, int], tuple[int, ...]] = {}
     for partition in range(partitions):
         turn, position = divmod(partition, len(live))

@@ -30,7 +30,7 @@ Replica = tuple[PartitionKey, int]
 
 
 class ProposedState:
-    """Applies records to the image as they are proposed.
+    """Applies records to the metadata image as soon as they are proposed.
 
     An image keeps all partitions of a topic in one tuple, which would have to be copied for each of
     the thousands of changes that a request may make. So changed partitions are collected
@@ -47,7 +47,8 @@ class ProposedState:
         # Partitions with a reassignment in progress, oldest first.
         self.moving: dict[PartitionKey, None] = {}
         self.leaderless: dict[PartitionKey, None] = {}
-        # Brokers that are fenced, or that still have replicas but are no longer registered.
+        # The brokers that are fenced, and those that are no longer registered but still have
+        # replicas.
         self.absent: dict[int, None] = {b: None for b, s in image.brokers.items() if s.fenced}
         for topic in image.topics_by_id.values():
             for number, partition in enumerate(topic.partitions):
@@ -104,7 +105,7 @@ class ProposedState:
         self._image = image
 
     def _change(self, records: Sequence[PartitionChangeRecord]) -> None:
-        """Like `apply`, when only partitions change."""
+        """Apply the records like ``apply``, for the case that they change only partitions."""
         changed: dict[PartitionKey, PartitionState] = {}
         for record in records:
             key = (record.topic_id, record.partition)
@@ -150,7 +151,7 @@ class ProposedState:
         return state is not None and state.eligible
 
     def eligible_for(self, key: PartitionKey) -> Callable[[int], bool]:
-        """Which brokers may join the ISR of this partition, or lead it."""
+        """Return which brokers may join this partition's ISR or lead the partition."""
 
         def eligible(broker: int) -> bool:
             state = self._image.brokers.get(broker)
@@ -170,7 +171,7 @@ class ProposedState:
         return self.partition(key) if known else None
 
     def value_now(self, name: str) -> Value:
-        """The value of a broker config that applies to the cluster."""
+        """Return the cluster-wide value of a broker config."""
         return value_now(self._image, self.static, name)
 
     def number_now(self, name: str) -> int:
@@ -209,8 +210,8 @@ class ProposedState:
         changes: list[Record] = []
         cause = _Cause(self, reason, lost=broker if lost else NO_LEADER, emptied=emptied)
         held = self._partitions_of.get(broker, {})
-        # Other ineligible brokers are removed from these ISRs too, even if ``DeferredChanges`` has
-        # not reached them yet.
+        # Other ineligible brokers are removed from these ISRs at the same time, even if
+        # ``DeferredChanges`` has not processed those brokers yet.
         stay = {b for b, state in self.brokers.items() if state.eligible and b != broker}
         for key in held if partitions is None else partitions:
             if key not in held:
@@ -233,7 +234,7 @@ class ProposedState:
         return changes
 
     def revive(self, partitions: Iterable[PartitionKey]) -> list[Record]:
-        """Elections that became possible because a broker was unfenced."""
+        """Return the elections that have become possible because a broker was unfenced."""
         changes: list[Record] = []
         cause = _Cause(self, "returned")
         for key in partitions:
@@ -302,7 +303,7 @@ class _Cause:
 
 
 def _with_who_is_needed(change: PartitionChangeRecord) -> PartitionChangeRecord:
-    """If the ISR and the ELR are both empty, say in ``detail`` which broker has to return first.
+    """If the ISR and the ELR are both empty, add to ``detail`` which broker has to return.
 
     Operators cannot tell that from the two empty lists.
     """

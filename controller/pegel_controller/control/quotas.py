@@ -31,14 +31,16 @@ from pegel_controller.metadata.quotas import (
 from pegel_controller.metadata.records import ConfigRecord, Record
 from pegel_controller.rpc.quota_messages import AlterQuotasRequest, QuotaAlteration, QuotaResult
 
-# The most limits in one request. They are planned and applied as one Raft entry.
+# One request may change at most this many limits. The changes are planned and applied as one Raft
+# entry.
 MAX_CHANGES = 1_000
 TOO_MANY_CHANGES = f"More than {MAX_CHANGES:,} limits in a request: send several requests"
-# Length of a user or client id in UTF-8. Certificate subjects can be long.
+# The maximum length of a user name or client id in UTF-8. The limit is high because certificate
+# subjects can be long.
 MAX_NAME_BYTES = 1_024
 
-# Each pair holds the largest value of a limit, and the words that name its type in Kafka's error
-# message.
+# Each pair holds the largest value that a limit may have, and the words with which Kafka's error
+# message names the limit's type.
 _LONG, _INT, _FRACTION = (LONG_MAX, " for a LONG"), (INT_MAX, " for an INT"), (inf, "")
 _OF_CLIENTS = {
     PRODUCER_BYTE_RATE: _LONG,
@@ -52,7 +54,7 @@ _OF_ADDRESSES = {CONNECTION_CREATION_RATE: _INT}
 def plan_quotas(
     proposed: ProposedState, request: AlterQuotasRequest
 ) -> tuple[list[Record], list[QuotaResult]]:
-    """Return the records and a result per entity. An entity's changes are all made, or none."""
+    """Return the records and one result per entity. An entity gets all its changes or none."""
     alterations = request.alterations
     if sum(len(a.limits) for a in alterations) > MAX_CHANGES:
         code = ErrorCode.INVALID_REQUEST

@@ -53,7 +53,7 @@ class RackReturn:
 def _slot(
     proposed: ProposedState, key: PartitionKey, state: PartitionState, unfit: Set[int]
 ) -> Slot | None:
-    """Return the partition's next stand-in to move, or None.
+    """Return the partition's next replica that shares a rack and should move, or None.
 
     Nothing is moved unless all replicas are in sync, because the move could not finish otherwise.
     """

@@ -42,7 +42,7 @@ def alter(
     reason: str = STARTED,
     stand_ins: tuple[int, ...] = (),
 ) -> list[Record]:
-    """Start or change one partition's reassignment, or cancel it if ``target`` is None.
+    """Start or change a partition's reassignment, or cancel it if ``target`` is None.
 
     The records are applied to ``proposed``.
 
@@ -80,7 +80,7 @@ def alter(
 def alter_all(
     proposed: ProposedState, handovers: Handovers, request: AlterReassignmentsRequest
 ) -> tuple[list[Record], AlterReassignmentsResponse]:
-    """Alter each partition on its own, so that a rejected one does not hold up the others."""
+    """Alter each partition separately, so that a rejected one does not hold up the others."""
     records: list[Record] = []
     results = []
     times = Counter((p.topic, p.partition) for p in request.partitions)
@@ -192,7 +192,7 @@ def _cancel(
 
 
 def _why_not(old: PartitionState) -> str:
-    """Why a reassignment cannot be cancelled now, and what can be done instead."""
+    """Return why a reassignment cannot be cancelled now, and what can be done instead."""
     wait = f"cancel when one of {_names(old.original)} has caught up"
     if old.isr:
         return f"the ISR is only {_names(old.isr)}; {wait}"
@@ -234,7 +234,7 @@ def _settle(
     replicas: tuple[int, ...],
     reason: str,
 ) -> PartitionChangeRecord:
-    """Return the record that ends a reassignment and leaves only ``replicas``.
+    """Return the record that ends a reassignment, leaving the partition with ``replicas``.
 
     Each remaining replica stays in the ISR if it was there before.
     """

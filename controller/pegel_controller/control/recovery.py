@@ -1,4 +1,4 @@
-"""Unclean recovery (KIP-966): elects a leader when no replica surely has all acknowledged data.
+"""Unclean recovery (KIP-966): elects a leader when every replica may lack acknowledged records.
 
 When ISR and ELR are empty, the metadata only says which replicas had all records when they lost
 their page cache. It cannot say whether their disks kept the records. Replicas that the metadata
@@ -35,11 +35,11 @@ from pegel_controller.metadata.image import PartitionState
 from pegel_controller.metadata.records import PartitionChangeRecord, Record
 from pegel_controller.rpc.recovery_messages import ReportLogEndsRequest, Wanted
 
-# The most log ends that one heartbeat response asks for. Later responses ask for the rest.
+# One heartbeat response asks for at most this many log ends. Later responses ask for the rest.
 ENDS_PER_HEARTBEAT_MAX = 1_000
 
-# A log end is the leader epoch of the last record and the log end offset. The greatest pair belongs
-# to the best log.
+# A log end is a pair of the last record's leader epoch and the log end offset. The log with the
+# greatest pair is the best one.
 End = tuple[int, int]
 
 # The topics and the brokers of a metadata image.
@@ -48,10 +48,10 @@ _Seen = tuple[object, object]
 
 @dataclass(slots=True)
 class _Round:
-    """What replicas reported for one partition in one leader epoch."""
+    """The log ends that replicas have reported for one partition in one leader epoch."""
 
     leader_epoch: int
-    # For each replica: the broker epoch in which it reported, and its log end.
+    # This maps each replica to the broker epoch in which it reported, and to its log end.
     ends: dict[int, tuple[int, End]] = field(default_factory=dict)
     # The time since which the first replica of the last known ELR has been able to lead. It is None
     # while that replica cannot lead.
@@ -59,7 +59,7 @@ class _Round:
 
 
 class Recoveries:
-    """Every leaderless partition, and the log ends that live replicas have reported."""
+    """Tracks the leaderless partitions, and the log ends that their live replicas report."""
 
     def __init__(self, timeout: float) -> None:
         """Start with no reported log ends.
@@ -69,9 +69,9 @@ class Recoveries:
         """
         self.timeout = timeout
         self._rounds: dict[PartitionKey, _Round] = {}
-        # ``_to_ask`` holds the partitions that each broker still has to report. ``_asked`` and
-        # ``_advanced`` hold the metadata that ``wanted`` and ``advance`` last scanned, so that they
-        # need not scan all partitions again until the metadata changes.
+        # ``_to_ask`` holds the partitions whose log ends each broker still has to report.
+        # ``_asked`` and ``_advanced`` hold the metadata that ``wanted`` and ``advance`` last
+        # scanned. These methods need not scan all partitions again until the metadata changes.
         self._to_ask: dict[int, dict[PartitionKey, None]] = {}
         self._asked: dict[int, _Seen] = {}
         self._advanced: _Seen | None = None
@@ -107,7 +107,7 @@ class Recoveries:
         return tuple(found)
 
     def _may_tell(self, proposed: ProposedState, key: PartitionKey, broker: int) -> bool:
-        """Whether this live replica of a leaderless partition has yet to report its log end."""
+        """Whether this live replica of a leaderless partition still has to report its log end."""
         return (
             key in proposed.leaderless
             and broker in proposed.partition(key).replicas
@@ -132,7 +132,7 @@ class Recoveries:
         return self._decide(now, proposed, list(reported))
 
     def advance(self, now: float, proposed: ProposedState) -> list[Record]:
-        """Hold the elections that have waited long enough, and apply them to ``proposed``."""
+        """Hold the elections whose wait for replicas is over, and apply them to ``proposed``."""
         if _is_seen(self._advanced, proposed):
             waiting = [key for key, round_ in self._rounds.items() if round_.since is not None]
             return self._decide(now, proposed, waiting)
@@ -232,7 +232,7 @@ def _seen(proposed: ProposedState) -> _Seen:
 
 
 def _is_seen(before: _Seen | None, proposed: ProposedState) -> bool:
-    """Whether the topics and brokers are unchanged since ``before``.
+    """Whether the topics and brokers are the same as in ``before``.
 
     Comparing by identity is enough, because images share the parts that did not change.
     """

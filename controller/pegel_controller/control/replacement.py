@@ -34,7 +34,7 @@ MOVES_PER_RECEIVER_MAX = 4
 
 
 class Replacements:
-    """Plans replacements, and tracks in memory how long each absent broker has been gone."""
+    """Plans replacements for lost replicas, and tracks how long each absent broker is gone."""
 
     def __init__(self) -> None:
         self._gone_since: dict[int, float] = {}
@@ -47,7 +47,7 @@ class Replacements:
         self._in_vain = None
 
     def plan(self, now: float, proposed: ProposedState, handovers: Handovers) -> list[Record]:
-        """Start as many rebuilds as the limits allow, and apply them to ``proposed``."""
+        """Start to rebuild as many replicas as the limits allow, and apply that to ``proposed``."""
         brokers = proposed.image.brokers
         known = {b: since for b, since in self._gone_since.items() if since != _FOR_GOOD}
         self._gone_since = {
@@ -76,7 +76,7 @@ class Replacements:
         )
 
     def is_behind(self, proposed: ProposedState) -> bool:
-        """Whether a broker has returned since the last plan, so that another plan is due.
+        """Whether a broker has returned since the last call of ``plan``, so that another is due.
 
         Only ``plan`` resets the broker's timeout. If the broker left again before ``plan`` ran, its
         old timeout would keep running.
@@ -84,7 +84,7 @@ class Replacements:
         return any(broker not in proposed.absent for broker in self._gone_since)
 
     def next_deadline(self, proposed: ProposedState) -> float:
-        """When the next broker will count as lost, as far as is known."""
+        """Return when the next absent broker will count as lost, if it does not return."""
         timeout = _timeout(proposed)
         return min((since + timeout for since in self._gone_since.values()), default=NEVER)
 
@@ -95,7 +95,7 @@ def _timeout(proposed: ProposedState) -> float:
 
 
 def room_for_moves(proposed: ProposedState) -> int:
-    """How many more replicas the controller may begin to copy of its own accord."""
+    """Return how many more replica moves the controller may start by itself."""
     return proposed.number_now(MOVES_KEY) - _receiving(proposed).total()
 
 
@@ -104,7 +104,7 @@ def _receiving(proposed: ProposedState) -> Counter[int]:
 
 
 def _rebuild(proposed: ProposedState, handovers: Handovers, lost: set[int]) -> list[Record]:
-    """Plan for every lost replica, then start with the most endangered partitions."""
+    """Choose a broker for every lost replica, and start the most urgent of those moves."""
     if room_for_moves(proposed) <= 0:
         return []
     slots = [
@@ -120,7 +120,7 @@ def _rebuild(proposed: ProposedState, handovers: Handovers, lost: set[int]) -> l
 def start_moves(
     proposed: ProposedState, handovers: Handovers, slots: Sequence["Slot"], reason: str
 ) -> list[Record]:
-    """Start moves for the first ``slots``, within the limits, and apply them to ``proposed``."""
+    """Start the moves for as many ``slots`` as the limits allow, and apply them to ``proposed``."""
     receiving, room = _receiving(proposed), room_for_moves(proposed)
     brokers = proposed.image.brokers
     load = {b: len(proposed.partitions_of(b)) for b, state in brokers.items() if state.eligible}
@@ -152,7 +152,7 @@ def start_moves(
 def _stand_ins(
     proposed: ProposedState, old: PartitionState, target: Sequence[int]
 ) -> tuple[int, ...]:
-    """Return the replicas of `target` that the controller chose and that share a rack."""
+    """Return the replicas in ``target`` that the controller has placed on a shared rack."""
     racks = {r: proposed.brokers[r].rack for r in target if r in proposed.brokers}
     shared = {rack for rack, count in Counter(racks.values()).items() if count > 1} - {None}
     chosen = (r for r in target if r in old.stand_ins or r not in old.target)
@@ -170,7 +170,7 @@ def _able(proposed: ProposedState, old: PartitionState, lost: set[int]) -> tuple
 
 @dataclass(frozen=True, slots=True)
 class Slot:
-    """One replica to replace: its position in the target, and the brokers that could replace it.
+    """One replica to replace, with its position in the replica list and its candidate brokers.
 
     The replacement takes the same position in the order of preference, so that leadership stays as
     evenly spread as before.
@@ -183,7 +183,7 @@ class Slot:
 
 
 def spread(slots: Sequence[Slot], load: Mapping[int, int]) -> list[int | None]:
-    """Choose a broker for each slot (None if none fits), spreading the replicas evenly.
+    """Choose a broker for each slot, or None if none fits, and spread the replicas evenly.
 
     The search starts greedily, and takes the slots of preferred leaders first so that leaders are
     spread too. It then improves the plan while one broker has at least two replicas more than
@@ -245,7 +245,7 @@ def _chain(
 
 
 def endangered(proposed: ProposedState, lost: Iterable[int]) -> list[PartitionKey]:
-    """Return the partitions assigned to a lost broker, those with the smallest ISR first.
+    """Return the partitions with a replica on a lost broker, smallest ISR first.
 
     Leaderless partitions are left out: there is nothing to copy from until a replica returns.
     """

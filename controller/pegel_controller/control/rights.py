@@ -20,10 +20,12 @@ from pegel_controller.rpc.rights_messages import (
     RuleResult,
 )
 
-# The most rules in a cluster. Every broker and controller keeps all rules in memory.
+# The most ACLs in a cluster. The limit exists because every broker and controller keeps all ACLs in
+# memory.
 MAX_RULES = 100_000
 MAX_RULE_BYTES = 4096
-# The most changes in a request, as in Kafka. They are planned and applied as one Raft entry.
+# One request may make at most this many changes, as in Kafka. They are planned and applied as one
+# Raft entry.
 MAX_CHANGES = 10_000
 
 

@@ -38,8 +38,9 @@ DUPLICATE_NAME = "Duplicate topic name."
 _LEGAL = re.compile(r"[a-zA-Z0-9._-]+")
 # The topic in which Kafka's controllers keep their log.
 _CONTROLLERS_LOG = "__cluster_metadata"
-# What each internal topic stores, for error messages. These topics cannot get more partitions: keys
-# are assigned to partitions by hash, so existing keys would no longer be found.
+# This says what each internal topic stores, for use in error messages. Internal topics cannot get
+# more partitions, because keys are assigned to partitions by hash, and existing keys would no
+# longer be found.
 _HOLDS = {
     "__consumer_offsets": "the offsets of consumer groups",
     "__share_group_state": "the progress of share groups",
@@ -89,12 +90,12 @@ def deletion_enabled(proposed: ProposedState) -> bool:
 
 
 def folded(name: str) -> str:
-    """Return the name as in Kafka's metric names, where "." and "_" are equivalent."""
+    """Return the name in the form of Kafka's metric names, where "." and "_" are the same."""
     return name.replace(".", "_")
 
 
 def by_folded_name(image: MetadataImage) -> dict[str, str]:
-    """All topics by their `folded` name, which must be unique."""
+    """Return all topics by their ``folded`` name. That name must be unique."""
     return {folded(name): name for name in image.topics_by_name}
 
 
@@ -256,7 +257,7 @@ def new_partitions(
 def plan_growth(
     proposed: ProposedState, topic: CreatePartitionsTopic, room: int, random: Random
 ) -> list[Record]:
-    """Records of CreatePartitions for one topic. Raises `TopicError`."""
+    """Return the records of CreatePartitions for one topic. Raises ``TopicError``."""
     state = proposed.image.topics_by_name.get(topic.name)
     if state is None:
         raise TopicError(
@@ -302,7 +303,7 @@ def plan_growth(
 def plan_deletions(
     image: MetadataImage, wanted: Sequence[DeletableTopic], allow: Callable[[int], None]
 ) -> tuple[list[Record], list[DeleteTopicResult]]:
-    """Records of DeleteTopics, and a result for each topic in ``wanted``.
+    """Return the records of DeleteTopics, and a result for each topic in ``wanted``.
 
     Deletion cannot be undone, so a topic is not deleted if the request is ambiguous: if an entry
     has both name and id, or if a topic appears twice, whether by name or by id. ``allow`` is called

@@ -23,8 +23,9 @@ class Durable:
         self._end = last_index
         # The lowest index whose entry was replaced since the last Ready.
         self._cut: int | None = None
-        # For each Ready that is not durable yet: when it was handed out, and the lowest index that
-        # it replaces.
+        # This has an entry for each ``Ready`` that is not synced yet. The entry holds the time at
+        # which the node returned that ``Ready``, and the lowest log index that the ``Ready``
+        # replaces.
         self._handed: deque[tuple[float, int | None]] = deque()
 
     def copy(self) -> Durable:
@@ -43,7 +44,7 @@ class Durable:
         self._cut = None
 
     def on_persisted(self, ready: Ready, now: float) -> float:
-        """Note that the oldest outstanding Ready is durable; return how many seconds that took."""
+        """Note that the oldest unsynced Ready is synced now; return how many seconds that took."""
         handed_at, _ = self._handed.popleft()
         if (hard := ready.hard_state) is not None:
             self.term, self.vote, self.directory = hard.term, hard.vote, hard.directory

@@ -22,7 +22,7 @@ from pegel_controller.raft.voters import ANY_DIRECTORY
 
 
 class Election:
-    """A server's part in elections, as a candidate and as a voter."""
+    """Handles a server's part in elections, both as a candidate and as a voter."""
 
     def __init__(self, server: ServerState, role: Role, timeouts: ElectionTimeouts) -> None:
         self._server, self._role, self._timeouts = server, role, timeouts
@@ -31,8 +31,8 @@ class Election:
         """Campaign, because the election timeout has passed and there is still no leader."""
         server = self._server
         if (server.disk.term, server.disk.vote) != (server.term, server.vote):
-            # This server's vote is still being synced. Do not start another election yet, because
-            # its vote would have to wait for the same sync.
+            # This server's vote in the current term is still being synced. Do not start another
+            # election yet, because the vote in the new term would have to wait for that sync.
             state.deadline = self._timeouts.deadline(server.term, now, votes=True)
             return
         if isinstance(state, Candidate):
@@ -60,8 +60,8 @@ class Election:
             # This server is helping to form the cluster, so its directory cannot lack any entries.
             server.is_new = False
         state = self._role.stand(now, pre_vote=pre_vote)
-        # A server does not vote for itself in a pre-vote, so the request need not wait for a vote
-        # to be synced.
+        # A server does not vote for itself in a pre-vote. So a pre-vote request can be sent without
+        # waiting for a sync.
         send = server.send_of_term if pre_vote else server.send_after_sync
         directories = {
             peer: membership.directory_of(peer)
@@ -102,7 +102,7 @@ class Election:
         return all(voter in state.votes for voter in self._server.memberships.newest.voters)
 
     def on_cluster_exists(self, now: float) -> None:
-        """Give up forming a cluster, unless this server has a log already."""
+        """Stop trying to form a cluster, unless this server already has a log."""
         server = self._server
         if server.is_empty and server.may_form:
             server.may_form = False
@@ -144,9 +144,9 @@ class Election:
             up_to_date &= forms or server.may_vote_for_any()
         elif request.directory != server.directory:
             # The candidate's voter set lists a different directory id for this server. So the
-            # candidate knows that this server may have lost entries, and will not take the vote as
-            # proof that the candidate's log is complete. The logs need not be compared: the
-            # candidate relies only on this server voting once per term.
+            # candidate knows that this server may have lost entries, and will not take this vote as
+            # proof that its own log is complete. The logs therefore need not be compared. The
+            # candidate relies only on this server voting at most once per term.
             up_to_date = True
         if request.last_index == 0 and not server.may_form:
             # The candidate is trying to form a new cluster, but the cluster exists already.
@@ -207,7 +207,7 @@ class Election:
         )
 
     def _lacks_committed(self, response: VoteResponse) -> bool:
-        """Whether this log lacks an entry that a voter knows to be committed.
+        """Whether this server's log lacks an entry that a voter knows to be committed.
 
         A server with such a log normally cannot win an election. But it could win if a voter's
         directory was restored from an old copy and has lost entries that it had acknowledged.

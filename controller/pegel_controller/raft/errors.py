@@ -4,11 +4,11 @@ from __future__ import annotations
 
 
 class RaftError(Exception):
-    """A message or a stored record that breaks the protocol; the text says which and where."""
+    """A message or a stored record violates the protocol. The text says what and where."""
 
 
 class ChangeUnderWayError(RaftError):
-    """The membership cannot change at this moment; ask again shortly."""
+    """The membership cannot change at this moment, but a retry may soon succeed."""
 
 
 class RaftClosedError(RaftError):

@@ -68,12 +68,12 @@ class Following:
         self._acknowledge(sender, request, matched)
 
     def _lacks_confirmed(self, request: AppendRequest) -> bool:
-        """Whether entries that were acknowledged under this directory id are now missing."""
+        """Whether this log lacks entries that the server acknowledged with this directory id."""
         confirmed = request.confirmed_index
         return request.previous_index <= confirmed or self._server.log.last_index < confirmed
 
     def _acknowledge(self, leader_id: int, request: AppendRequest, matched: int) -> None:
-        """Acknowledge entries once they are synced, but answer a heartbeat at once.
+        """Acknowledge entries only once they are synced, but answer a heartbeat at once.
 
         If heartbeats waited for the sync too, a server with a slow disk would look dead to its
         leader.
@@ -117,7 +117,7 @@ class Following:
         server.send_of_term(sender, answer(len(self._incoming)))
 
     def _refuse_other_log(self, sender: int, snapshot: Snapshot) -> None:
-        """Reject a snapshot of another cluster, as it would replace committed entries.
+        """Reject a snapshot from another cluster, because it would replace committed entries.
 
         Raises:
             RaftError: ``snapshot`` is from a cluster that was formed separately with the same id.

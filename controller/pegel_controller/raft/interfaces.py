@@ -21,10 +21,13 @@ class RaftTransport(Protocol):
 
 
 class RaftStateMachine(Protocol):
-    """The replicated state. Called on the event loop, never re-entrantly, in log order."""
+    """The replicated state. Its methods are called in log order, and never re-entrantly.
+
+    All calls come from the event loop.
+    """
 
     def apply(self, index: int, term: int, data: bytes) -> None:
-        """Apply one committed entry; Raft's own entries (no-op, membership) are not passed."""
+        """Apply one committed entry. Raft's own no-op and membership entries are not passed on."""
         ...
 
     def snapshot_pieces(self) -> Iterable[bytes]:

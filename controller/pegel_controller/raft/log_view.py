@@ -30,7 +30,7 @@ class Entry:
 
 
 class LogView:
-    """Entries ``first_index..last_index``, contiguous, with terms that never decrease."""
+    """The entries from ``first_index`` to ``last_index``. Their terms never decrease."""
 
     __slots__ = ("_entries", "commit_index", "last_index", "snapshot_index", "snapshot_term")
 
@@ -40,8 +40,8 @@ class LogView:
         self.snapshot_term = snapshot_term
         # The commit index never decreases, and is at least ``snapshot_index``.
         self.commit_index = snapshot_index
-        # Always ``snapshot_index`` plus the number of entries. It is stored rather than computed
-        # because it is read very often.
+        # This is always ``snapshot_index`` plus the number of entries. It is stored rather than
+        # computed because it is read very often.
         self.last_index = snapshot_index
 
     @property
@@ -60,7 +60,7 @@ class LogView:
         return self._entries[position].term if 0 <= position < len(self._entries) else None
 
     def is_up_to_date(self, last_index: int, last_term: int) -> bool:
-        """Whether a candidate's log may win this node's vote (Raft paper, section 5.4.1)."""
+        """Whether a candidate's log is recent enough for a vote (Raft paper, section 5.4.1)."""
         return (last_term, last_index) >= (self.last_term, self.last_index)
 
     def append(self, entries: Sequence[Entry]) -> None:
@@ -72,7 +72,7 @@ class LogView:
             self.last_index = entry.index
 
     def merge(self, entries: Sequence[Entry]) -> tuple[int | None, Sequence[Entry]]:
-        """Add a leader's entries, and truncate this log only where it conflicts with them.
+        """Add a leader's entries. Truncate this log only if it conflicts with those entries.
 
         The caller must have checked that the logs match just before ``entries``. Truncating
         unconditionally would let a delayed, shorter message remove entries that this node has
@@ -84,7 +84,8 @@ class LogView:
         """
         for position, entry in enumerate(entries):
             if entry.index <= self.snapshot_index:
-                continue  # already committed and compacted here, so it cannot conflict
+                # This entry is already committed and compacted here, so it cannot conflict.
+                continue
             known = self.term_at(entry.index)
             if known == entry.term:
                 continue
@@ -147,7 +148,7 @@ class LogView:
         self.snapshot_index, self.snapshot_term = index, term
 
     def reset(self, index: int, term: int) -> None:
-        """Start again after a snapshot that lies beyond this log, or contradicts it."""
+        """Empty the log after a snapshot that lies beyond the log's end or contradicts the log."""
         assert index > self.commit_index
         self._entries.clear()
         self.snapshot_index, self.snapshot_term, self.commit_index = index, term, index

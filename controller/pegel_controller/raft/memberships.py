@@ -26,7 +26,7 @@ class Memberships:
         return twin
 
     def deciding(self, commit_index: int) -> tuple[Membership, ...]:
-        """Return the memberships that each need a quorum for a decision.
+        """Return the memberships in each of which a decision needs a quorum.
 
         The result always includes ``newest``. While ``newest`` is not known to be committed, the
         result also includes the previous membership if the number of voters changed from two to
@@ -35,8 +35,8 @@ class Memberships:
         if self.newest_index > commit_index:
             before = self.at(self.newest_index - 1)
             sizes = len(before.voters), len(self.newest.voters)
-            # A change from one voter to two needs no second quorum, because the single voter has
-            # all committed entries.
+            # A change from one voter to two needs no second quorum, because the single voter
+            # already has every committed entry.
             if sizes in {(2, 3), (3, 2), (2, 1)}:
                 return self.newest, before
         return (self.newest,)
@@ -52,7 +52,7 @@ class Memberships:
             self.newest_index, self.newest = self._known[-1]
 
     def on_truncated(self, index: int) -> None:
-        """Drop the memberships from ``index`` on, because the log now ends before it."""
+        """Drop the memberships from ``index`` on, because the log now ends before that index."""
         while len(self._known) > 1 and self._known[-1][0] >= index:
             self._known.pop()
         self.newest_index, self.newest = self._known[-1]

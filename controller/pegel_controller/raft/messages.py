@@ -100,7 +100,7 @@ class AppendResponse:
 
 @immutable
 class SnapshotChunk:
-    """The bytes of the snapshot at ``index``, from ``offset`` on.
+    """One chunk of the snapshot at ``index``, starting at byte ``offset``.
 
     ``done`` is true in the last chunk.
     """
@@ -145,7 +145,7 @@ Message = (
     | TimeoutNow
 )
 
-# A type's position in this tuple is its number on the wire, so only ever append to it.
+# A type's position in this tuple is its number on the wire. So add new types only at the end.
 _TYPES: tuple[type[Message], ...] = (
     VoteRequest,
     VoteResponse,
@@ -165,7 +165,7 @@ _ENTRIES = [field.name for field in fields(AppendRequest)].index("entries")
 
 
 def _numbers_of(message_type: type[Message]) -> Callable[[list[Any]], tuple[Any, ...]]:
-    """Return a function that selects a message's numeric fields, to check them together."""
+    """Return a function that selects a message's numeric fields, for checking them at once."""
     declared = enumerate(_FIELDS[message_type], start=1)
     places = [place for place, (_, annotation) in declared if annotation == "int"]
     # Repeat the first position, because itemgetter returns a tuple only if it gets at least two.

@@ -98,7 +98,7 @@ class RaftNode:
 
     @property
     def is_voter(self) -> bool:
-        """Whether this server, with its current directory, is a voter according to its own log."""
+        """Whether this server's own log lists it as a voter, with its current directory id."""
         return self._server.is_voter
 
     @property
@@ -124,11 +124,11 @@ class RaftNode:
 
     @property
     def membership(self) -> Membership:
-        """The newest membership in the log, in force even before it is committed (section 4.1)."""
+        """The newest membership in the log. It applies even before its commit (section 4.1)."""
         return self._server.memberships.newest
 
     def membership_at(self, index: int) -> Membership:
-        """The membership that applies at ``index``, for a snapshot taken there."""
+        """Return the membership that applies at ``index``, as a snapshot there has to record."""
         return self._server.memberships.at(index)
 
     @property
@@ -234,7 +234,7 @@ class RaftNode:
                 self._election.on_timeout_now(sender, message, now)
 
     def on_cluster_exists(self, now: float) -> None:
-        """Note that a node of an existing cluster has connected: do not form a new cluster."""
+        """Note that a node of an existing cluster has connected, so no new one may be formed."""
         self._now = now
         self._election.on_cluster_exists(now)
 
@@ -256,7 +256,7 @@ class RaftNode:
         return state
 
     def _free_leader(self) -> Leader:
-        """Return the leader's state; raise NotLeaderError during a leadership transfer.
+        """Return the leader's state, or raise NotLeaderError during a leadership transfer.
 
         If the leader kept appending, the target of the transfer might never catch up.
         """
@@ -302,9 +302,9 @@ class RaftNode:
         commit_index = self.log.commit_index
         if self._server.memberships.newest_index > commit_index:
             return ChangeUnderWayError("a membership change is still in progress")
-        # A leader must commit an entry of its own term first. Otherwise its change and an
-        # uncommitted change of an earlier leader could have quorums that do not overlap (Ongaro,
-        # raft-dev, 2015).
+        # A leader must commit an entry of its own term before it changes the membership. Otherwise
+        # its change and an uncommitted change of an earlier leader could have quorums that do not
+        # overlap (Ongaro, raft-dev, 2015).
         if commit_index < leader.first_index:
             return ChangeUnderWayError("the leader has committed nothing in its own term yet")
         if not new.voters or len(set(new.voters) ^ set(self.membership.voters)) > 1:
@@ -328,7 +328,7 @@ class RaftNode:
         return None
 
     def read_index(self, now: float) -> int:
-        """Request a read; its token comes back in ``Ready.reads``. Raises NotLeaderError."""
+        """Request a read. Its token later appears in ``Ready.reads``. Raises NotLeaderError."""
         self._now = now
         return self._rounds.read(self._leader())
 
@@ -348,7 +348,7 @@ class RaftNode:
     # -- effects
 
     def ready(self) -> Ready | None:
-        """The effects since the last call; None if there are none."""
+        """Return the effects that have accumulated since the last call; None if there are none."""
         state = self._role.state
         if isinstance(state, Leader):
             if unknown_voters(self.membership, without_ids=()):
@@ -360,9 +360,10 @@ class RaftNode:
         return self._server.take_ready(self._now)
 
     def _flush(self, leader: Leader) -> None:
-        """Send the followers what they lack, and step down if this leader's removal is committed.
+        """Send followers the entries they lack, then step down if this leader was removed.
 
-        Sending comes first, so that the followers learn that the removal is committed.
+        The leader steps down only once its removal is committed. Sending comes first, so that the
+        followers learn of that commit.
         """
         self._replication.flush(leader, self._now)
         server = self._server
@@ -372,7 +373,7 @@ class RaftNode:
             self._role.follow(server.term, None, self._now)
 
     def on_persisted(self, ready: Ready, now: float) -> None:
-        """Note that ``ready`` is durable; it must be the oldest Ready that was not reported yet."""
+        """Note that ``ready`` is synced. Readys must be reported in order, oldest first."""
         self._now = now
         disk = self._server.disk
         voted = (disk.term, disk.vote)
@@ -391,5 +392,5 @@ class RaftNode:
         server.applied_index = max(server.applied_index, index)
 
     def compact(self, snapshot: Snapshot) -> None:
-        """Drop the log up to a snapshot of the applied state, which is durable now."""
+        """Drop the log entries that a snapshot covers, now that the snapshot is durable."""
         self._server.compact(snapshot)

@@ -28,12 +28,12 @@ class RaftOptions:
     hurry_retry_min: float = 0.030
     hurry_retry_max: float = 0.090
     # After a voter's data directory was replaced, the server has to report the new directory id for
-    # this long before the new directory gets the vote.
+    # this many seconds before it may vote again.
     replacement_wait: float = 1.0
-    # A sole voter with an empty log waits this long before it forms a cluster, in case a node of an
-    # existing cluster connects.
+    # A sole voter with an empty log waits this many seconds before it forms a cluster, in case a
+    # node of an existing cluster connects.
     forming_wait: float = 0.0
-    # The most time that is added to an election timeout because voters sync their votes slowly.
+    # At most this many seconds are added to an election timeout if voters sync their votes slowly.
     vote_wait_max: float = 5.0
     # A leader steps down if its own sync takes longer than this. Until then, the leader keeps
     # committing the entries that the other voters have synced.

@@ -5,8 +5,8 @@ from __future__ import annotations
 from pegel_controller.raft.log_view import Entry, EntryKind, LogView
 from pegel_controller.raft.ready import Envelope, HardState, ReadResult, Ready, Snapshot
 
-# The most entries to apply in one Ready. A server that restarts or catches up has thousands to
-# apply, and has to answer heartbeats in between.
+# The most entries to apply in one Ready. A server that restarts or catches up has thousands of
+# entries to apply, and has to answer heartbeats in between.
 COMMITTED_MAX = 200
 
 
@@ -80,8 +80,8 @@ class Outbox:
         hard = (
             HardState(term, vote, commit, directory, is_new, knows_cluster) if changed else handed
         )
-        # When a membership entry is committed, the commit index has to be synced: after a restart,
-        # it determines which memberships need a quorum (``deciding``).
+        # When a membership entry is committed, the commit index has to be synced. After a restart,
+        # the commit index determines which memberships need a quorum (``deciding``).
         renewed = changed and any(entry.kind is EntryKind.MEMBERSHIP for entry in unapplied)
         result = Ready(
             hard_state=hard if changed else None,

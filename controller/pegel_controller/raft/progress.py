@@ -34,7 +34,7 @@ class Progress:
     heard_at: float = float("-inf")
     # When the follower last had all of the leader's entries.
     caught_up_at: float = float("-inf")
-    # The newest heartbeat round (``read_sequence``) that the follower has answered.
+    # The number of the newest heartbeat round (``read_sequence``) that the follower has answered.
     acknowledged_sequence: int = 0
     commit_sent: int = 0
     snapshot_index: int = 0

@@ -46,7 +46,7 @@ def quorum_index(
     match_index: Mapping[int, int],
     remembering: Collection[int] | None = None,
 ) -> int:
-    """Return the highest index that a quorum of ``voters`` has reached.
+    """Return the highest log index that a quorum of ``voters`` has reached.
 
     A voter that is missing from ``match_index`` counts as 0. ``remembering`` lists the voters whose
     directory id matches the voter set. If it is None, all of them match.
@@ -69,7 +69,7 @@ def _reached(
     remembering: Collection[int] | None,
     least: float,
 ) -> float:
-    """The highest value that a quorum has reached."""
+    """Return the highest value that a quorum of the voters has reached."""
     reached = sorted([values.get(voter, least) for voter in voters], reverse=True)
     by_size = reached[quorum_size(len(reached)) - 1]
     if remembering is None or set(voters).issubset(remembering):
@@ -83,7 +83,7 @@ def tally(
     votes: Mapping[int, bool],
     remembering: Collection[int] | None = None,
 ) -> VoteResult:
-    """The outcome of an election; votes of nodes that are not voters do not count."""
+    """Return the outcome of an election, ignoring the votes of nodes that are not voters."""
     needed, known_needed = quorum_size(len(voters)), remembering_size(len(voters))
     granted = [voter for voter in voters if votes.get(voter) is True]
     refused = sum(votes.get(voter) is False for voter in voters)

@@ -17,7 +17,7 @@ from pegel_controller.raft.voters import Membership
 
 @immutable
 class HardState:
-    """What must survive a crash besides the log.
+    """The state that must survive a crash, in addition to the log.
 
     ``directory`` is the id of the directory that contains the log and this state. The id is created
     when the directory is first used, and again if the directory turns out to have lost data that
@@ -41,7 +41,7 @@ class HardState:
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """The state machine's bytes as of ``index``, and the membership in force there."""
+    """The encoded state machine at ``index``, and the membership that applies at that index."""
 
     index: int
     term: int
@@ -49,7 +49,7 @@ class Snapshot:
     data: bytes = field(repr=False)
 
     def head(self) -> bytes:
-        """Return the start of the encoded snapshot, up to where ``data`` begins.
+        """Return the start of the encoded snapshot, which is everything before ``data``.
 
         A snapshot is encoded as a msgpack array of the membership and ``data``.
         """
@@ -96,7 +96,7 @@ class ReadResult:
 
 @immutable
 class Ready:
-    """One batch of effects. Handle each Ready completely, strictly in the order taken.
+    """One batch of effects. Handle each Ready completely, and in the order of their creation.
 
     1. Send ``messages``, which need no sync. Some only show that a server is alive, such as
     responses to heartbeats. The rest are a leader's appends and snapshot chunks, which are safe to

@@ -31,12 +31,12 @@ class Replication:
     # -- requests
 
     def on_heartbeat_due(self, leader: Leader, now: float) -> None:
-        """Send the next round of heartbeats, or step down if a quorum was silent for too long."""
+        """Send the next heartbeats, or step down if no quorum has answered for too long."""
         server, options = self._server, self._options
         heard = {peer: progress.heard_at for peer, progress in leader.progress.items()}
         heard[server.node_id] = now
-        # If this process was paused, it could not hear its followers. In that case, ignore their
-        # silence until the next heartbeat.
+        # If this process was paused, it could not hear from its followers. In that case, ignore
+        # their silence until the next heartbeat.
         stood_still = now > leader.heartbeat_at + options.heartbeat_interval
         # Only this method advances ``heartbeat_at``. If the extra heartbeats that confirm reads did
         # so too, they could keep postponing the check for silent followers.
@@ -63,7 +63,7 @@ class Replication:
         self._rounds.release_reads(leader)
 
     def flush(self, leader: Leader, now: float) -> None:
-        """Send each follower the entries and commit index that it lacks, up to in-flight limits."""
+        """Send each follower the entries and commit index that it lacks, as far as limits allow."""
         if leader.round_pending:
             self.begin_round(leader, now)
         for peer, progress in leader.progress.items():
@@ -101,8 +101,8 @@ class Replication:
         previous = progress.match_index if snapshotting else progress.next_index - 1
         previous_term = log.term_at(previous)
         if previous_term is None:
-            # The previous entry is no longer in this log. Send a heartbeat that refers to index 0
-            # instead, which matches every log and claims nothing about the follower's entries.
+            # The previous entry is no longer in this log. So send a heartbeat that refers to index
+            # 0. That index matches every log, and claims nothing about the follower's entries.
             previous, previous_term = 0, 0
             empty = True
         entries = (
@@ -154,7 +154,7 @@ class Replication:
     def _progress(
         self, sender: int, response: AppendResponse | SnapshotResponse, now: float
     ) -> tuple[Leader | None, Progress | None]:
-        """Record a response, and return the leader state and the sender's progress.
+        """Record a response, and return this leader's state and the follower's ``Progress``.
 
         Both are None unless this node leads in the response's term. A response with a newer term
         makes this node step down.
@@ -167,8 +167,8 @@ class Replication:
         progress = leader.progress.get(sender)
         if progress is not None:
             if progress.directory != response.directory:
-                # The follower reports another directory id, so any progress recorded for its
-                # previous directory is void.
+                # The follower reports a new directory id, so the progress that was recorded for its
+                # previous directory no longer applies.
                 if progress.directory is not None:
                     progress = Progress(self._server.log.last_index + 1)
                     leader.progress[sender] = progress
@@ -218,7 +218,7 @@ class Replication:
             progress.snapshot_offset = response.offset
 
     def advance_commit(self) -> None:
-        """Commit what a quorum has, if this node leads."""
+        """If this node leads, commit the entries that a quorum has synced."""
         server, leader = self._server, self._role.state
         commit = server.log.commit_index
         if not isinstance(leader, Leader) or commit == server.log.last_index:
@@ -232,7 +232,8 @@ class Replication:
             # There is then no need to check which servers have a valid directory id.
             return
         index = self._rounds.reached(leader, held)
-        # Entries of older terms are only committed along with one of the current term (5.4.2).
+        # An entry of an older term is committed only together with an entry of the current term
+        # (section 5.4.2).
         if index > commit and server.log.term_at(index) == server.term:
             server.log.commit_to(index)
             self._rounds.release_reads(leader)

@@ -20,14 +20,14 @@ LEGAL: dict[type[State], tuple[type[State], ...]] = {
 
 
 class Role:
-    """Moves a server between follower, candidate and leader. Nothing else assigns ``state``."""
+    """Moves a server between follower, candidate and leader. Only this class sets ``state``."""
 
     def __init__(
         self, server: ServerState, timeouts: ElectionTimeouts, options: RaftOptions, now: float
     ) -> None:
         self._server, self._timeouts, self._options = server, timeouts, options
-        # A restarted server refuses votes for one election timeout. Before the restart, it may have
-        # acknowledged a leader whose lease is still valid.
+        # A restarted server grants no vote for one election timeout. Before the restart, it may
+        # have answered a leader whose lease is still valid.
         self._quiet_until = now + options.election_timeout_min if server.term else now
         self.state: State = Follower(timeouts.deadline(server.term, now))
 
@@ -43,9 +43,9 @@ class Role:
         return self.state.leader_id if isinstance(self.state, Follower) else None
 
     def hears_leader(self, now: float) -> bool:
-        """Whether a leader's lease may still rely on this server's last response.
+        """Whether a leader's lease may still depend on this server's last response.
 
-        If so, this server votes for nobody else.
+        If so, this server must not vote for another candidate.
         """
         if isinstance(self.state, Leader) or now < self._quiet_until:
             return True
@@ -53,7 +53,7 @@ class Role:
         return now < heard + self._options.election_timeout_min
 
     def follow(self, term: int, leader_id: int | None, now: float) -> None:
-        """Enter ``term`` (not below the current one), and follow its leader if it is known."""
+        """Enter ``term``, which must not be an older one, and follow its leader if known."""
         server, state, timeouts = self._server, self.state, self._timeouts
         heard_at = now
         if isinstance(state, Leader):
@@ -68,7 +68,7 @@ class Role:
             self._become(Follower(deadline, leader_id, now))
 
     def wait_until(self, deadline: float) -> None:
-        """Follow nobody, and do not campaign before ``deadline``."""
+        """Become a follower without a leader, and do not campaign before ``deadline``."""
         self._become(Follower(deadline))
 
     def follow_term(self, term: int, now: float) -> None:
@@ -81,7 +81,7 @@ class Role:
             self.follow(term, None, now)
 
     def on_leader_lost(self, now: float) -> None:
-        """Stop following a leader that is known to be dead, without waiting for its lease."""
+        """Stop following a leader that is known to be dead, even if its lease has not expired."""
         server = self._server
         others = set(server.memberships.newest.voters) - {self.leader_id, server.node_id}
         rank = sum(voter < server.node_id for voter in others)

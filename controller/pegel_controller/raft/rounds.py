@@ -32,7 +32,7 @@ class Rounds:
         leader.round_pending = False
 
     def reached(self, leader: Leader, values: Mapping[int, int]) -> int:
-        """The highest value that a quorum has reached."""
+        """Return the highest value that a quorum of the voters has reached."""
         server = self._server
         remembering = self.remembering(leader)
         return min(quorum_index(m.voters, values, remembering) for m in server.deciding)
@@ -55,7 +55,7 @@ class Rounds:
         return self.reached(leader, seen)
 
     def lease_valid(self, leader: Leader, now: float) -> bool:
-        """Whether no other leader can exist yet, as a quorum has answered a recent round."""
+        """Whether a quorum has answered a recent round, so that no other leader can exist yet."""
         if leader.transfer_to is not None:
             return False
         # After a round has begun, the voters that answered it vote for nobody else for this long.

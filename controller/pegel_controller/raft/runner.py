@@ -74,7 +74,7 @@ class RaftRunner:
         self._timer = DeadlineTimer(world.clock.monotonic, self._on_timer)
         self._scheduled_pump: asyncio.Handle | None = None
         self._closed = False
-        # Readys that wait for the sync in progress; the next sync covers them all.
+        # The Readys that arrived during the sync in progress. The next sync covers them all.
         self._unsaved: list[Ready] = []
         self._syncing = False
         self._sync_began = 0.0
@@ -82,7 +82,8 @@ class RaftRunner:
         self._reported_leadership: tuple[int | None, int, bool] = (None, 0, False)
         self._awake_since = float("-inf")  # when this process last resumed after a pause
         self._applied_index = 0  # The index of the last entry that the state machine has applied.
-        # For each peer, when it last answered a vote request and which directory id it reported.
+        # For each peer, the time when it last answered a vote request, and the directory id that it
+        # reported.
         self._answers: dict[int, tuple[float, bytes]] = {}
         self.stats = RaftStats()
 
@@ -102,11 +103,11 @@ class RaftRunner:
         return bool(self._node and not self._closed and self._node.is_leader)
 
     def lease_valid(self, now: float) -> bool:
-        """Whether a quorum was heard within the minimum election timeout before ``now``."""
+        """Whether a quorum has answered within the minimum election timeout before ``now``."""
         return bool(self._node and not self._closed and self._node.lease_valid(now))
 
     def lull(self, now: float) -> float:
-        """Return the longest recent silence, in seconds, of a leader that then came back.
+        """Return the longest recent time, in seconds, that a leader was silent and came back.
 
         Such silences are typical of a busy machine.
         """
@@ -126,7 +127,7 @@ class RaftRunner:
         return views.status(self._require())
 
     def followers(self) -> dict[int, FollowerView]:
-        """The other servers, as this one knows them; empty unless it leads."""
+        """Return what this node knows about the other servers; empty unless this node leads."""
         return views.followers(self._node)
 
     def answering(self) -> dict[int, bytes]:
@@ -142,7 +143,7 @@ class RaftRunner:
 
     @property
     def has_applied_own_vote(self) -> bool:
-        """Whether this node is a voter in the committed voter set, and has applied all commits.
+        """Whether the committed voter set has this node, and all committed entries are applied.
 
         The voter set must list the id of this node's current directory.
         """
@@ -204,7 +205,7 @@ class RaftRunner:
         self._arm()
 
     async def close(self) -> None:
-        """Fail pending calls with ``RaftClosedError`` and stop; may be called twice."""
+        """Stop the node, and fail pending calls with ``RaftClosedError``. May be called twice."""
         if self._closed:
             return
         self._stop(RaftClosedError("this Raft node is closed"))
@@ -231,7 +232,7 @@ class RaftRunner:
     # -- requests
 
     def propose_nowait(self, data: bytes) -> int:
-        """Append and return the index at once; ``apply`` reports the commit.
+        """Append an entry and return its index at once. ``apply`` later reports the commit.
 
         Raises:
             NotLeaderError: this node does not lead.
@@ -247,7 +248,7 @@ class RaftRunner:
         return index
 
     async def propose(self, data: bytes) -> int:
-        """Return the entry's index once it is committed and applied on this node.
+        """Propose an entry, and return its index once it is committed and applied on this node.
 
         Raises:
             NotLeaderError: this node does not lead, or has lost its leadership. In the second case,
@@ -337,7 +338,7 @@ class RaftRunner:
         """
 
     def on_peer_lost(self, peer_id: int) -> None:
-        """Note that the process of ``peer_id`` is dead; if it led, elect a new leader at once."""
+        """Note that the process of ``peer_id`` is dead. If it was the leader, elect another now."""
         if self._node is not None and not self._closed:
             self._node.on_peer_lost(peer_id, self._world.clock.monotonic())
             self._schedule_pump()
@@ -373,7 +374,7 @@ class RaftRunner:
     # -- effects
 
     def _schedule_pump(self) -> None:
-        """Handle the core's effects after this event loop turn, so that its inputs are batched."""
+        """Handle the core's effects after this event loop turn, so that they are batched."""
         if self._scheduled_pump is None:
             self._scheduled_pump = self._loop.call_soon(self._pump)
 
@@ -411,7 +412,7 @@ class RaftRunner:
             self._transport.send(envelope.to, encode(envelope.message))
 
     def _sync(self) -> None:
-        """Persist all waiting Readys with one sync, unless one is in progress."""
+        """Persist all waiting Readys with one sync, unless a sync is already in progress."""
         if self._syncing or not self._unsaved or self._closed:
             return
         batch, self._unsaved = self._unsaved, []
@@ -460,8 +461,8 @@ class RaftRunner:
             self._applied_index = ready.committed[-1].index
             self.stats.on_applied(self._applied_index, self._world.clock.monotonic())
             self._node.on_applied(ready.committed[-1].index)
-        # Pass the runner's applied index, not the core's. The core's index jumps ahead when the
-        # core installs a snapshot, before the state machine has restored it.
+        # Pass the runner's applied index, not that of the core. When the core installs a snapshot,
+        # its applied index jumps ahead before the state machine has restored the snapshot.
         self._waiting.on_reads(ready.reads, self._applied_index, self.leader_id)
         self._snapshots.take_if_due(self._node)
 
@@ -473,9 +474,9 @@ class RaftRunner:
             return
         before, self._reported_leadership = self._reported_leadership, now
         self.stats.on_leader(before[0], now[0], now[1])
-        # Compare leader id and term, not ``is_leader``, because this node may have accepted
-        # proposals before ``is_leader`` became true. A node that now leads in a newer term must
-        # have lost its leadership in between.
+        # Compare the leader id and the term instead of ``is_leader``, because this node may have
+        # accepted proposals before ``is_leader`` became true. If this node now leads in a newer
+        # term, it must have lost its leadership in between.
         if before[0] == self.node_id and before[:2] != now[:2]:
             self._waiting.on_leadership_lost(now[1], now[0], leads_again=now[0] == self.node_id)
         if now[0] not in {None, self.node_id}:

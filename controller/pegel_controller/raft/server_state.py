@@ -15,7 +15,7 @@ from pegel_controller.raft.voters import Membership
 
 
 class ServerState:
-    """What a server must not forget (Raft paper, figure 2), as it is in memory.
+    """The in-memory copy of a server's persistent state (Raft paper, figure 2).
 
     ``disk`` tracks how much of this state is durable. Many messages may be sent only once the state
     is durable, so all messages go through this class.
@@ -62,31 +62,32 @@ class ServerState:
 
     @property
     def deciding(self) -> tuple[Membership, ...]:
-        """The memberships that each need a quorum for a decision; the newest one first."""
+        """Return the memberships in each of which a decision needs a quorum, newest first."""
         return self.memberships.deciding(self.log.commit_index)
 
     # -- directories
 
     @property
     def is_empty(self) -> bool:
-        """Whether this server has never stored anything, or has lost all of it."""
+        """Whether this server has never stored anything, or has lost everything that it stored."""
         return self.log.last_index == 0
 
     @property
     def is_voter(self) -> bool:
-        """Whether this server, with its current directory, is a voter according to its own log."""
+        """Whether this server's own log lists it as a voter, with its current directory id."""
         membership = self.memberships.newest
         if self.is_empty and not self.may_form:
             return False
-        # A sole voter may vote whatever its directory id, because no other voter can have more
-        # entries. The exception is a server that started empty and is still copying the log. It may
-        # have copied only as far as an outdated membership, in which it was the sole voter.
+        # A sole voter may vote regardless of its directory id, because no other voter can have more
+        # entries. The exception is a server that started empty and is still copying the log. Such a
+        # server may have copied only as far as an outdated membership in which it was the sole
+        # voter.
         has_joined_empty = self.is_new and self._knows_cluster
         is_alone = membership.voters == (self.node_id,) and not has_joined_empty
         return is_alone or self._has_vote(membership)
 
     def _has_vote(self, membership: Membership) -> bool:
-        """Whether ``membership`` gives the vote to this directory.
+        """Whether ``membership`` allows this server to vote with its current directory.
 
         A directory that was created empty (``is_new``) has the vote only if ``membership`` lists
         its id. There are two exceptions: the log is still empty, so the cluster may just be
@@ -98,7 +99,7 @@ class ServerState:
 
     @property
     def is_leaving(self) -> bool:
-        """Whether this server was a voter until a change that may be uncommitted.
+        """Whether a membership change that may still be uncommitted has removed this voter.
 
         Such a server still has to campaign. It may be the only server with that change in its log,
         and then no other server can be elected (Ongaro, 2014, section 4.2.2).
@@ -109,7 +110,7 @@ class ServerState:
         return self._has_vote(members.at(members.newest_index - 1))
 
     def may_vote_for_any(self) -> bool:
-        """Whether a candidate may count this server's vote without knowing its directory.
+        """Whether a candidate may count this server's vote without knowing its directory id.
 
         Candidates count such votes if their voter set has no directory ids yet. That is unsafe if
         this directory has replaced a lost one, because it may lack entries that the server had
@@ -148,7 +149,7 @@ class ServerState:
     # -- log
 
     def append_own(self, kind: EntryKind, data: bytes) -> int:
-        """Append a leader's next entry and return its index."""
+        """As the leader, append a new entry and return its index."""
         entry = Entry(self.log.last_index + 1, self.term, kind, data)
         self.log.append([entry])
         self.memberships.on_appended([entry])
@@ -169,15 +170,15 @@ class ServerState:
     # -- snapshots
 
     def compact(self, snapshot: Snapshot) -> None:
-        """Drop the log up to a snapshot of the applied state, which is durable now."""
+        """Drop the log entries that a snapshot covers, now that the snapshot is durable."""
         assert self.log.snapshot_index <= snapshot.index <= self.applied_index
         self.log.compact(snapshot.index)
         self._take_snapshot(snapshot)
 
     def install(self, snapshot: Snapshot) -> None:
-        """Replace the log up to a leader's snapshot; keep the entries after it if they match.
+        """Install a leader's snapshot. Keep the later entries if they match the snapshot.
 
-        Dropping matching entries could lose some that this node has acknowledged.
+        Dropping such entries could lose some that this node has acknowledged.
         """
         matches = self.log.term_at(snapshot.index) == snapshot.term
         if matches:
@@ -203,7 +204,7 @@ class ServerState:
         self.outbox.after_sync.append(Envelope(to, message))
 
     def send_of_term(self, to: int, message: Message) -> None:
-        """Send a message that depends only on this node's term and its directory's id.
+        """Send a message that depends only on this node's term and directory id.
 
         The message waits for a sync only if the term or the id is not durable yet.
         """

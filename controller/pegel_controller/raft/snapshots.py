@@ -20,13 +20,13 @@ _log = logging.getLogger("pegel.controller")
 
 SNAPSHOT_RETRY = 10.0  # seconds to wait if a snapshot did not fit on the disk
 # Seconds to pause between two pieces of a snapshot. All controllers take a snapshot at the same
-# entry, so without pauses all would be busy at once. That would delay an election, which needs
-# dozens of iterations of their event loops.
+# entry, so without pauses they would all be busy at once. That would delay an election, which needs
+# dozens of event loop iterations on each controller.
 PAUSE = 0.002
 
 
 async def with_pauses(pieces: Iterable[bytes]) -> list[bytes]:
-    """Collect the pieces of a snapshot, with a pause between every two."""
+    """Collect the pieces of a snapshot, pausing between pieces."""
     taken: list[bytes] = []
     for piece in pieces:
         taken.append(piece)
@@ -93,8 +93,8 @@ class Snapshots:
             or behind >= options.snapshot_after_entries
             or self.applied_bytes >= options.snapshot_after_bytes
         )
-        # Wait until the current term is synced: a snapshot must not have a later term than the
-        # stored hard state.
+        # Wait until the current term is synced, because a snapshot must not have a later term than
+        # the stored hard state.
         return (
             is_worth_it
             and behind > 0

@@ -15,10 +15,10 @@ from pegel_controller.raft.wal import Recovered, WriteAheadLog
 
 @dataclass(frozen=True, slots=True)
 class LogEnd:
-    """How far a controller's log goes, and who votes according to it.
+    """The end of a controller's log, and the voters that the log lists.
 
-    Of two logs of one cluster, the one with the higher (``term``, ``index``) has all committed
-    entries that the other one has.
+    If two logs belong to one cluster, the log with the higher (``term``, ``index``) contains every
+    committed entry of the other log.
     """
 
     term: int
@@ -27,7 +27,7 @@ class LogEnd:
 
 
 def log_end(found: Recovered) -> LogEnd | None:
-    """Return how far the log goes, or None if it is empty.
+    """Return the end of the log, or None if the log is empty.
 
     If the log contains no membership, ``voters`` in the result is empty. The voters are then known
     only from the settings.

@@ -31,20 +31,20 @@ class Candidate:
 
 @dataclass(slots=True)
 class PendingRead:
-    # The number of the heartbeat round that a quorum must answer before the read is served.
+    # The number of the heartbeat round that a quorum must answer before this read may be served.
     token: int
     index: int
 
 
 @dataclass(slots=True)
 class Leader:
-    first_index: int  # the index of this leader's no-op entry
+    first_index: int  # The index of the no-op entry with which this leader began its term.
     elected_at: float
     heartbeat_at: float
     # The progress of every other server, by node id.
     progress: dict[int, Progress] = field(default_factory=dict)
-    # The number of the latest heartbeat round. A round proves leadership once a quorum has answered
-    # it.
+    # The number of the latest heartbeat round. Once a quorum has answered a round, the round proves
+    # that this node was still the leader.
     sequence: int = 0
     round_sent_at: dict[int, float] = field(default_factory=dict)
     reads: list[PendingRead] = field(default_factory=list)

@@ -31,8 +31,8 @@ class RaftStats:
 
     def on_leader(self, before: int | None, leader_id: int | None, term: int) -> None:
         if before != leader_id:
-            # The pending proposals were made under an earlier leader, so do not measure their
-            # commit times.
+            # The pending proposals were made under an earlier leader, so their commit times are not
+            # measured.
             self._proposed.clear()
         if leader_id is not None and self._led_by != (leader_id, term):
             self._led_by = (leader_id, term)

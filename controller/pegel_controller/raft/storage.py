@@ -27,8 +27,8 @@ T = TypeVar("T")
 
 # Seconds between attempts to reserve disk space again, after a full disk has used up the reserve.
 ROOM_RETRY = 10.0
-# Bytes of disk space that must remain free after a large snapshot is saved, so that log entries can
-# still be written meanwhile.
+# At least this many bytes of disk space must remain free after a large snapshot is saved, so that
+# log entries can still be written.
 SNAPSHOT_MARGIN = 1024 * 1024
 
 
@@ -100,8 +100,8 @@ class RaftStorage:
 
         self._queue.stop_retrying()
         if recovered:
-            # A full or broken disk must not keep a node from stopping. The node will learn the
-            # commit index again.
+            # A full or broken disk must not keep a node from stopping. If the commit index cannot
+            # be saved, the node learns it again after its restart.
             with contextlib.suppress(OSError):
                 await self._queue.submit(finish)
         self._queue.close()
@@ -114,16 +114,16 @@ class RaftStorage:
     # -- Readys
 
     def remember_commit(self, batch: Sequence[Ready]) -> None:
-        """Keep a new commit index, to save it with the next entries or on closing."""
+        """Remember a new commit index. It is saved with the next entries, or on closing."""
         for ready in batch:
             self._unsaved_commit = ready.hard_state or self._unsaved_commit
 
     def save(self, batch: Sequence[Ready], done: Callable[[DiskResult[None]], None]) -> None:
-        """Save all of ``batch`` with one sync; then the event loop calls ``done``."""
+        """Save all Readys in ``batch`` with one sync, and then call ``done`` on the event loop."""
         self._queue.insist(partial(_take_all, self._steps(batch)), done)
 
     def _steps(self, batch: Sequence[Ready]) -> deque[Step]:
-        """The steps for the disk queue, in the order that ``Ready`` prescribes."""
+        """Return the steps for the disk queue, in the order that ``Ready`` prescribes."""
         steps: deque[Step] = deque()
         wal = self._wal
         unsaved, self._unsaved_commit = self._unsaved_commit, None
@@ -153,7 +153,7 @@ class RaftStorage:
     def save_snapshot(
         self, pieces: Sequence[bytes], snapshot_of: Callable[[bytes], Snapshot]
     ) -> asyncio.Future[Snapshot]:
-        """Join and save the pieces on a separate disk queue, so that log writes do not wait."""
+        """Join the pieces and save them. A separate disk queue keeps log writes from waiting."""
 
         def save() -> Snapshot:
             size = sum(map(len, pieces))
@@ -170,7 +170,7 @@ class RaftStorage:
         return self._snapshot_queue.submit(save)
 
     def compact(self, index: int) -> None:
-        """Remove the log up to ``index``, which a saved snapshot contains."""
+        """Remove the log entries up to ``index``, which a saved snapshot covers."""
         self._queue.submit(lambda: self._wal.compact(index))
 
     # -- disk space

@@ -6,18 +6,18 @@ from random import Random
 
 from pegel_controller.raft.options import RaftOptions
 
-# If a campaign gets too few responses in time, the next one waits this many extra seconds for the
-# voters to sync their votes. Each further failure doubles this time, up to
+# If a campaign gets too few responses in time, the next campaign waits this many extra seconds for
+# the voters to sync their votes. Each further failure doubles the extra time, up to
 # ``RaftOptions.vote_wait_max``.
 VOTE_WAIT_MIN = 0.1
 
 
 class ElectionTimeouts:
-    """Chooses random deadlines that allow for recent delays of leaders and disks."""
+    """Chooses random election deadlines, and extends them after slow leaders or disks."""
 
     def __init__(self, options: RaftOptions, random: Random) -> None:
         self._options, self._random = options, random
-        self._hurry_until = float("-inf")  # until this time, elections are retried quickly
+        self._hurry_until = float("-inf")  # Until this time, failed elections are retried quickly.
         # The length of the longest recent silence after which a leader came back, and the time
         # until which that silence is remembered.
         self._lull, self._lull_until = 0.0, float("-inf")
@@ -33,10 +33,10 @@ class ElectionTimeouts:
         options = self._options
         if votes:
             now += self._vote_wait
-        if term == 0:  # a new cluster has no leader to wait for
+        if term == 0:  # A new cluster has no leader to wait for, so it uses a short timeout.
             return now + self._random.uniform(0.02, 0.08)
         # Retry quickly if the leader is known to be dead. The other voters will soon know that too,
-        # and will then be free to vote.
+        # and will then be allowed to vote.
         if now < self._hurry_until:
             return now + self._random.uniform(options.hurry_retry_min, options.hurry_retry_max)
         return now + self._random.uniform(
@@ -44,7 +44,7 @@ class ElectionTimeouts:
         )
 
     def on_leader_heard(self, term: int, silence: float, now: float) -> float:
-        """The deadline after hearing from a leader that was silent for ``silence`` seconds.
+        """Return the election deadline after a leader has ended a silence of ``silence`` seconds.
 
         On a busy host, a leader may pause again and again. So after a silence that the leader
         recovered from, this server allows that much extra time before it campaigns.
@@ -57,7 +57,7 @@ class ElectionTimeouts:
         return self.deadline(term, now) + self.lull(now)
 
     def lull(self, now: float) -> float:
-        """Return the longest recent silence, in seconds, of a leader that then came back."""
+        """Return the longest recent time, in seconds, that a leader was silent and came back."""
         return self._lull if now < self._lull_until else 0.0
 
     def on_leader_lost(self, rank: int, now: float) -> float:
@@ -91,7 +91,7 @@ class ElectionTimeouts:
         self._vote_wait = min(max(took, self._vote_wait), self._options.vote_wait_max)
 
     def on_votes_late(self) -> None:
-        """Give the voters' disks more time, because an election has ended without a result."""
+        """Give voters more time to sync their votes, as an election has ended without a result."""
         longer = max(VOTE_WAIT_MIN, 2 * self._vote_wait)
         self._vote_wait = min(longer, self._options.vote_wait_max)
 

@@ -12,7 +12,7 @@ from pegel_controller.raft.states import Leader
 
 @dataclass(frozen=True, slots=True)
 class FollowerView:
-    """One other server as its leader knows it; times are the leader's monotonic seconds.
+    """What a leader knows about one other server. Times are the leader's monotonic seconds.
 
     ``lacks_vote_since`` is the time at which a voter began to report a directory id that does not
     match the voter set.

@@ -1,7 +1,7 @@
 """Decides, on the leader, which directory each voter votes with.
 
 If a voter's data directory is lost, so is everything that the voter had acknowledged. The server
-continues with an empty directory, and follows until it has all committed entries. The new directory
+continues with an empty directory, and follows until it has every committed entry. The new directory
 then gets the vote in two steps: one membership entry takes the vote away from the old directory,
 and the next gives it to the new one. As a result, two consecutive configurations never give one
 server's vote to different directories, and their quorums always share a directory (compare Ongaro,
@@ -20,10 +20,10 @@ _NOT_NAMED = frozenset({ANY_DIRECTORY, NO_DIRECTORY})
 def next_directories(
     membership: Membership, caught_up: Mapping[int, bytes], settled: Collection[int]
 ) -> Membership:
-    """Return ``membership`` with the next step of each pending change of a directory id.
+    """Return ``membership``, with each pending change of a directory id advanced by one step.
 
     Args:
-        caught_up: the directory id of each voter that has all committed entries.
+        caught_up: the directory id of each voter that has every committed entry.
         settled: voters that have reported the same directory id for some time. The old directory
             loses its vote only after this delay, in case its disk was merely mounted late.
     """

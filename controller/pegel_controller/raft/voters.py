@@ -10,11 +10,11 @@ import msgpack
 
 from pegel_controller.raft.errors import RaftError
 
-# A placeholder for a voter's directory id, which lets the server vote with any directory. Logs
-# written by releases without directory ids have this value.
+# A voter with this placeholder as its directory id may vote whatever directory it has. Logs that
+# were written by releases without directory ids have this value.
 ANY_DIRECTORY = b""
-# A placeholder for a voter's directory id while the directory is being replaced: the old directory
-# has lost the vote, and the new directory does not have it yet.
+# A voter has this placeholder as its directory id while its directory is being replaced. The old
+# directory may no longer vote, and the new directory may not vote yet.
 NO_DIRECTORY = bytes(16)
 
 
@@ -25,7 +25,7 @@ def new_directory(random: Random) -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class Membership:
-    """The servers of one configuration, sorted; learners follow, but do not vote.
+    """The sorted servers of one configuration. Learners replicate the log but do not vote.
 
     ``directories`` holds the ids of the voters' directories, in the order of ``voters``. If it is
     empty, each voter has ``ANY_DIRECTORY``. ``log_id`` identifies the metadata log, so a cluster
@@ -44,7 +44,7 @@ class Membership:
         return self.directories[self.voters.index(voter)]
 
     def is_voter(self, server: int, directory: bytes) -> bool:
-        """Whether ``server`` is a voter and may vote with ``directory``."""
+        """Whether ``server`` is a voter, and may vote while ``directory`` is its directory id."""
         return server in self.voters and self.directory_of(server) in (ANY_DIRECTORY, directory)
 
     def with_directories(self, changed: Mapping[int, bytes]) -> Membership:

@@ -16,7 +16,8 @@ class Waiting:
 
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
-        # Each pending proposal by its index, with the term in which it was proposed.
+        # This maps the index of each pending proposal to the term in which it was proposed, and to
+        # its future.
         self._proposals: dict[int, tuple[int, asyncio.Future[int]]] = {}
         self._read_tokens: dict[int, asyncio.Future[None]] = {}
         self._reads_to_apply: list[tuple[int, asyncio.Future[None]]] = []

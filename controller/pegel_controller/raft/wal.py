@@ -39,7 +39,7 @@ _SNAPSHOT_MAGIC = b"PGS1"
 
 
 class RecordKind(IntEnum):
-    """First element of a log record; the numbers are stored on disk."""
+    """The first element of a log record. The numbers are stored in the files."""
 
     ENTRY = 0
     HARD_STATE = 1
@@ -50,7 +50,7 @@ class RecordKind(IntEnum):
 
 @dataclass(slots=True)
 class Recovered:
-    """What a restarted node starts with; all of it is durable."""
+    """The state with which a restarted node begins. All of this state is durable."""
 
     hard_state: HardState = field(default_factory=lambda: HardState(is_new=None))
     snapshot: Snapshot | None = None
@@ -68,8 +68,8 @@ class WriteAheadLog:
         self._size = 0
         self._number = 0
         self._hard_state = HardState()
-        # The highest entry index of each segment, by its number. It determines when the segment can
-        # be deleted.
+        # This maps each segment's number to its highest entry index, which determines when the
+        # segment can be deleted.
         self._last_indexes: dict[int, int] = {}
 
     def recover(self) -> Recovered:
@@ -186,7 +186,8 @@ class WriteAheadLog:
         """Remove the segments whose entries are all covered by a durable snapshot at ``index``."""
         for number in sorted(self._last_indexes):
             if number == self._number or self._last_indexes[number] > index:
-                # Stop at the first segment that is still needed, so that the rest have no gaps.
+                # Stop at the first segment that is still needed, so that the remaining segments
+                # have no gaps.
                 break
             self._disk.remove(self._segment_path(number))
             del self._last_indexes[number]
@@ -296,15 +297,15 @@ class WriteAheadLog:
             raise RaftError(f"{path} is truncated at {len(data)} bytes")
         magic, crc, index, term = _SNAPSHOT_HEADER.unpack_from(data)
         body = data[_SNAPSHOT_HEADER.size :]
-        # Snapshots are written to a temporary file and then renamed, so a mismatch is damage and
-        # not a torn write. Never fall back to an older snapshot.
+        # Snapshots are written to a temporary file and then renamed, so a wrong checksum is damage
+        # and not a torn write. Never fall back to an older snapshot.
         if magic != _SNAPSHOT_MAGIC or crc32c(body, crc32c(data[8:24])) != crc:
             raise RaftError(f"{path} is damaged: its checksum does not match")
         return Snapshot.decode(index, term, body)
 
 
 def _replay(record: list[object], entries: list[Entry], found: Recovered) -> None:
-    """Apply one record of the log to what has been recovered so far."""
+    """Apply one log record to the state that has been recovered so far."""
     match record:
         case [RecordKind.ENTRY, int(index), int(term), int(kind), bytes(data), *_]:
             _cut(entries, index)
@@ -329,9 +330,9 @@ def _replay(record: list[object], entries: list[Entry], found: Recovered) -> Non
 
 
 def _packed(state: HardState) -> list[object]:
-    """Return the items of a hard state's record.
+    """Return the items of the record that stores a hard state.
 
-    Earlier releases read only the first three or four.
+    Earlier releases read only the first three or four items.
     """
     return [state.term, state.vote, state.commit_index, state.is_new, state.knows_cluster]
 
@@ -351,7 +352,7 @@ def _cut(entries: list[Entry], index: int) -> None:
 def _behind_snapshot(
     entries: list[Entry], snapshot: Snapshot | None, directory: str
 ) -> list[Entry]:
-    """The entries after the snapshot; none if the log contradicts it.
+    """Return the entries after the snapshot, or none if the log contradicts the snapshot.
 
     A crash may come after a leader's snapshot was saved, but before the log was truncated.
     """

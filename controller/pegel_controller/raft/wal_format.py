@@ -21,7 +21,10 @@ _HELP = (
 
 
 def frame(payload: bytes) -> bytes:
-    """One record. Raises RaftError if ``payload`` is empty or larger than RECORD_BYTES_MAX."""
+    """Frame ``payload`` as one record. Raises RaftError if it is empty or too large.
+
+    The limit is ``RECORD_BYTES_MAX``.
+    """
     if not 0 < len(payload) <= RECORD_BYTES_MAX:
         raise RaftError(f"a log record of {len(payload)} bytes is outside 1..{RECORD_BYTES_MAX}")
     length = len(payload).to_bytes(4, "big")
@@ -29,7 +32,7 @@ def frame(payload: bytes) -> bytes:
 
 
 def _record_end(data: bytes, offset: int) -> int | None:
-    """End of the record at ``offset`` if that is complete and undamaged, else None."""
+    """Return where the record at ``offset`` ends, or None if it is incomplete or damaged."""
     if offset + HEADER_SIZE > len(data):
         return None
     length, crc = _HEADER.unpack_from(data, offset)
@@ -41,7 +44,7 @@ def _record_end(data: bytes, offset: int) -> int | None:
 
 
 def scan(data: bytes, name: str, *, last_segment: bool) -> tuple[list[bytes], int]:
-    """Payloads of a segment, and the size of its valid part (the rest is a torn tail).
+    """Return a segment's payloads and the size of its valid part. Any rest is a torn tail.
 
     A torn tail is allowed only at the end of the last segment, and only if no complete record
     follows it. Damage anywhere else could affect data that was synced, and therefore acknowledged.

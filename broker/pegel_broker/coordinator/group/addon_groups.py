@@ -23,7 +23,7 @@ from pegel_broker.coordinator.runtime.timers import Timers
 
 @dataclass(frozen=True, slots=True)
 class ShardState:
-    """What the groups of all kinds in one partition of ``__consumer_offsets`` share."""
+    """The state that all kinds of groups in one partition of ``__consumer_offsets`` share."""
 
     groups: Groups
     order: CommitOrder
@@ -47,7 +47,7 @@ class AddOnGroups(Protocol):
         ...
 
     def on_due(self, now: Moment, group_id: str, members: Sequence[str], effects: Effects) -> None:
-        """Handle the expired timers of these members. Ignore groups of another kind."""
+        """Handle the expired timers of these members, unless the group is of another kind."""
         ...
 
     def timing(self, group: Any) -> Mapping[str, tuple[int, int]]:

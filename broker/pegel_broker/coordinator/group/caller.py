@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 
 class Caller(NamedTuple):
-    """The client that sent a request, and the request's version, which the response must use."""
+    """The client that sent a request, and the request's version. The response needs both."""
 
     client_id: str
     host: str

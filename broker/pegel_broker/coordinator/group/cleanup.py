@@ -82,17 +82,17 @@ class Cleanup:
         self._options = options
         self._counters = counters
         self._forget_if_vacant = forget_if_vacant
-        # The groups that may have offsets of each topic.
+        # This index maps each topic to the groups that may have offsets for the topic.
         self._index: TopicIndex[_Topic, str] = TopicIndex()
         # This function returns the id of an existing topic by name. It is set only once this broker
         # is the coordinator, because until then the broker's metadata may be older than the log.
         self._live: Callable[[str], UUID | None] | None = None
-        # The groups that the current expiration check has yet to finish. They are taken from the
-        # end of the list.
+        # The groups that the current check for expired offsets has not finished yet. They are taken
+        # from the end of the list.
         self._unchecked: list[str] = []
-        # The number of offset commits for each key that are in the log but not replayed yet. No
-        # tombstone is written for these keys, because it would follow the commit in the log and
-        # delete the new offset.
+        # For each key, the number of offset commits that are in the log but not replayed yet. No
+        # tombstone is written for such a key, because the tombstone would follow the commit in the
+        # log and delete the new offset.
         self._committing: dict[bytes, int] = {}
         self._is_writing = False
 
@@ -172,7 +172,7 @@ class Cleanup:
                 step.is_done_with_some = True
 
     def _remove_leftovers_of(self, group: Group, topic: str, step: CleanupStep) -> bool:
-        """Add tombstones for offsets of a deleted topic; return whether the group has any."""
+        """Add tombstones for the group's offsets of a deleted topic; return whether it has any."""
         has_any = False
         for partition in group.offsets.partitions_of(topic):
             step.checks += 1

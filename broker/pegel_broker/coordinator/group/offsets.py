@@ -12,7 +12,7 @@ from typing import NamedTuple
 from pegel.protocol.wire import uuid_of
 
 NO_EXPIRY = -1
-# The fields of a ``CommittedOffset`` in their order, without the metadata.
+# A row has the fields of a ``CommittedOffset`` in their usual order, except for the metadata.
 _ROW = struct.Struct("=qiqq16sq")
 
 
@@ -47,7 +47,8 @@ class _TopicOffsets:
     def __init__(self) -> None:
         self.partitions = array("i")
         self._rows = bytearray()
-        # The metadata strings by partition. Empty ones, which most clients send, are left out.
+        # The metadata string of each partition. Empty strings, which most clients send, are left
+        # out.
         self._metadata: dict[int, str] = {}
 
     def __iter__(self) -> Iterator[tuple[int, CommittedOffset]]:
@@ -124,8 +125,8 @@ class OffsetTable:
         # For each partition, the last offset that each producer has written in an open transaction.
         # The entries are in log order. An entry is None if a later offset has already taken effect.
         self._open: dict[tuple[str, int], dict[int, CommittedOffset | None]] = {}
-        # For each producer, the partitions for which it has written offsets in its open
-        # transaction. Some of these offsets may have been removed since.
+        # For each producer, the partitions for which the producer has written offsets in its open
+        # transaction. Some of those offsets may have been removed since.
         self._written_by: dict[int, dict[tuple[str, int], None]] = {}
 
     def __len__(self) -> int:
@@ -150,7 +151,7 @@ class OffsetTable:
         return list(self._by_topic.get(topic, ()))
 
     def put(self, topic: str, partition: int, offset: CommittedOffset) -> None:
-        """Store an offset that takes effect at once, superseding those in open transactions."""
+        """Store an offset that takes effect at once. It supersedes those in open transactions."""
         if self._open:
             written = self._open.get((topic, partition), {})
             written.update(dict.fromkeys(written))
@@ -180,7 +181,7 @@ class OffsetTable:
 
     @property
     def has_open(self) -> bool:
-        """Whether an open transaction has offsets here."""
+        """Whether any open transaction has offsets in this table."""
         return bool(self._open)
 
     def is_open(self, topic: str, partition: int) -> bool:
@@ -188,7 +189,7 @@ class OffsetTable:
         return (topic, partition) in self._open
 
     def known(self) -> list[tuple[str, int]]:
-        """Partitions with an offset, even if it is only in an open transaction."""
+        """Return the partitions that have an offset, whether committed or in a transaction."""
         topics = sorted({*self._by_topic, *(topic for topic, _ in self._open)})
         return [(topic, partition) for topic in topics for partition in self.partitions_of(topic)]
 
@@ -209,14 +210,14 @@ class OffsetTable:
         return self.get(topic, partition) is not None or self.is_open(topic, partition)
 
     def all_of(self, topic: str, partition: int) -> list[CommittedOffset]:
-        """The committed offset, and those in open transactions that may replace it."""
+        """Return the committed offset, and the offsets in open transactions that may replace it."""
         offsets = (self.get(topic, partition), *self._open.get((topic, partition), {}).values())
         return [offset for offset in offsets if offset is not None]
 
     def put_open(
         self, producer_id: int, topic: str, partition: int, offset: CommittedOffset
     ) -> None:
-        """Add an offset that counts once the transaction of ``producer_id`` is committed."""
+        """Add an offset that takes effect once the transaction of ``producer_id`` commits."""
         written = self._open.setdefault((topic, partition), {})
         # Remove the producer's old entry first, so that the dictionary stays in log order.
         written.pop(producer_id, None)

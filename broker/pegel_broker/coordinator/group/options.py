@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-# These limits bound the memory that a broker needs. No client exceeds them by accident.
+# These limits bound the memory that a broker needs. They are too high for a client to exceed by
+# accident.
 MAX_MEMBER_METADATA_BYTES = 1 << 20
 MAX_GROUP_METADATA_BYTES = 32 << 20
-# A new member that waits for others to join is removed after this time (seconds), as in Kafka.
+# A new member that is still waiting for other members to join is removed after this many seconds,
+# as in Kafka.
 NEW_MEMBER_JOIN_TIMEOUT = 300.0
 
 

@@ -36,8 +36,8 @@ _OFFSET_PREFIXES = frozenset(kind.to_bytes(2, "big") for kind in OFFSET_COMMIT_K
 _INT32 = struct.Struct(">i")
 GROUP_METADATA_KEY = 2
 _GROUP_METADATA_PREFIX = GROUP_METADATA_KEY.to_bytes(2, "big")
-# These are the versions that Kafka 4.4 writes. An offset with its own expiration time needs version
-# 1 of the value.
+# These are the versions that Kafka 4.4 writes. An offset that has its own expiration time is an
+# exception: it needs version 1 of the value.
 OFFSET_COMMIT_KEY_VERSION = 1
 OFFSET_COMMIT_VERSION = 4
 OFFSET_COMMIT_WITH_EXPIRY_VERSION = 1
@@ -57,7 +57,7 @@ class OffsetCommitKey(Struct):
 
 
 class OffsetCommitValue(Struct):
-    """A committed offset. ``metadata`` is the client's own. Times are in ms since the epoch."""
+    """A committed offset. The client chooses ``metadata``. Times are in ms since the epoch."""
 
     offset: int = int64("0+")
     leader_epoch: int = int32("3+", -1)

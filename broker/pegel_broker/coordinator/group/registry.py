@@ -68,7 +68,7 @@ class Groups(dict[str, Group]):
         return len(self) >= self._max_groups
 
     def replace(self, group_id: str, group: Group | None) -> Group | None:
-        """Store ``group`` under this id, or only remove the current group if ``group`` is None.
+        """Store ``group`` under this id. If ``group`` is None, only remove the current group.
 
         Returns the previous group, if any.
         """

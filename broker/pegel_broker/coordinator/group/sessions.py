@@ -48,9 +48,9 @@ class MemberConnections:
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
         self._peers: dict[Owner, str] = {}
-        # ``_members`` and ``_lost`` store the time of each member's first request. ``_members`` has
-        # one mapping for each open connection. ``_lost`` has the members whose connection has
-        # closed.
+        # ``_members`` and ``_lost`` both store the time of each member's first request.
+        # ``_members`` has one mapping for each open connection, and ``_lost`` has the members whose
+        # connection has closed.
         self._members: dict[str, OrderedDict[Owner, float]] = {}
         self._lost: OrderedDict[Owner, float] = OrderedDict()
 
@@ -67,8 +67,8 @@ class MemberConnections:
         members = self._members.setdefault(peer, OrderedDict())
         members[owner] = self._clock.monotonic() if began is None else began
         self._peers[owner] = peer
-        # A client may get a new member id at every join, so a connection can collect many ids of
-        # members that have left. Forget the oldest.
+        # A client may get a new member id at every join, so one connection can collect the ids of
+        # many members that have left. Forget the oldest id.
         if len(members) > _OF_PEER_MAX:
             oldest, _ = members.popitem(last=False)
             del self._peers[oldest]

@@ -85,9 +85,9 @@ class OffsetToCommit(NamedTuple):
 
 
 class _Answer(NamedTuple):
-    """The response to send once a write is committed. It is stored as the write's context.
+    """The response to send once a write is committed. It serves as the write's context.
 
-    If the write fails, the response has ``error`` in place of each NONE.
+    If the write fails, each NONE in the response is replaced by ``error``.
     """
 
     handle: Handle
@@ -141,7 +141,8 @@ class GroupShard:
         self._cleanup = Cleanup(
             self.groups, self._order, self._timers, options, counters, self._forget_if_vacant
         )
-        # Producers with an open transaction, and the groups that they have committed offsets for.
+        # This maps each producer with an open transaction to the groups for which it has committed
+        # offsets.
         self._open: dict[int, dict[str, None]] = {}
         # The next two attributes are used while this broker takes over the partition.
         # ``_unrestored`` has the groups that are still to be restored, in reverse order.
@@ -152,7 +153,7 @@ class GroupShard:
     # -- groups
 
     def of_kind(self, kind: type[Kind]) -> Kind:
-        """The groups that an add-on has in this partition, for its request handlers."""
+        """Return an add-on's groups in this partition, for the add-on's request handlers."""
         return next(found for found in self._addons.values() if isinstance(found, kind))
 
     def _get_or_create(self, group_id: str) -> Group:
@@ -632,7 +633,7 @@ class GroupShard:
         return effects
 
     def offset(self, group_id: str, topic: str, partition: int) -> CommittedOffset | None:
-        """Return the committed offset; None for a deleted topic, even if its name is reused."""
+        """Return the committed offset. A deleted topic has none, even if its name is reused."""
         group = self.groups.get(group_id)
         found = None if group is None else group.offsets.get(topic, partition)
         return None if found is None or self._cleanup.is_of_deleted_topic(topic, found) else found
@@ -673,7 +674,8 @@ class GroupShard:
                 effects.reply(handle, ErrorCode.NON_EMPTY_GROUP)
                 return effects
             found = group.roster.subscription(group.protocol_name)
-            # If a consumer's subscription is not known, it may include any of the topics.
+            # If a consumer's subscription is not known, assume that it includes all of these
+            # topics.
             subscribed = {topic for topic, _ in wanted} if found is None else found
         busy = ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC
         errors = tuple(busy if topic in subscribed else ErrorCode.NONE for topic, _ in wanted)

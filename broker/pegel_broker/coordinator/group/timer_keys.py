@@ -15,11 +15,11 @@ class TimerKind(StrEnum):
     MEMBER = "member"
     JOIN = "join"
     SYNC = "sync"
-    # RETENTION starts a check for expired offsets; CLEANUP runs the next step of removing offsets.
+    # RETENTION starts a check for expired offsets. CLEANUP runs the next step of removing offsets.
     RETENTION = "retention"
     CLEANUP = "cleanup"
-    # The remaining kinds are for groups with the protocol of KIP-848. At this deadline, the next
-    # target assignment may be computed.
+    # The remaining kinds of timers are for groups with the protocol of KIP-848. At the ASSIGNMENT
+    # deadline, the next target assignment may be computed.
     ASSIGNMENT = "assignment"
     # By this deadline, a member must have given up its revoked partitions.
     REVOCATION = "revocation"

@@ -15,8 +15,8 @@ from pegel.protocol.errors import ErrorCode
 
 # The log refuses a write with these errors if it is too large for one batch, even when compressed.
 TOO_LARGE = (ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
-# Larger writes are refused even if they would fit when compressed: a coordinator that loads the log
-# decompresses a batch as a whole, and fails if it has more than 100 MiB.
+# Larger writes are refused even if they would fit into a batch when compressed. A coordinator that
+# loads the log decompresses each batch as a whole, and fails if the batch has more than 100 MiB.
 WRITE_MAX_BYTES = 32 * 1024 * 1024
 # A handle identifies the caller that waits for a reply. It is a future in production, and any
 # object in tests.
@@ -50,7 +50,7 @@ class Transaction(NamedTuple):
 
 
 class Write(NamedTuple):
-    """Records that are committed together or not at all; ``context`` belongs to the state machine.
+    """Records that are committed together or not at all. The state machine defines ``context``.
 
     Records of a ``transaction`` are written too, but take effect only when it is committed.
     """
@@ -126,7 +126,7 @@ class StateMachine(Protocol):
 
 @runtime_checkable
 class AheadOfLog(Protocol):
-    """A state machine that applies some records when it writes them, before ``replay``.
+    """A state machine that applies some records as soon as it writes them, before ``replay``.
 
     For such a machine, ``on_failed`` always means that the log has refused the write, which has to
     be undone. Timeouts go to ``on_late`` instead.
@@ -142,7 +142,7 @@ class AheadOfLog(Protocol):
 
 @runtime_checkable
 class Large(Protocol):
-    """A state machine that may be too large to take over or give up in one step.
+    """A state machine that may be too large to be loaded or unloaded in one step.
 
     The runtime calls ``restore_some`` before ``on_loaded``, and ``release_some`` before
     ``on_unload``, once in each iteration of the event loop until the method returns False. No
@@ -177,7 +177,7 @@ class InTransactions(Protocol):
 
 @runtime_checkable
 class Cumulative(Protocol):
-    """A state machine whose records build on earlier ones. Its topic is not compacted.
+    """A state machine whose records build on earlier records, so its topic is not compacted.
 
     ``replay_at`` is called in place of ``replay``, for every record. The runtime deletes what the
     state machine no longer needs.

@@ -50,5 +50,6 @@ SHARE_STATES = CoordinatorKind(
     (("cleanup.policy", "delete"), ("retention.ms", "-1"), ("compression.type", "producer")),
 )
 BY_TOPIC = {kind.topic: kind for kind in (GROUPS, TRANSACTIONS, SHARE_STATES)}
-# The kinds that clients look up with FindCoordinator; only brokers use the others.
+# Clients look up these kinds of coordinators with FindCoordinator. Only brokers use the other
+# kinds.
 FOR_CLIENTS = {kind.key_type: kind for kind in (GROUPS, TRANSACTIONS)}

@@ -10,7 +10,7 @@ from itertools import count
 
 
 class LoadOrder:
-    """A lock that goes to the waiting coordinator with the fewest records left to replay.
+    """A lock that is granted to the waiting coordinator with the fewest records to replay.
 
     Only one coordinator replays at a time, because each replay slows down every iteration of the
     event loop, and a replicated write needs many iterations. Thanks to the order, a coordinator

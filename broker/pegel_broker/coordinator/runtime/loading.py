@@ -16,10 +16,11 @@ from collections.abc import Iterable, Mapping
 
 from pegel_broker.coordinator.runtime.effects import Record
 
-# Used in place of a producer id for records that do not belong to a transaction.
+# This value is used in place of a producer id for records that belong to no transaction.
 NO_TRANSACTION = -1
 
-# Maps each key to its newest record: the position in this part of the log, and the value.
+# This maps each key to its newest record, given as the record's position in this part of the log
+# and its value.
 _Newest = dict[bytes, tuple[int, bytes | None]]
 
 
@@ -50,7 +51,7 @@ class Stretch:
         values: Iterable[bytes | None],
         producer_id: int = NO_TRANSACTION,
     ) -> None:
-        """Add the records of one batch, and the producer whose transaction they belong to."""
+        """Add the records of one batch, with the producer id of their transaction."""
         newest = self._plain
         if producer_id != NO_TRANSACTION:
             newest = self._open.setdefault(producer_id, {})

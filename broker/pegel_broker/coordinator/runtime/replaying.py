@@ -18,9 +18,9 @@ from pegel_broker.coordinator.runtime.effects import (
 from pegel_broker.coordinator.runtime.loading import NO_TRANSACTION, Stretch
 
 LOAD_CHUNK_BYTES = 256 * 1024
-# How many records are replayed (``LOAD_SLICE``) or decoded (``DECODE_SLICE``) before yielding to
-# the event loop. A slice takes two or three milliseconds. A whole chunk has thousands of records,
-# and would keep the broker from serving its clients.
+# How many records are replayed (``LOAD_SLICE``) or decoded (``DECODE_SLICE``) before the code
+# yields to the event loop. A slice takes two or three milliseconds. Without slices, a chunk of
+# thousands of records would keep the broker from serving its clients.
 LOAD_SLICE = 128
 DECODE_SLICE = 768
 # How many iterations of the event loop pass between two slices of a replay. A higher number would
@@ -87,7 +87,7 @@ async def _replay_all(machine: Cumulative, pieces: Sequence[memoryview]) -> int:
 
 
 async def _decoded(pieces: Sequence[memoryview]) -> AsyncIterator[RecordColumns]:
-    """Decode the batches and yield their records. Small non-transactional batches are joined."""
+    """Decode the batches and yield their records, joining small non-transactional batches."""
     data = b"".join(pieces)
     position = in_slice = 0
     while position < len(data):

@@ -22,7 +22,7 @@ ROLL_BYTES = 1024 * 1024
 
 
 class LocalReplicaLog:
-    """A ``LocalLog``, valid while this broker has the replica."""
+    """A ``LocalLog`` that is valid for as long as this broker has the replica."""
 
     def __init__(self, replica: LocalReplica) -> None:
         self.replica = replica
@@ -47,8 +47,8 @@ class LocalReplicaLog:
                 found = log.read(offset, max_bytes, limit_offset=self.high_watermark)
                 result = await found if isinstance(found, asyncio.Future) else found
             except LogError as error:
-                # Retry a storage error if the log is still online. Its cause was then temporary,
-                # such as too many open files.
+                # Retry after a storage error if the log is still online. In that case the cause was
+                # temporary, such as too many open files.
                 if error.code is not ErrorCode.KAFKA_STORAGE_ERROR or not self.is_current:
                     raise
             else:
@@ -62,7 +62,7 @@ class LocalReplicaLog:
             await asyncio.sleep(READ_RETRY)
 
     def fail_if_damaged(self, pieces: Sequence[memoryview]) -> bool:
-        """Take the replica offline if a checksum is wrong, so that another one takes over."""
+        """Take the replica offline if a checksum is wrong, so that another replica takes over."""
         log, data = self.replica.log, b"".join(pieces)
         for position, header in iter_batches(data):
             try:
@@ -113,7 +113,7 @@ class ReplicaLog(LocalReplicaLog):
         self._state = state
 
     def follow_epoch(self) -> None:
-        """Adopt the next leader epoch if this broker is still the leader in it.
+        """Adopt the next leader epoch, provided that this broker is the leader in that epoch.
 
         That happens, for example, after a replica was removed. If an epoch was skipped, this log
         becomes invalid, because another broker may have been the coordinator meanwhile.

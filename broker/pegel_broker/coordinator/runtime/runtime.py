@@ -55,10 +55,10 @@ _log = logging.getLogger("pegel.broker")
 NO_LEASE_RETRY = 0.1
 # The timers of at most this many state machines run in one iteration of the event loop.
 TIMERS_AT_ONCE = 4
-# Once this many committed records are replayed, the remaining writes are replayed in the next
+# Once this many committed records have been replayed, the remaining writes wait for the next
 # iteration of the event loop.
 REPLAYED_AT_ONCE = 1_000
-# A partition may have this many uncommitted writes. Further writes are rejected.
+# A partition may have at most this many uncommitted writes. Further writes are rejected.
 MAX_PENDING_WRITES = 10_000
 # Records that the state machine no longer needs are deleted once there are this many.
 DELETE_AT_ONCE = 10_000
@@ -67,12 +67,12 @@ _NO_TRANSACTION = Transaction(-1, -1)
 S = TypeVar("S", bound=StateMachine)
 Arguments = TypeVarTuple("Arguments")
 Partition = tuple[str, int]
-# Called with the marker and the offset after it.
+# This callback gets the marker and the offset after the marker.
 OnMarker = Callable[[EndMarker, int], None]
 
 
 class CoordinatorLog(Protocol):
-    """One partition of an internal topic, for as long as this broker leads it without a break.
+    """One partition of an internal topic, during one unbroken leadership of this broker.
 
     ``epoch`` is the leader epoch in which this leadership began.
     """
@@ -94,7 +94,7 @@ class CoordinatorLog(Protocol):
 
     @property
     def may_act(self) -> bool:
-        """Whether timers may run, which takes recent evidence that this broker still leads."""
+        """Whether timers may run. They may only if this broker was recently confirmed as leader."""
         ...
 
     @property
@@ -108,7 +108,7 @@ class CoordinatorLog(Protocol):
         ...
 
     def watch_markers(self, on_marker: OnMarker) -> None:
-        """Call ``on_marker`` for each marker appended from now on, before it can be committed."""
+        """Call ``on_marker`` for each marker that is appended from now on, before its commit."""
         ...
 
     async def read(self, offset: int, max_bytes: int) -> tuple[list[memoryview], int]:
@@ -123,7 +123,7 @@ class CoordinatorLog(Protocol):
         ...
 
     def watch(self, on_high_watermark: Callable[[], None] | None) -> None:
-        """Register a callback for each advance of the high watermark; None removes it."""
+        """Set the callback for each advance of the high watermark, or remove it with None."""
         ...
 
     def delete_before(self, offset: int) -> None:
@@ -157,7 +157,7 @@ class _Pending:
 
 
 class LoadedShard(Generic[S]):
-    """A state machine and its log. ``ready`` is set once it is loaded."""
+    """A state machine and its log. ``ready`` is set once the state machine is loaded."""
 
     def __init__(self, machine: S, log: CoordinatorLog) -> None:
         self.use(machine)
@@ -251,7 +251,7 @@ class CoordinatorRuntime(Generic[S]):
 
     @cached_property
     def loop(self) -> asyncio.AbstractEventLoop:
-        """The event loop, cached because asking asyncio for it is a system call in Python 3.11."""
+        """The event loop. It is cached because Python 3.11 needs a system call to look it up."""
         return asyncio.get_running_loop()
 
     def _now(self) -> Moment:
@@ -302,8 +302,8 @@ class CoordinatorRuntime(Generic[S]):
             self._replaying -= 1
         await self._restore(shard.machine)
         took = self._clock.monotonic() - started
-        # Markers that were appended during the load are in ``pending``. Drop those that the load
-        # has already replayed.
+        # Markers that were appended during the load are in ``pending``. Drop the markers that the
+        # load has already replayed.
         while shard.pending and shard.pending[0].end_offset <= offset:
             shard.pending.popleft().settle(ErrorCode.NONE)
         log.watch(partial(self._on_high_watermark, shard))
@@ -377,7 +377,7 @@ class CoordinatorRuntime(Generic[S]):
         return error
 
     def notify(self, partition: int, operation: Callable[[S, Moment], Effects]) -> None:
-        """Like ``call``, for events that the state machine must not miss.
+        """Run an operation like ``call``, but for an event that the state machine must not miss.
 
         If this broker may not serve, the writes are refused. Nothing happens unless the partition
         is loaded.
@@ -388,7 +388,7 @@ class CoordinatorRuntime(Generic[S]):
             self._perform(shard, now, operation(shard.machine, now))
 
     def is_settled(self, partition: int) -> bool:
-        """Whether everything appended is committed, so that the state machine is up to date."""
+        """Whether all appended records are committed, so that the state machine is up to date."""
         shard = self._shards.get(partition)
         return shard is None or not shard.pending
 
@@ -410,7 +410,7 @@ class CoordinatorRuntime(Generic[S]):
         self._arm(shard)
 
     def _carry_out(self, shard: LoadedShard[S], now: Moment, effects: Effects) -> None:
-        """Send replies and append writes, including those that result from a rejected write."""
+        """Send the replies and append the writes. A rejected write may cause further effects."""
         todo = deque([effects])
         while todo:
             current = todo.popleft()
@@ -560,7 +560,7 @@ def _send_replies(effects: Effects) -> None:
 
 
 def coordinator_error(error: ErrorCode) -> ErrorCode:
-    """The error for a coordinator's client when an append failed, as in Kafka.
+    """Return the error that a coordinator's client gets after a failed append, as in Kafka.
 
     Errors for writes that are too large stay as they are: the state machine decides what they mean.
     """

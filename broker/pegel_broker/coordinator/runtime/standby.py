@@ -28,15 +28,15 @@ _log = logging.getLogger("pegel.broker")
 INTERVAL = 2 * TICK
 # Seconds until a standby tries again if its log could not be replayed.
 RETRY = 60.0
-# A standby that is at most this many records behind does not count as loading, because a new
-# coordinator replays that many without a noticeable wait.
+# A standby that is at most this many records behind does not count as loading. A new coordinator
+# can replay that many records without a noticeable wait.
 FEW_RECORDS = 1_000
 
 S = TypeVar("S", bound=StateMachine)
 
 
 class LocalLog(Protocol):
-    """The replica of one partition of an internal topic on this broker, whoever leads it."""
+    """This broker's replica of one partition of an internal topic, as leader or as follower."""
 
     @property
     def start_offset(self) -> int: ...
@@ -53,7 +53,7 @@ class LocalLog(Protocol):
         ...
 
     def epoch_at(self, offset: int) -> int | None:
-        """The leader epoch of this offset; None if the log does not have it, or is removing it."""
+        """Return the offset's leader epoch; None if the log lacks the offset or is removing it."""
         ...
 
     def may_have_lost_tombstones(self, offset: int, seconds: float) -> bool:
@@ -91,7 +91,7 @@ class Standby(Generic[S]):
         self.machine = self._make()
         self.offset = self.log.start_offset
         # ``_epoch`` is the leader epoch of the last replayed offset. ``_caught_up_at`` is the last
-        # time at which this standby had replayed everything that was committed.
+        # time at which this standby had replayed all committed records.
         self._epoch: int | None = None
         self._caught_up_at: float | None = None
 
@@ -158,7 +158,7 @@ class Standby(Generic[S]):
         return True
 
     async def take(self) -> tuple[S, int]:
-        """Hand the state machine over to the coordinator, with the offset to replay from."""
+        """Hand the state machine to the coordinator, with the offset at which replay continues."""
         async with self._replaying:
             if self._is_outdated():
                 self._start_over()
@@ -177,7 +177,7 @@ class Standby(Generic[S]):
 
 
 class Standbys(Generic[S]):
-    """The standbys of one internal topic, by partition. They pause while ``is_busy()``."""
+    """The standbys of one internal topic, by partition. They pause while ``is_busy()`` is true."""
 
     def __init__(
         self, topic: str, clock: Clock, make: Callable[[int], S], is_busy: Callable[[], bool]
@@ -196,7 +196,7 @@ class Standbys(Generic[S]):
         return sorted(self._standbys)
 
     def loading(self) -> list[int]:
-        """The partitions whose clients would have to wait if this broker led them now."""
+        """Return the partitions whose clients would have to wait if this broker took over now."""
         return [partition for partition, one in self._standbys.items() if one.is_loading]
 
     def add(self, partition: int, log: LocalLog) -> Standby[S]:

@@ -8,7 +8,8 @@ from typing import Generic, TypeVar
 
 K = TypeVar("K", bound=Hashable)
 
-# Obsolete entries are swept out of the heap once they outnumber the live ones by this many.
+# Obsolete entries are removed from the heap once there are this many more of them than of live
+# entries.
 _SWEEP_AT = 64
 
 
@@ -23,7 +24,8 @@ class Timers(Generic[K]):
 
     def __init__(self) -> None:
         self._deadlines: dict[K, float] = {}
-        # The time of each key's earliest heap entry, which is never later than its deadline.
+        # For each key, the time of its earliest heap entry. That time is never later than the key's
+        # deadline.
         self._queued: dict[K, float] = {}
         self._heap: list[tuple[float, int, K]] = []
         self._sequence = 0
@@ -72,7 +74,8 @@ class Timers(Generic[K]):
             if deadline is None:
                 continue
             if deadline > at:
-                # The deadline was postponed. The new entry may still become due in this call.
+                # The deadline was postponed, so push the key again. The new entry may still become
+                # due in this call.
                 self._push(key, deadline)
             else:
                 del self._deadlines[key]

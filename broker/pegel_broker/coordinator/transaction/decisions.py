@@ -41,7 +41,7 @@ def check_producer(known: TransactionMetadata | None, producer: ProducerIdAndEpo
 
 
 def may_go_on(known: TransactionMetadata, expected: ProducerIdAndEpoch) -> bool:
-    """Whether the request may come from the latest producer of this transactional id.
+    """Whether the request can be from the latest producer of this transactional id.
 
     The epoch is checked here only if a transaction is open, and otherwise later. Kafka always
     checks the epoch later, which allows a producer that was fenced long ago to abort its
@@ -63,7 +63,7 @@ def next_identity(known: TransactionMetadata, version: int) -> ProducerIdResult:
 def old_end_decision(
     known: TransactionMetadata, producer: ProducerIdAndEpoch, *, commit: bool
 ) -> ErrorCode | None:
-    """Decide an EndTxn request before transaction version 2.
+    """Decide how to handle an EndTxn request before transaction version 2.
 
     Returns None if the transaction has to be ended now. Returns ``ErrorCode.NONE`` if it has
     already ended with the requested outcome. Any other result is the error for the producer.
@@ -79,7 +79,7 @@ def old_end_decision(
 def end_decision(
     known: TransactionMetadata, producer: ProducerIdAndEpoch, *, commit: bool
 ) -> ErrorCode | None:
-    """Decide an EndTxn request from transaction version 2 on (KIP-890).
+    """Decide how to handle an EndTxn request from transaction version 2 on (KIP-890).
 
     Each transaction has its own epoch. The results mean the same as in ``old_end_decision``.
 

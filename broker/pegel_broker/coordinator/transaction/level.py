@@ -10,7 +10,7 @@ OFFERED = True
 
 
 def abilities() -> tuple[tuple[str, int], ...]:
-    """The highest level of each feature that this broker supports, for the controller."""
+    """Return the highest level of each feature that this broker supports."""
     return ((TRANSACTIONS, SUPPORTED[TRANSACTIONS].highest),) if OFFERED else ()
 
 

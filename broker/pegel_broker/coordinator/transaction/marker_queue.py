@@ -21,8 +21,8 @@ from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
 from pegel_broker.coordinator.transaction.records import by_topic
 from pegel_broker.coordinator.transaction.states import State
 
-# The lookup of a partition's leader returns these in place of a node id if the partition has no
-# leader, or was deleted.
+# The lookup of a partition's leader returns one of these values instead of a node id if the
+# partition has no leader or was deleted.
 NO_LEADER = -1
 DELETED = -2
 # The most markers in one request.
@@ -68,7 +68,7 @@ class MarkerQueue:
 
     @property
     def is_unsorted(self) -> bool:
-        """Whether any partitions are waiting for ``sort`` to look up their leaders."""
+        """Whether any partitions still need ``sort`` to look up their leaders."""
         return bool(self._unsorted)
 
     def __len__(self) -> int:
@@ -85,7 +85,7 @@ class MarkerQueue:
         self._unsorted.setdefault(ending, set()).update(partitions)
 
     def sort(self) -> Markers:
-        """Look up the leaders of the added partitions, and queue the markers for those leaders.
+        """Look up the leaders of the added partitions, and queue each marker for its leader.
 
         Returns the partitions that need no marker because they were deleted.
         """

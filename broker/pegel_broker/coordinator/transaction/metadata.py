@@ -81,7 +81,7 @@ class TransactionMetadata(NamedTuple):
     def initialized(
         self, timeout_ms: int, expected_epoch: int | None, fresh_id: int | None, now_ms: int
     ) -> TransactionMetadata | None:
-        """Return the state for a producer that starts or recovers (KIP-360); None if fenced.
+        """Return the state after a producer starts or recovers (KIP-360); None if it is fenced.
 
         ``fresh_id`` must be an unused producer id if ``needs_id`` is true. ``expected_epoch`` is
         None for a new producer.
@@ -114,7 +114,7 @@ class TransactionMetadata(NamedTuple):
     def joined(
         self, partitions: Collection[TopicPartition], version: int, now_ms: int
     ) -> TransactionMetadata:
-        """Add partitions to the open transaction, or begin one with them."""
+        """Add partitions to the open transaction, or begin a transaction with them."""
         return self._change(
             State.ONGOING,
             now_ms,
@@ -147,7 +147,7 @@ class TransactionMetadata(NamedTuple):
         return self._change(state, now_ms, version=version, **changes)
 
     def completed(self, now_ms: int) -> TransactionMetadata:
-        """Return the state after all partitions have got their markers."""
+        """Return the state after the markers have been written to all partitions."""
         committed = self.state is State.PREPARE_COMMIT
         changes: dict[str, object] = {}
         if self.version >= EPOCH_PER_TRANSACTION and self.next_id != NO_ID:

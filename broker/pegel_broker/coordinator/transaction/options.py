@@ -29,7 +29,7 @@ class TransactionOptions:
         )
 
     def refusal(self, transactional_id: str, timeout_ms: int) -> ErrorCode:
-        """The error for an InitProducerId request that no coordinator would accept."""
+        """Return the error for an InitProducerId request that no coordinator would accept."""
         if not transactional_id or is_too_long(transactional_id):
             return ErrorCode.INVALID_REQUEST
         if not 0 < timeout_ms <= self.max_timeout_ms:

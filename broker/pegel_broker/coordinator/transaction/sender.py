@@ -34,7 +34,7 @@ from pegel_controller.metadata import MetadataImage
 
 _log = logging.getLogger("pegel.broker")
 
-# Seconds to wait for a leader, which responds only once the markers are committed.
+# Seconds to wait for a leader's response. A leader responds only once the markers are committed.
 TIMEOUT = 10.0
 RETRY = 0.1
 
@@ -55,7 +55,8 @@ class MarkerSender:
         self._image = image
         self._runtime = runtime
         self._outbox = MarkerQueue(self._leader, self._is_current)
-        # Each broker with a request in flight has a task here, by node id.
+        # This maps the node id of each broker with a request in flight to the task that sends the
+        # request.
         self._tasks: dict[int, asyncio.Task[None]] = {}
         self._sorting: asyncio.TimerHandle | None = None
         # The time at which the ``_sorting`` timer is due, on the event loop's clock. It is stored
@@ -136,7 +137,7 @@ class MarkerSender:
             del self._tasks[broker]
 
     async def _write(self, broker: int, markers: Markers) -> Markers:
-        """Send one request with these markers, and return those that need no further attempt."""
+        """Send one request with these markers. Return the markers that need no further attempt."""
         try:
             response = await self._peers.ask(broker, request_of(markers), TIMEOUT)
         except PegelError as error:

@@ -45,9 +45,11 @@ from pegel_broker.coordinator.transaction.table import TransactionTable
 # How many seconds a request may wait for the previous request with the same transactional id. The
 # wait is short because it also delays all later responses on the same connection.
 WAIT_TIMEOUT = 1.0
-# At most this many requests wait for one transactional id. Clients have to retry further ones.
+# At most this many requests may wait for one transactional id. Further requests fail, and their
+# clients have to retry.
 MAX_WAITING = 16
-# Seconds until the coordinator retries a write of its own, such as completing a transaction.
+# Seconds until the coordinator retries a write that no client has requested, such as the completion
+# of a transaction.
 RETRY = 0.25
 
 
@@ -58,7 +60,7 @@ class Markers(Protocol):
     """
 
     def send(self, transactional_id: str, prepared: TransactionMetadata) -> None:
-        """Write a marker to all partitions of ``prepared``, and report that to ``on_marked``."""
+        """Write a marker to each partition of ``prepared``, and then call ``on_marked``."""
         ...
 
 
@@ -80,7 +82,7 @@ _EXPIRY_STEP = _TimerKey(_TimerKind.EXPIRY_STEP)
 
 
 class _Change(NamedTuple):
-    """Context of a write: the id that it changes, and the response for waiting requests."""
+    """The context of a write: the transactional id that it changes, and the response to send."""
 
     transactional_id: str
     handles: tuple[Handle, ...] = ()
@@ -88,7 +90,7 @@ class _Change(NamedTuple):
 
 
 class _Expired(NamedTuple):
-    """Context of tombstones for expired ids."""
+    """The context of a write that deletes expired transactional ids."""
 
     transactional_ids: tuple[str, ...]
 
@@ -98,7 +100,7 @@ _Refuse = Callable[[ErrorCode], object]
 
 
 class _Join(NamedTuple):
-    """Partitions to add to a transaction, and the transaction version that the producer uses."""
+    """A request to add partitions to a transaction, with the producer's transaction version."""
 
     producer: ProducerIdAndEpoch
     version: int
@@ -138,23 +140,23 @@ class TransactionShard:
         markers: Markers,
     ) -> None:
         self.options = options
-        # The committed metadata of each transactional id. Values are replaced as a whole, so
-        # readers may keep them.
+        # The committed metadata of each transactional id. A value is never changed in place, so
+        # readers may keep it.
         self.known = TransactionTable()
         self._take_id = take_id
         self._level = level
         self._markers = markers
         self._timers: Timers[_TimerKey] = Timers()
-        # Ids with an uncommitted record.
+        # The transactional ids that have an uncommitted record.
         self._writing: set[str] = set()
-        # Partitions that still need a marker, for ids in a prepared state.
+        # For each transactional id in a prepared state, the partitions that still need a marker.
         self._unmarked: dict[str, set[TopicPartition]] = {}
         self._waiting: dict[str, list[_Waiting]] = {}
-        # Ids for which a waiting request has timed out. Further requests for them fail at once,
-        # until the write in progress has finished.
+        # The transactional ids for which a waiting request has timed out. Further requests for
+        # these ids fail at once, until the write in progress has finished.
         self._stuck: set[str] = set()
-        # The ids that the current expiration check has yet to look at. They are taken from the end
-        # of the list.
+        # The transactional ids that the current expiration check has not looked at yet. They are
+        # taken from the end of the list.
         self._unchecked: list[str] = []
 
     # -- StateMachine
@@ -223,7 +225,7 @@ class TransactionShard:
     def _release_after_failure(
         self, now: Moment, transactional_ids: Iterable[str], error: ErrorCode, effects: Effects
     ) -> None:
-        """Call ``_release``, but first fail the waiting requests if the error is NOT_COORDINATOR.
+        """Call ``_release``. If the error is NOT_COORDINATOR, fail the waiting requests first.
 
         The ids are released even after that error, because this broker may only have lost its lease
         for a moment.
@@ -307,7 +309,8 @@ class TransactionShard:
         elif expected is not None and not may_go_on(known, expected):
             return ErrorCode.PRODUCER_FENCED
         if known.state is State.ONGOING:
-            # Fence the producer. Its transaction has to end before another one can begin.
+            # Fence the old producer. Its transaction has to end before another transaction can
+            # begin.
             ended = self._prepare(now, known, State.PREPARE_ABORT, self._level(), fence=True)
             if ended is None:
                 return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
@@ -440,15 +443,16 @@ class TransactionShard:
         producer: ProducerIdAndEpoch,
         partitions: Iterable[TopicPartition],
     ) -> Effects:
-        """Note that these partitions have the marker of ``producer``'s prepared transaction.
+        """Note that the marker of ``producer``'s prepared transaction is in these partitions.
 
-        Once all partitions have it, the transaction is completed.
+        Once all of the transaction's partitions have the marker, the transaction is completed.
         """
         effects = Effects()
         known = self.known.get(transactional_id)
         unmarked = self._unmarked.get(transactional_id)
         if known is None or unmarked is None or known[:2] != producer:
-            # This is a duplicate report. A marker is sent again if its response was lost.
+            # This report is a duplicate. Duplicates occur because a marker is sent again if its
+            # response was lost.
             return effects
         unmarked.difference_update(partitions)
         if not unmarked:
@@ -499,7 +503,7 @@ class TransactionShard:
             self._timers.set(_EXPIRY_STEP, deadline)
 
     def _expire(self, now: Moment, effects: Effects) -> None:
-        """Take one step in deleting the ids that have not been used for a long time."""
+        """Delete the next few transactional ids that have not been used for a long time."""
         oldest = now.wall_ms - self.options.id_expiration_ms
         expired: list[str] = []
         for _ in range(min(len(self._unchecked), steps.CHECKS_PER_STEP)):
@@ -580,7 +584,7 @@ class TransactionShard:
         self._join(now, transactional_id, join, tuple(handles), effects)
 
     def _follow_up(self, now: Moment, transactional_id: str, effects: Effects) -> None:
-        """Update the id's transaction timeout, and go on with ending a prepared transaction."""
+        """Update the id's timeout, and continue to end its transaction if that is prepared."""
         known = self.known.get(transactional_id)
         if known is None:
             return

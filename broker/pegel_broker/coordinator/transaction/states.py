@@ -32,13 +32,15 @@ NAMES: Mapping[State, str] = {
 }
 BY_NAME: Mapping[str, State] = {name: state for state, name in NAMES.items()}
 
-# No transaction is open: the id may begin one, get a new epoch, or expire.
+# In these states no transaction is open. The transactional id may begin a transaction, get a new
+# epoch, or expire.
 IDLE = frozenset({State.EMPTY, State.COMPLETE_COMMIT, State.COMPLETE_ABORT})
-# The outcome is decided, but some partitions do not have their marker yet.
+# In these states the outcome is decided, but some partitions do not have their marker yet.
 PREPARED = frozenset({State.PREPARE_COMMIT, State.PREPARE_ABORT})
 
-# The legal previous states of each state. Kafka's other states are never written here: an expired
-# id is simply deleted, and fencing a producer and ending its transaction are one step.
+# This maps each state to the states that may precede it. Kafka's other states are never written
+# here: an expired id is simply deleted, and a producer is fenced in the same step that ends its
+# transaction.
 BEFORE: Mapping[State, frozenset[State]] = {
     State.EMPTY: IDLE,
     State.ONGOING: IDLE | {State.ONGOING},

@@ -8,7 +8,7 @@ from collections.abc import Iterator, MutableMapping
 from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
 from pegel_broker.coordinator.transaction.states import IDLE, State
 
-# The fields of ``TransactionMetadata`` in their order, without the partitions.
+# A row has the fields of ``TransactionMetadata`` in their usual order, except for the partitions.
 _ROW = struct.Struct("=qhbiqqqqhh")
 _STATES = tuple(State)
 _NO_PARTITIONS = TransactionMetadata(0).partitions
@@ -56,5 +56,5 @@ class TransactionTable(MutableMapping[str, TransactionMetadata]):
         self._unfinished.discard(transactional_id)
 
     def unfinished(self) -> list[str]:
-        """Ids whose transaction is open or waits for its markers, sorted."""
+        """Return the sorted ids whose transaction is open or is waiting for its markers."""
         return sorted(self._unfinished)

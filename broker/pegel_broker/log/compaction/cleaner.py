@@ -35,8 +35,8 @@ T = TypeVar("T")
 
 # An eighth of the memory for keys is reserved for compacting small logs.
 RESERVED_SHARE = 8
-# A log counts as small if its size is at most this multiple of the memory for keys. It then needs
-# few passes, even if all its keys differ.
+# A log counts as small if it is at most this many times as large as the memory for keys. Such a log
+# needs few passes, even if all its keys differ.
 SMALL_MULTIPLE = 2
 # Seconds until a log is tried again after an unexpected error.
 RETRY_AFTER = 600.0
@@ -86,17 +86,17 @@ class Cleaner:
         self._must_wait = must_wait
         self._queue: DiskQueue | None = None
         self._began_ms = world.clock.wall_ms()
-        # A round gives one pass to each log that needs compaction. These logs are still waiting for
-        # their pass in the current round.
+        # In each round, every log that needs compaction gets one pass. These logs have not had
+        # their pass in the current round yet.
         self._round: deque[PartitionLog] = deque()
         # A long pass pauses for the small logs once the cleaner's interval has passed since this
         # time. The time is set when a round begins, and after each such pause.
         self._turn_at = 0.0
-        # Logs whose compaction failed with an unexpected error, and when it did.
+        # This maps each log whose compaction failed unexpectedly to the time of the failure.
         self._failed_at: dict[PartitionLog, float] = {}
         # Processor time that compaction has used since it last had nothing to do.
         self._used = 0.0
-        # The processor time of the event loop's thread after the last step.
+        # The processor time that the event loop's thread had used when the last step ended.
         self._loop_time = 0.0
 
     async def run(self) -> None:
@@ -153,7 +153,7 @@ class Cleaner:
         return max(stamp, made) if made > self._began_ms else stamp
 
     async def clean_dirtiest(self) -> bool:
-        """Run one pass over the dirtiest log that has not had one in this round.
+        """Compact the dirtiest log that has not had a pass in this round.
 
         Returns False if no log needs compaction, or if the pass lacked disk space, memory or file
         descriptors. The next interval then continues with the next log.
@@ -186,8 +186,8 @@ class Cleaner:
                 for other in self._due():
                     if other is not log and _closed_bytes(other) < small_bytes:
                         await self._run_pass(other, table_bytes // RESERVED_SHARE, self._step)
-                # Postpone the next interruption by as long as this one took, so that the small logs
-                # together never get more than half of the time.
+                # Postpone the next interruption by the time that this interruption took. The small
+                # logs together then never get more than half of the time.
                 self._turn_at = clock.monotonic() + (clock.monotonic() - began)
             return await self._step(call, size)
 
@@ -223,7 +223,7 @@ class Cleaner:
         return decisions.dirty_ratio(spans, log.cleaned_offset) if is_due else None
 
     async def _run_pass(self, log: PartitionLog, table_bytes: int, step: Step) -> bool:
-        """Collect as many keys as fit, then compact every segment up to that point.
+        """Collect as many keys as fit in memory, then compact the log up to the last of them.
 
         Returns False if there is not enough disk space for the new segments, which are written next
         to the old ones, or if the process lacks memory or file descriptors.

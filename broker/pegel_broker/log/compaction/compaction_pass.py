@@ -28,7 +28,7 @@ T = TypeVar("T")
 
 
 class Step(Protocol):
-    """Runs a call off the event loop, and pauses so that the event loop gets its share.
+    """A function that runs a call off the event loop, then pauses to leave the loop time.
 
     ``size`` is the number of bytes that were read for the call, plus the most that it writes.
     """
@@ -102,8 +102,8 @@ class CompactionPass:
         log = self._log
         if log.deleted or log.offline is not None or log.truncation is not None:
             raise GivenUpError
-        # It is enough to check the newest segment of the pass. Retention may remove older ones
-        # without affecting the rest.
+        # Checking the newest segment of the pass is enough. Retention may remove older segments,
+        # but that does not affect the remaining ones.
         if not log.state.segments.has(self._newest):
             raise GivenUpError
 
@@ -121,7 +121,7 @@ class CompactionPass:
             keys.skip_to(span.next_base)
 
     async def _clean(self, group: Sequence[decisions.SegmentSpan]) -> None:
-        """Rewrite the segments of ``group`` as one, unless nothing changes."""
+        """Rewrite the segments of ``group`` as one segment, unless nothing would change."""
         old = [self._segments[span.base] for span in group]
         writer = SegmentWriter(self._disk, old, self._log.config.index_interval_bytes)
         removed = self._keys.transactions.removed = set()
@@ -161,8 +161,8 @@ class CompactionPass:
                 self._check()
                 chunk, producer_ids = read
                 if not writer.is_open and read_header(chunk).base_offset >= self._keys.end_offset:
-                    # Nothing has changed so far, and the remaining batches are beyond the range of
-                    # the key map.
+                    # No batch has changed so far. The remaining batches cannot change either,
+                    # because they lie beyond the range of the key map.
                     return
                 of_chunk = self._with_producers(rules, producer_ids)
                 ends = is_last and reader.is_at_end
@@ -235,7 +235,7 @@ def _note(keys: decisions.KeyMap, chunk: bytes, reader: SegmentReader) -> bool:
 
 
 def _next_chunk(reader: SegmentReader) -> tuple[bytes, set[int]] | None:
-    """The next chunk, and the ids of its producers."""
+    """Return the next chunk, and the ids of the producers that wrote its batches."""
     chunk = reader.next_chunk()
     if chunk is None:
         return None

@@ -31,13 +31,13 @@ from pegel_broker.log.producers.aborted_transactions import decode_entries
 # The default of ``log.cleaner.dedupe.buffer.size``.
 TABLE_BYTES = 128 * 1024 * 1024
 # At most this many segments are merged at a time, because reads of all logs have to wait while the
-# files of the merged segments are removed.
+# old segments' files are removed.
 MERGED_MAX = 100
 _LATEST_MS = 2**63 - 1
 
 
 class Transactions:
-    """How the transactions of a log ended. No transaction is open in the part that is compacted.
+    """The outcomes of a log's transactions. None is open in the part that is compacted.
 
     Args:
         aborted: entries of ``aborted_transactions.py``, from the start of the dirty part.
@@ -90,7 +90,7 @@ class Transactions:
 
 
 class KeyMap:
-    """The last offset of each key in the dirty part of a log, as far as it was read.
+    """Maps each key to its last offset in the part of the dirty log that was read so far.
 
     The map covers the offsets from ``start_offset`` to before ``end_offset``. Records beyond that
     range have not been read, so they cannot be compacted yet.
@@ -161,7 +161,7 @@ class KeyMap:
         return True
 
     def skip_to(self, offset: int) -> None:
-        """Advance ``end_offset`` over a gap that compaction has left at the end of a segment."""
+        """Advance ``end_offset`` past a gap that compaction has left at the end of a segment."""
         self.end_offset = max(self.end_offset, offset)
 
     def survivors(self, *, keep_tombstones: bool) -> Keep:
@@ -174,7 +174,7 @@ class KeyMap:
 
 
 class Rules(NamedTuple):
-    """What a pass needs to know besides the keys.
+    """The facts that a compaction pass needs in addition to the key map.
 
     Attributes:
         producer_ends: the last offset of each producer's last batch, by producer id. Like
@@ -200,7 +200,7 @@ class Rules(NamedTuple):
         return None if horizon_ms > _LATEST_MS else horizon_ms
 
     def need(self, header: BatchHeader) -> bool:
-        """Whether the batch has to stay even if none of its records does."""
+        """Whether the batch has to be kept even if all of its records are removed."""
         if header.base_offset in self.epoch_starts:
             return True
         if header.is_control:
@@ -212,7 +212,7 @@ class Rules(NamedTuple):
 
 
 class Compacted(NamedTuple):
-    """The remaining batches of a chunk, and whether they differ from before."""
+    """The batches that remain of a chunk, and whether compaction has changed any of them."""
 
     batches: list[Buffer]
     changed: bool
@@ -265,8 +265,9 @@ def _compact_batch(
     """
     # If the batch is in the dirty part, its tombstones take effect for the first time in this pass.
     is_dirty = header.last_offset >= keys.start_offset
-    # Tombstones take effect only if their batch is known to be committed. Other tombstones must not
-    # expire, or they could disappear while the older records of their keys remain.
+    # Tombstones take effect only if their batch is known to be committed. Tombstones that have not
+    # taken effect must not expire, or they could disappear while the older records of their keys
+    # remain.
     counts = keys.transactions.counts(header)
     expired = counts and _has_expired(header, keys, rules)
     horizon_ms = rules.horizon_ms if counts else None
@@ -329,8 +330,8 @@ def _compact_marker(
     if header.base_offset < keys.transactions.known_from:
         return whole
     if is_left:
-        # A delete horizon in the dirty part was set by another broker and replicated, so this
-        # replica sets a new one.
+        # A delete horizon in the dirty part was set by another broker and then replicated here. So
+        # this replica sets a new horizon of its own.
         renews = is_dirty and header.has_delete_horizon
     elif header.has_delete_horizon and not is_dirty:
         return None if _has_expired(header, keys, rules) and not stays else whole
@@ -363,7 +364,7 @@ class SegmentSpan(NamedTuple):
 
 
 def written_between(first_ms: int, newest_ms: int, sealed_ms: int) -> tuple[int, int]:
-    """When the first and last records of a segment were written, according to their timestamps.
+    """Return when a segment's first and last records were written, by their timestamps.
 
     A client's clock may be ahead, and a timestamp may be missing (-1), but nothing was written
     after the segment was closed.
@@ -411,7 +412,7 @@ def is_due(
     now_ms: int,
     max_lag_ms: int,
 ) -> bool:
-    """Whether enough of a log is dirty, or some part has been dirty for over ``max_lag_ms``."""
+    """Whether enough of the log is dirty, or a part has been dirty longer than ``max_lag_ms``."""
     dirty = [span for span in spans if span.next_base > first_dirty and span.size]
     if any(now_ms - span.oldest_ms > max_lag_ms for span in dirty):
         return True
@@ -440,10 +441,11 @@ def group(
 
 
 def _balanced(spans: list[SegmentSpan]) -> list[list[SegmentSpan]]:
-    """Split a group so that no segment makes up more than half of a merge.
+    """Split a group so that no segment makes up more than half of a merged segment.
 
-    Otherwise every pass would copy a large segment to add a small one to it. This way, a record is
-    copied for a merge only if its segment doubles in size, and few small segments are left over.
+    Otherwise every pass would copy a large segment just to add a small one. With this rule, a
+    record is copied for a merge only if its segment doubles in size, and few small segments are
+    left over.
     """
     if len(spans) <= 1:
         return [spans] if spans else []

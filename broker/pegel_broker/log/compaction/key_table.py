@@ -30,11 +30,11 @@ _pack_offset: Final = _OFFSET.pack
 _unpack_offset: Final = _OFFSET.unpack_from
 _SLOT_BYTES: Final = 4
 _OFFSET_BYTES: Final = 4
-# The bytes allowed for the length of each key, when checking whether keys fit.
+# When the table checks whether keys fit, it allows this many bytes for the length of each key.
 _LENGTH_BYTES_MAX: Final = 5
 _KEYS_BETWEEN_PAUSES: Final = 512
 # With this many slots or more, a TLB miss takes longer than the rest of a look-up. The table then
-# asks Linux for huge pages.
+# asks Linux for huge pages, which avoid most TLB misses.
 _MANY_SLOTS: Final = 1 << 18
 _HUGE_PAGES: Final[int] = getattr(mmap, "MADV_HUGEPAGE", 0)
 
@@ -62,7 +62,7 @@ class KeyTable:
     def __init__(self, size: int, keys_max: int, base_offset: int) -> None:
         size = min(size, BYTES_MAX)
         # The number of slots is a power of two, so that probing reaches every slot. The slots take
-        # up to a third of the size.
+        # up to a third of the table's memory.
         slots = min(1 << (size // (3 * _SLOT_BYTES)).bit_length() - 1, _slots_for(keys_max))
         self._base_offset = base_offset
         self._memory = mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE)
@@ -86,7 +86,7 @@ class KeyTable:
         return self._count
 
     def has_room(self, count: int, key_bytes: int, last_offset: int) -> bool:
-        """Whether ``count`` new keys fit, given their total size and their highest offset."""
+        """Whether ``count`` new keys fit into the table, given their total size and last offset."""
         return (
             4 * (self._count + count) <= 3 * len(self._slots)
             and self._end + _entry_bytes(count, key_bytes) <= len(self._memory)
@@ -122,7 +122,7 @@ class KeyTable:
         return self._base_offset + delta
 
     def _slot_of(self, name: bytes) -> tuple[int, int, int]:
-        """Find the slot for ``name``, which is a key prefixed with its length.
+        """Find the slot for ``name``, which consists of a key's length followed by the key.
 
         Returns the number of the slot that has the key, or of the free slot where the key belongs.
         Also returns the bits of the key's hash that a slot stores, and the position of the key's

@@ -35,9 +35,9 @@ from pegel_broker.log.state import LogState
 
 # Kafka: replica.high.watermark.checkpoint.interval.ms.
 CHECKPOINT_INTERVAL = 5.0
-# How many per-log files (leader epochs, topic id) are written at a time, and the pause afterwards,
-# as a multiple of the time that the writes took. The pause is needed because all writes share the
-# file system's journal, so appends wait for these files.
+# The per-log files (leader epochs, topic id) are written in groups of this many. After each group
+# comes a pause, which is a multiple of the time that the group took. The pause is needed because
+# all writes share the file system's journal, so appends have to wait for these files.
 FILES_AT_ONCE = 8
 REST_FACTOR = 2
 
@@ -48,8 +48,8 @@ _CONTENT: dict[str, Callable[[LogState], int | None]] = {
     HIGH_WATERMARK_FILE: lambda log: min(log.high_watermark, log.written_offset),
     RECOVERY_POINT_FILE: lambda log: log.recovery_point,
     # Kafka checkpoints the log start offset only if it lies within the first segment. Pegel also
-    # does so while removed segments still have files: otherwise a restart would find those files,
-    # and deleted records would reappear.
+    # checkpoints it while removed segments still have files. Otherwise a restart would find those
+    # files, and deleted records would reappear.
     LOG_START_FILE: lambda log: (
         log.log_start_offset
         if log.removals or log.log_start_offset > log.segments.first_offset
@@ -60,7 +60,7 @@ _CONTENT: dict[str, Callable[[LogState], int | None]] = {
 
 
 class DirectoryCheckpoints:
-    """The logs of one directory, and what has to be checkpointed."""
+    """The logs of one directory, and the checkpoint files that have to be written for them."""
 
     def __init__(self, directory: LogDirectory, random: Random) -> None:
         self.directory = directory
@@ -97,7 +97,7 @@ class DirectoryCheckpoints:
     # --- checkpoint files ---
 
     def mark(self, file_name: str) -> None:
-        """Write this checkpoint file within ``CHECKPOINT_INTERVAL``."""
+        """Schedule this checkpoint file to be written within ``CHECKPOINT_INTERVAL``."""
         self._dirty_files[file_name] = None
         if self._timer is None:
             self._timer = self._loop.call_later(CHECKPOINT_INTERVAL, self.write_checkpoints)
@@ -131,8 +131,9 @@ class DirectoryCheckpoints:
     def when_written(self, call: Callable[[], None]) -> None:
         """Call ``call`` once the changed checkpoint files are written.
 
-        All calls in one event loop iteration share one write. Each file lists every log, and after
-        the loss of a broker a thousand logs may have to be truncated at once.
+        All calls in one event loop iteration share one write. Sharing matters because each file
+        lists every log, and a thousand logs may have to be truncated at once after the loss of a
+        broker.
         """
         if not self._awaited:
             self._awaited_handle = self._loop.call_soon(self._write_awaited)
@@ -284,7 +285,7 @@ class DirectoryCheckpoints:
     # --- directories that are being deleted ---
 
     def rename_away(self, folder: str, target: str, done: Callable[[bool], None]) -> None:
-        """Rename the directory of a log. All renames of one event loop turn share one sync.
+        """Rename a log's directory. All renames in one event loop turn share one sync.
 
         Once the rename is synced, ``done`` is called with whether ``target`` exists. If the rename
         fails, ``done`` is not called.
@@ -313,7 +314,7 @@ class DirectoryCheckpoints:
         self.directory.run("background", rename, renamed, makes_room=True)
 
     def forget(self, log: LogState) -> None:
-        """Write the checkpoint files without ``log``, which is deleted."""
+        """Rewrite the checkpoint files without ``log``, which was deleted."""
         key = (log.topic, log.partition)
         self.logs.pop(key, None)
         self.refused.pop(key, None)
@@ -324,11 +325,11 @@ class DirectoryCheckpoints:
         self.on_gone([key])
 
     def next_unique(self) -> int:
-        """128 random bits, for the name of a directory that is being deleted."""
+        """Return 128 random bits for the name of a directory that is being deleted."""
         return self._random.getrandbits(128)
 
     def random_below(self, limit: int) -> int:
-        """A random number from 0 to below ``limit``; 0 if ``limit`` is not positive."""
+        """Return a random number that is at least 0 and below ``limit``; 0 if ``limit`` <= 0."""
         return self._random.randrange(limit) if limit > 0 else 0
 
     def stop(self) -> None:

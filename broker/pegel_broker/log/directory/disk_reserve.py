@@ -38,7 +38,7 @@ class _Gate:
 
 
 class DiskReserve:
-    """The free space at the last check, minus what was accepted since.
+    """Estimates the free disk space: the last measurement, minus the bytes accepted since.
 
     Attributes:
         reserve: bytes that clients' records may not use.
@@ -81,7 +81,7 @@ class DiskReserve:
         return self._own.closed or self.exhausted
 
     def admits(self, size: int, *, own: bool) -> bool:
-        """Whether ``size`` more bytes are accepted.
+        """Whether a write of ``size`` more bytes can be accepted.
 
         Args:
             own: the bytes may use the reserve. This is true for replicated records, which another

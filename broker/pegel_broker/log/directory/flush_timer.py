@@ -15,12 +15,13 @@ class FlushTimer:
     def __init__(self) -> None:
         self._due: dict[Callable[[], None], float] = {}
         self._timer: asyncio.TimerHandle | None = None
-        # When the timer fires. This is stored here because not every uvloop handle can report it.
+        # The time at which the timer fires. It is stored here because some uvloop handles cannot
+        # report it.
         self._timer_at = float("inf")
         self._loop = asyncio.get_running_loop()
 
     def within(self, seconds: float, sync: Callable[[], None]) -> None:
-        """Call ``sync`` within ``seconds``, or earlier if that was already scheduled."""
+        """Call ``sync`` within ``seconds``, unless an earlier call is already scheduled."""
         now = self._loop.time()
         due = min(self._due.get(sync, now + seconds), now + seconds)
         self._due[sync] = due

@@ -41,8 +41,8 @@ CROWDED_BYTES = 16 << 20
 # consumers at the log end. A client may have five requests of a megabyte in flight. With a smaller
 # cache, followers would have to read those batches back from the file.
 TAIL_CACHE_BYTES = 8 << 20
-# This many bytes are added to the size of each cached batch, to account for its Python objects. A
-# small batch takes several times its own size in memory.
+# This many bytes are added to the size of each cached batch, to account for its Python objects. In
+# memory, a small batch takes several times its encoded size.
 CACHED_BATCH_BYTES = 512
 # The event loop itself does a write within these limits, if no sync is needed and the write queue
 # is idle. Writing to the page cache takes a few microseconds, whereas handing the write to a thread
@@ -52,17 +52,19 @@ CACHED_BATCH_BYTES = 512
 # silent, which the other nodes notice.
 AT_ONCE_BYTES, AT_ONCE_PIECES = 64 << 10, 32
 LONG_WRITE, LONG_WRITE_PAUSES = 0.002, 50
-# At most this many files are kept open because responses are being sent from them, even if their
-# segments are gone. Beyond this limit, responses contain only as much as they may hold in memory.
+# At most this many files are kept open for responses that are being sent from them, even if their
+# segments are gone. Beyond this limit, a response contains only as many bytes as it may hold in
+# memory.
 MAX_SENDING_FILES = 256
-# Seconds between checks of the free space: during writes, and while the disk is full.
+# Seconds between checks of the free space. The checks run during writes, and while the disk is
+# full.
 LOOK_INTERVAL = 1.0
 LOOK_INTERVAL_FULL = 0.5
 
 
 @dataclass(slots=True)
 class WriteBatch:
-    """One log's part of a write: buffers by segment, and segments to sync.
+    """The part of a write that belongs to one log: buffers to write, and segments to sync.
 
     Once the write is done, everything below ``end_offset`` is written, and also synced if
     ``synced`` is set.
@@ -74,7 +76,7 @@ class WriteBatch:
     synced: bool
     end_offset: int
     size: int
-    # How many of ``pieces`` are written already, so that a retry can skip them.
+    # The number of ``pieces`` that are written already. A retry skips them.
     written_pieces: int = 0
 
 
@@ -83,7 +85,7 @@ class WritableLog(Protocol):
 
     @property
     def deleted(self) -> bool:
-        """Whether the log was deleted, so nothing more may be written.
+        """Whether the log was deleted, in which case nothing more may be written to it.
 
         The write queue reads this too.
         """
@@ -118,8 +120,8 @@ class Writers:
     def __init__(self, disk: Disk, most: int) -> None:
         self.disk = disk
         self._most = most
-        # The segments in the order in which they were opened. Some files may have been closed
-        # since, together with their segment.
+        # The segments whose files were opened, oldest first. Some of the files may have been closed
+        # since, when their segment was closed.
         self._open: OrderedDict[Segment, None] = OrderedDict()
         self._tidy_at = _TIDY_AT
 
@@ -230,7 +232,7 @@ class LogDirectory:
         # Whether the directory is offline only because a shutdown stopped waiting for a resource,
         # such as disk space.
         self.lacks = False
-        # Queues that are waiting for disk space, file handles or memory.
+        # The names of the queues that are waiting for disk space, file handles or memory.
         self._short: set[str] = set()
         self._was_full = False  # whether the last log message said that the disk is full
         self._looked_at = 0.0
@@ -244,7 +246,8 @@ class LogDirectory:
         # queue.
         self._at_once_from = 0.0
         self._reading = 0  # The number of unfinished reads.
-        # When the last read finished, or when a read was requested while no other was pending.
+        # The start of the current wait for the disk: the time when the last read finished, or when
+        # a read was requested while no other read was pending.
         self._reading_since = 0.0
         self._closed = False
         self._scheduled = False
@@ -261,7 +264,7 @@ class LogDirectory:
     # --- writes ---
 
     def await_room(self, resume: Callable[[], None]) -> bool:
-        """Register ``resume`` and return True if the disk is too far behind with its writes.
+        """If the disk has fallen too far behind with writes, register ``resume`` and return True.
 
         The caller should then stop reading from clients. ``resume`` is called once, when the disk
         has caught up or the directory has failed.
@@ -302,9 +305,10 @@ class LogDirectory:
             )
 
     def accept(self, log: WritableLog, base_offset: int, size: int) -> None:
-        """Schedule a batch for writing.
+        """Schedule a batch to be written.
 
-        ``log`` keeps it in memory until ``drop_cached``, oldest first.
+        ``log`` keeps the batch in memory until ``drop_cached`` is called. The oldest batch is
+        dropped first.
         """
         self._cached.append((log, base_offset, size))
         self._cached_bytes += size + CACHED_BATCH_BYTES
@@ -417,7 +421,7 @@ class LogDirectory:
         self._dirty.pop(log, None)
 
     def stalled_seconds(self) -> float:
-        """How long the disk has not responded to any write or read; 0 if none is waiting.
+        """Return how long the disk has not answered any write or read; 0 if none is waiting.
 
         Reads count too: a leader that cannot read is of no use, even if nobody writes. Background
         work does not count, because it may legitimately take long.
@@ -458,7 +462,7 @@ class LogDirectory:
         self._watch_room()
 
     def _watch_room(self) -> None:
-        """Log when the disk becomes full or has room again, and poll it while it is full."""
+        """Log when the disk becomes full or has room again, and keep checking a full disk."""
         room = self.room
         full = room.refuses_clients
         if full != self._was_full:
@@ -499,7 +503,7 @@ class LogDirectory:
         self.on_shortage(error)
 
     def on_shortage(self, error: BaseException) -> None:
-        """Free the resource that ``error`` says is lacking.
+        """Free some of the resource whose shortage ``error`` reports.
 
         If the disk is full, the reserved space is released. Otherwise half of the files that are
         open for reading are closed.
@@ -538,7 +542,7 @@ class LogDirectory:
         *,
         makes_room: bool = False,
     ) -> None:
-        """Run ``call`` in the queue "write" or "background", then ``done`` on the event loop.
+        """Run ``call`` in the "write" or "background" queue, then call ``done`` on the event loop.
 
         A CorruptLogError takes ``log`` offline. If disk space or file handles are lacking, ``call``
         is repeated, so it must be repeatable. Any other error takes the whole directory offline.
@@ -599,7 +603,7 @@ class LogDirectory:
         return len(self._sending) < min(MAX_SENDING_FILES, self._files.readers)
 
     def hold_file(self, file: File) -> None:
-        """Keep ``file`` open until ``let_file_go``, whatever happens to its segment."""
+        """Keep ``file`` open until ``let_file_go`` is called, even if its segment is removed."""
         self._sending[file] = self._sending.get(file, 0) + 1
 
     def let_file_go(self, file: File) -> None:
@@ -614,7 +618,7 @@ class LogDirectory:
         """Close ``file`` after the reads that are already queued."""
         if file in self._sending:
             self._to_close.add(file)
-        elif self._closed:  # a read finished after the queue was closed
+        elif self._closed:  # This read has finished after the queue was closed.
             file.close()
         else:
             self.reads.submit(file.close)

@@ -22,7 +22,7 @@ URGENT, URGENT_INTERVAL = 8, 0.1
 
 
 class Tail(Protocol):
-    """What a log has appended since its last save."""
+    """The part of a log that was appended since the log's last save."""
 
     @property
     def urgency(self) -> float:
@@ -51,7 +51,7 @@ class SaveTurns:
         self._waiting.pop(tail, None)
 
     def save_urgent(self) -> bool:
-        """Immediately save the logs that are far overdue, and return whether any were saved."""
+        """Save the logs whose save is urgent right away, and return whether there were any."""
         urgent = [tail for tail in self._waiting if tail.urgency >= URGENT]
         if not urgent or self._directory.room.refuses_clients:
             return False
@@ -62,7 +62,8 @@ class SaveTurns:
 
     def _on_turn(self) -> None:
         directory, waiting = self._directory, self._waiting
-        # A save can wait, so skip this one if the disk is full or still busy with the last save.
+        # A save can wait. So skip it if the disk is full, or if the disk is still busy with the
+        # previous save.
         if waiting and directory.background.is_idle and not directory.room.refuses_clients:
             longest = max(waiting, key=attrgetter("urgency"))
             del waiting[longest]

@@ -22,7 +22,8 @@ class SetAsideFolders:
     def paths(self) -> list[str]:
         """Return the paths, oldest first.
 
-        Starts a check in the background, so that later calls omit folders that were removed.
+        This also starts a check in the background, so that later calls omit the folders that have
+        been removed.
         """
         paths, directory = list(self._paths), self._directory
         if paths and directory.clock.monotonic() >= self._check_at:

@@ -78,7 +78,7 @@ def epochs_are_of_log(
 
 
 def epochs_of_log(disk: Disk, segments: Sequence[Segment], progress: LoadProgress) -> LeaderEpochs:
-    """The leader epochs according to the headers of all batches.
+    """Return the leader epochs that the headers of all batches show.
 
     Raises:
         CorruptLogError: an epoch decreases, or a batch is invalid.

@@ -63,7 +63,8 @@ from pegel_broker.log.segments.segment import (
 )
 
 _INDEXES = (TRANSACTION_INDEX_SUFFIX, OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX)
-# The files are renamed in this order, so once the ``.log`` file is in place, its indexes are too.
+# The files are renamed in this order. So once the ``.log`` file is in place, its indexes are in
+# place too.
 _SWAPPED = (*_INDEXES, LOG_SUFFIX)
 _LEFTOVERS = (".tmp", ".deleted", CLEANED_SUFFIX)
 
@@ -89,7 +90,7 @@ class LoadOptions(NamedTuple):
 
 @dataclass(slots=True)
 class Contents:
-    """What the files of a log contain. ``segments`` is never empty; the last one is active.
+    """The contents of a log's files. ``segments`` is never empty, and the last one is active.
 
     ``snapshots`` are the offsets of the producer snapshot files. The rest is as in ``LogState``.
     """
@@ -146,7 +147,7 @@ def read_topic_id(disk: Disk, folder: str) -> uuid.UUID:
 
 
 def start_empty(disk: Disk, segments: Sequence[Segment], offset: int, now_ms: int) -> Contents:
-    """Remove these segments, which are the whole log, and continue at ``offset``.
+    """Remove these segments, which make up the whole log, and start again at ``offset``.
 
     The producer state is removed too, because what the producers wrote up to ``offset`` is unknown.
     If the marker of an open transaction were in that range, the transaction would stay open
@@ -159,7 +160,8 @@ def start_empty(disk: Disk, segments: Sequence[Segment], offset: int, now_ms: in
     for segment in reversed(segments):
         remove_segment_files(disk, segment)
     fresh = Segment(folder, offset, now_ms)
-    # The file name says where the log starts, even if nothing is ever written to it.
+    # Create the file even if nothing is ever written to it, because its name records where the log
+    # starts.
     disk.open(fresh.path(), create=True).close()
     disk.sync_directory(folder)
     return Contents([fresh], offset)
@@ -243,8 +245,8 @@ class _Loader:
         self._load_segments()
         end = self._log_end_offset
         # An empty log ends at its start offset. That offset may be above the segment's base offset,
-        # if it lies within a batch that this replica never received. No records are missing in that
-        # case.
+        # if it lies within a batch that this replica never received. The difference then does not
+        # mean that records are missing.
         if end == first:
             end = start
         if end < options.recovery_point:
@@ -258,7 +260,8 @@ class _Loader:
         if options.log_start_offset > first:
             self._check_start()
         if self._log_end_offset < start:
-            # The leader has meanwhile deleted all records that this log has, so start empty.
+            # The leader has meanwhile deleted all the records that this log contains, so start with
+            # an empty log.
             contents = start_empty(self._disk, self._segments, start, options.now_ms)
             self._epochs.clear()
         else:
@@ -279,7 +282,7 @@ class _Loader:
     # --- the directory ---
 
     def _tidy_directory(self) -> defaultdict[str, list[int]]:
-        """Remove leftover files, and return the offsets in the other file names, by suffix."""
+        """Remove leftover files. Return the offsets in the remaining file names, by suffix."""
         files = defaultdict[str, list[int]](list)
         finish_swaps(self._disk, self._folder)
         for name in self._disk.list_directory(self._folder):
@@ -288,8 +291,8 @@ class _Loader:
             elif parsed := parse_segment_name(name):
                 offset, suffix = parsed
                 files[suffix].append(offset)
-        # An interrupted removal leaves indexes without a segment. A later segment with the same
-        # base offset would inherit them.
+        # An interrupted removal leaves indexes without a segment. Remove them, or a later segment
+        # with the same base offset would use them.
         indexed = {offset for suffix in _INDEXES for offset in files[suffix]}
         for offset in sorted(indexed.difference(files[LOG_SUFFIX])):
             remove_segment_files(self._disk, Segment(self._folder, offset, 0))
@@ -341,8 +344,8 @@ class _Loader:
             if base in self._has_aborted:
                 data = read_if_there(self._disk, path) or b""
                 intact = intact_entries(data, base)
-                # A file below the snapshot was synced, so an invalid entry is damage and not a torn
-                # write.
+                # A file that the snapshot covers was synced. So an invalid entry in that file is
+                # damage, and not a torn write.
                 if intact != data and end <= replay.start:
                     problem = "an aborted transaction is invalid; its records would be visible"
                     raise CorruptLogError(path, len(intact), problem)
@@ -371,7 +374,7 @@ class _Loader:
         return epochs, checksum == encode_checksum(data)
 
     def _check_epochs(self) -> None:
-        """Rebuild the epochs if they do not match the log."""
+        """Rebuild the leader epochs if they do not match the log's batches."""
         disk, segments = self._disk, self._segments
         start, end = self._log_start_offset, self._log_end_offset
         self._epochs.truncate_from_end(end)
@@ -390,7 +393,7 @@ class _Loader:
     # --- the segments ---
 
     def _check_start(self) -> None:
-        """Reject a log start offset that cannot be right: the checkpoint file has no checksum.
+        """Reject an impossible log start offset, as the checkpoint file has no checksum.
 
         After a clean shutdown, the log start cannot be above the high watermark: only committed
         records are deleted, and all checkpoints are from the same moment. After the process was
@@ -412,7 +415,8 @@ class _Loader:
         options = self._options
         segments = self._segments
         # The indexes are known to be complete only up to the newest producer snapshot. The recovery
-        # point may be higher, because a flush advances it without writing the indexes.
+        # point may be higher, because a flush advances the recovery point without writing the
+        # indexes.
         saved = min(options.recovery_point, self._replay.start)
         for number, segment in enumerate(segments):
             following = segments[number + 1] if number + 1 < len(segments) else None
@@ -437,7 +441,7 @@ class _Loader:
                     segment.changed_ms = self._disk.modified_ms(segment.path())
 
     def _trust_sealed(self, segment: Segment, file: File) -> bool:
-        """Check the last index entries of a closed, synced segment instead of scanning it.
+        """Check only the last index entries of a closed, synced segment, instead of scanning.
 
         Returns False if the segment has to be scanned after all.
         """
@@ -472,7 +476,7 @@ class _Loader:
     def _scan_segment(
         self, number: int, segment: Segment, following: Segment | None, file: File
     ) -> bool:
-        """Scan the segment beyond the recovery point; return whether to load the next one too."""
+        """Scan the segment from the recovery point on. Return whether to load the next segment."""
         options, replay, epochs = self._options, self._replay, self._epochs
         read = self._progress.counting(file.read)
         index = saved_index(self._disk, segment)
@@ -541,9 +545,9 @@ class _Loader:
         if problem is None:
             if following is None or end.next_offset == following.base_offset:
                 return False
-            # Compaction leaves gaps in synced segments. Beyond the recovery point, the end of a
-            # segment may have been lost with the page cache while the start of the next one was
-            # not.
+            # Offsets may be missing between segments for two reasons. Compaction leaves gaps in
+            # synced segments. Beyond the recovery point, the page cache may have lost the end of
+            # one segment but not the start of the next.
             may_be_torn = options.page_cache_lost and end.next_offset >= options.recovery_point
             if options.gaps and end.next_offset < following.base_offset and not may_be_torn:
                 return False

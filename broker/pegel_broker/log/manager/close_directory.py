@@ -26,7 +26,7 @@ _log = logging.getLogger("pegel.broker")
 async def close_directory(
     checkpoints: DirectoryCheckpoints, logs: Sequence[PartitionLog], broker_epoch: int
 ) -> None:
-    """Sync ``logs``, which are all logs of the directory, then write the clean-shutdown file.
+    """Sync ``logs``, which are all of the directory's logs, then write the clean-shutdown file.
 
     If the disk has no space for that file, the next start has to read more of the logs.
     """

@@ -31,7 +31,7 @@ from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments.segment import Segment
 
 _NO_ID = uuid.UUID(int=0)
-# At startup, this many logs are registered before other tasks get to run.
+# At startup, the manager yields to other tasks each time it has registered this many logs.
 ADOPTED_AT_ONCE = 100
 
 
@@ -200,7 +200,7 @@ class LogManager:
         return paths
 
     def stalled_seconds(self) -> float:
-        """How long the slowest directory has not responded to any request."""
+        """Return the longest time for which any directory has not responded to a request."""
         return max((d.stalled_seconds() for d in self.directories), default=0.0)
 
     @property
@@ -210,7 +210,7 @@ class LogManager:
 
     @property
     def can_replicate(self) -> bool:
-        """Whether the disks have room for records that other brokers have accepted."""
+        """Whether the disks have room to replicate records that other brokers have accepted."""
         for checkpoints in self._checkpoints:
             if checkpoints.directory.offline is None and checkpoints.directory.room.refuses_all:
                 return False
@@ -302,8 +302,8 @@ class LogManager:
             disk.make_directories(log.folder)
             disk.open(path, create=True).close()
             if not disk.exists(metadata):
-                # The file is not synced here, so at first it only survives a crash of the process.
-                # ``mark_id`` syncs it later.
+                # The file is not synced here, so at first it survives only a crash of the process,
+                # not of the host. ``mark_id`` syncs it later.
                 file = disk.open(metadata, create=True)
                 file.append([data])
                 file.close()
@@ -312,8 +312,8 @@ class LogManager:
             log.set_ready()
             log.checkpoints.mark_id(log.state)
 
-        # Use the background queue. In the write queue, appends to other logs might have to wait
-        # while a thousand new logs are created.
+        # Use the background queue. If this ran in the write queue, appends to other logs might have
+        # to wait while a thousand new logs are created.
         directory.run("background", make, made)
 
     def delete(

@@ -65,7 +65,7 @@ class OpenOptions:
 
 @dataclass(frozen=True, slots=True)
 class DamagedLog:
-    """What is known of a damaged log without its segments.
+    """What is known about a damaged log, whose segments could not be loaded.
 
     ``topic_id`` is 0 if its file is torn or missing. ``checkpointed`` has the offsets of this log
     in the directory's checkpoint files, by file.
@@ -78,7 +78,7 @@ class DamagedLog:
 
 @dataclass(slots=True)
 class FoundLog:
-    """A log that was loaded, or is damaged."""
+    """A log that was found in the directory, either loaded or damaged."""
 
     topic: str
     partition: int
@@ -172,8 +172,8 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
             recovery_point=named.get(RECOVERY_POINT_FILE, 0),
             high_watermark=named.get(HIGH_WATERMARK_FILE, 0),
             cleaned_offset=named.get(CLEANER_FILE, 0),
-            # After a clean shutdown, the cluster relies on this broker having all its records.
-            # Missing records are then damage, even if the host has restarted.
+            # After a clean shutdown, the cluster relies on this broker having all its records. So
+            # missing records count as damage, even if the host has restarted since.
             page_cache_lost=options.page_cache_lost and not opened.clean,
             gaps=options.gaps,
             index_interval_bytes=options.index_interval,
@@ -263,7 +263,7 @@ def _lower_high_watermarks(
 
 
 def _doubt_old_segments(disk: Disk, path: str, logs: list[FoundLog]) -> None:
-    """Mark the segments that an earlier release has written: see ``Segment.doubtful``.
+    """Mark the segments that an earlier release has written as ``Segment.doubtful``.
 
     The first start of this release writes a file that records how far those segments extend. New
     directories get that file too. So a directory without the file is from an earlier release.

@@ -11,7 +11,7 @@ from pegel_broker.log.segments.segment import Segment
 
 
 class OfflineLog(PartitionLog):
-    """A placeholder without offsets, epochs or data; nothing is written to the log.
+    """A placeholder for a log that could not be loaded. It has no offsets, epochs or data.
 
     It is not in ``DirectoryCheckpoints.logs``, whose state is checkpointed. Instead its old
     checkpoint lines are preserved, and the clean-shutdown file lists it as offline, so that every

@@ -19,8 +19,9 @@ from pegel_broker.log.segments.index import last_at_most
 
 Entries = bytes | bytearray
 
-# An entry has the version (0), the producer id, the first offset, the offset of the marker, and the
-# last stable offset at the time of the marker. Entries are sorted by the offset of the marker.
+# An entry has these fields: the version (0), the producer id, the first offset, the offset of the
+# marker, and the last stable offset at the time of the marker. Entries are sorted by the offset of
+# the marker.
 _ENTRY = Struct(">hqqqq")
 _MARKER_AT = 18
 
@@ -28,8 +29,7 @@ _MARKER_AT = 18
 class AbortedTransaction(NamedTuple):
     """One entry of the transaction index.
 
-    When the abort marker was written, all transactions that began below ``stable_offset`` had
-    ended.
+    All transactions that began below ``stable_offset`` had ended when the abort marker was written.
     """
 
     producer_id: int
@@ -82,7 +82,7 @@ def without_markers(entries: Entries, removed: Collection[int]) -> bytes:
 
 
 def replaced_between(entries: bytearray, start: int, end: int, others: bytes) -> bytearray:
-    """Return the entries with ``others`` in place of ``entries_between(entries, start, end)``."""
+    """Return the entries, with those from ``start`` to before ``end`` replaced by ``others``."""
     first, last = _count_below(entries, start), _count_below(entries, end)
     return entries[: _ENTRY.size * first] + others + entries[_ENTRY.size * last :]
 
@@ -99,7 +99,7 @@ def aborted_within(entries: Entries, start: int, end: int) -> list[tuple[int, in
         if first_offset < end:
             found.append((producer_id, first_offset))
         if stable >= end:
-            # All transactions that were aborted later began at or after ``end``.
+            # Stop, because every transaction that was aborted later began at or after ``end``.
             break
     return found
 

@@ -11,7 +11,7 @@ LAST_SEQUENCE = 2**31 - 1
 
 
 class ProducedBatch(NamedTuple):
-    """What is needed of a batch to recognize duplicates."""
+    """The fields of a batch that are needed to recognize a duplicate."""
 
     first_sequence: int
     last_sequence: int
@@ -22,7 +22,7 @@ class ProducedBatch(NamedTuple):
 
 @dataclass(slots=True)
 class Producer:
-    """One producer id: its epoch and last batches, oldest first (at most ``KEPT_BATCHES``).
+    """One producer's epoch and last ``KEPT_BATCHES`` batches, oldest first.
 
     ``transaction_first_offset`` is -1 if it has no open transaction in this log.
     """

@@ -33,7 +33,7 @@ EPOCH_FOR_EACH = 2
 
 
 class ProducerTable:
-    """All producers of one log that have not expired, and the rules for their batches.
+    """The unexpired producers of one log, and the rules that their batches must follow.
 
     Attributes:
         store: the producers.
@@ -69,10 +69,9 @@ class ProducerTable:
         }
 
     def last_offsets(self, end_offset: int, producer_ids: Iterable[int]) -> dict[int, int]:
-        """Return, by producer id, where each producer's last batch below ``end_offset`` ends.
+        """Return the last offset of each producer's last batch below ``end_offset``, by id.
 
-        Only the batches that this table remembers are considered. The value is the batch's last
-        offset.
+        Only the batches that this table remembers are considered.
         """
         found = {}
         for producer_id in producer_ids:
@@ -93,7 +92,7 @@ class ProducerTable:
         }
 
     def oldest_open_ms(self) -> int | None:
-        """Return the time of the last write of the producer that holds back the last stable offset.
+        """Return when the producer that holds back the last stable offset last wrote.
 
         Safe to call from another thread.
         """
@@ -139,8 +138,9 @@ class ProducerTable:
                 f"expected (last seen {known})",
             )
         if not header.is_transactional and producer.transaction_first_offset >= 0:
-            # A non-transactional batch is rejected even if it has a newer epoch. The open
-            # transaction's marker will have the old epoch, and would be rejected after this batch.
+            # A non-transactional batch is rejected even if it has a newer epoch. Otherwise the open
+            # transaction could never end: its marker will have the old epoch, and would be rejected
+            # after this batch.
             raise LogError(
                 ErrorCode.INVALID_TXN_STATE,
                 f"producer {producer_id} is in a transaction, and this batch is not",
@@ -158,8 +158,8 @@ class ProducerTable:
         if producer is None or producer.epoch != header.producer_epoch or not producer.batches:
             return header.base_sequence > 0
         ahead = (header.base_sequence - producer.batches[-1].last_sequence - 1) & LAST_SEQUENCE
-        # Sequence numbers wrap around, so a distance of over half their range means an earlier
-        # batch.
+        # Sequence numbers wrap around. So a distance of more than half their range means that the
+        # batch is an earlier one.
         return 0 < ahead <= LAST_SEQUENCE // 2
 
     def check_coordinators(self, header: BatchHeader) -> None:
@@ -170,7 +170,7 @@ class ProducerTable:
         self._check_transaction(header, self.store.get(header.producer_id))
 
     def _check_transaction(self, header: BatchHeader, producer: Producer | None) -> None:
-        """Check the producer's epoch, and that a transaction is either open or verified."""
+        """Check the producer's epoch, and check that its transaction is open or verified."""
         producer_id, epoch = header.producer_id, header.producer_epoch
         if producer is not None and epoch < producer.epoch:
             raise _old_epoch(producer_id, epoch, producer.epoch)
@@ -186,7 +186,7 @@ class ProducerTable:
     def begin_verification(
         self, producer_id: int, epoch: int, sequence: int, now_ms: int, *, has_own_epoch: bool
     ) -> VerificationState | None:
-        """Start verifying a transaction before its first batch: the coordinator has to confirm it.
+        """Start the verification of a transaction, which must precede its first batch here.
 
         Returns None if the transaction is already open in this log, and so needs no verification.
 

@@ -24,9 +24,9 @@ from pegel_broker.log.segments.segment import (
     snapshot_path,
 )
 
-# Snapshots written by Kafka, or in data format 3, have only the last batch of each producer. Its
-# earlier batches are needed to tell a retry from a gap, so they are read from this many bytes of
-# the log before the snapshot.
+# Snapshots that were written by Kafka, or in data format 3, have only the last batch of each
+# producer. A producer's earlier batches are needed to tell a retry from a gap. So they are read
+# from the log, starting this many bytes before the snapshot.
 REFILL_BYTES = 512 << 10
 # To bound its memory, a long replay encodes the producer objects into a snapshot after every
 # ``PACK_AFTER`` batches with a producer id. Encoding copies all producers, so the interval grows in
@@ -38,7 +38,7 @@ OnBatch = Callable[[Segment, recovery.Reader, int, BatchHeader], None]
 
 
 class ProducerReplay:
-    """Rebuilds producers from the newest valid snapshot at or below ``at_most``.
+    """Rebuilds the producer state from the log and its newest valid snapshot up to ``at_most``.
 
     All methods block.
 
@@ -145,7 +145,7 @@ class ProducerReplay:
         self._next_offset = end_offset
 
     def finish(self, log_end_offset: int) -> ProducerTable:
-        """The producers at the end of the log."""
+        """Return the state of the producers at the end of the log."""
         self.catch_up(log_end_offset)
         if self._may_lack_batches:
             self._refill()

@@ -36,7 +36,7 @@ class SnapshotError(ValueError):
 
 
 class Snapshot:
-    """Producers by id. It never changes, so any thread may read it."""
+    """The state of all producers, by id. A snapshot never changes, so any thread may read it."""
 
     __slots__ = ("_entries", "_last_ids", "_parts", "_producers")
 
@@ -113,7 +113,7 @@ class Snapshot:
         return dict(chain.from_iterable(part.open_transactions().items() for part in self._parts))
 
     def silent_since(self, time_ms: int) -> Iterator[int]:
-        """The ids of producers that wrote nothing after ``time_ms``, and have no transaction."""
+        """Return the producers without an open transaction that wrote nothing after ``time_ms``."""
         return chain.from_iterable(part.silent_since(time_ms) for part in self._parts)
 
     def updated(self, producers: Mapping[int, Producer]) -> Snapshot:
@@ -128,7 +128,7 @@ class Snapshot:
         return self._spliced((producer_id, b"") for producer_id in producer_ids)
 
     def _spliced(self, changes: Iterable[tuple[int, bytes]]) -> Snapshot:
-        """Replace the entries of some ids, which must be in ascending order."""
+        """Replace the entries of the given producer ids, which must be in ascending order."""
         replaced: dict[int, list[SnapshotPart]] = {}
         producers = self._producers
         for number, own in groupby(changes, lambda change: bisect_left(self._last_ids, change[0])):

@@ -24,11 +24,11 @@ from pegel_broker.log.producers.producer import (
     Producer,
 )
 
-# Producer id, epoch, last sequence, last offset, offset delta, timestamp, coordinator epoch, first
-# offset of the open transaction.
+# An entry has the producer id, the epoch, the last sequence number, the last offset, the offset
+# delta, the timestamp, the coordinator epoch, and the first offset of the open transaction.
 ENTRY = struct.Struct(">qhiqiqiq")
-# Entries per part, which makes a part about 1.5 MB. A part may have a few more, because one
-# producer's entries are never split.
+# The number of entries in a part, which makes a part about 1.5 MB. A part may have a few more
+# entries, because one producer's entries are never split.
 PART_ENTRIES = 1 << 15
 _TIMESTAMP_AT, _TRANSACTION_AT = 26, 38
 _NOT_NEGATIVE = re.compile(rb"[\x00-\x7f]")
@@ -69,7 +69,7 @@ class SnapshotPart:
         return {first_offset: producer_id for producer_id, *_, first_offset in found}
 
     def silent_since(self, time_ms: int) -> Iterator[int]:
-        """Yield the producers that wrote nothing after ``time_ms``, and have no transaction."""
+        """Yield the producers without an open transaction that wrote nothing after ``time_ms``."""
         ids = self.ids
         timestamps = column(self.entries, _TIMESTAMP_AT, ENTRY.size, len(ids), "q")
         in_transaction = set(self.open_transactions().values())

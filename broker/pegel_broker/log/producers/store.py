@@ -17,7 +17,7 @@ from pegel_broker.log.producers.snapshot import EMPTY_SNAPSHOT, Snapshot
 
 @dataclass(frozen=True, slots=True)
 class FrozenProducers:
-    """The producers at one moment. It never changes, so any thread may read it.
+    """The state of the producers at one moment. It never changes, so any thread may read it.
 
     Attributes:
         changes: the producers that changed between one freeze and the next, oldest first.
@@ -57,7 +57,7 @@ class FrozenProducers:
 
 
 class ProducerStore:
-    """Producers by id. Any thread may call ``get``; only the owning thread may call the rest."""
+    """Stores producers by id. Any thread may call ``get``, but only the owner may call the rest."""
 
     __slots__ = ("_changed", "_count", "_frozen")
 

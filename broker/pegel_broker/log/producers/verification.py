@@ -8,7 +8,7 @@ from __future__ import annotations
 
 
 class VerificationState:
-    """Verification state of one producer in one partition: requested or confirmed.
+    """The verification of one producer's transaction in one partition, requested or confirmed.
 
     The log discards this state when the transaction's first batch is appended. It also does so for
     any marker, because the confirmation may have been for the transaction that the marker ended.
@@ -44,7 +44,7 @@ class VerificationState:
             self.lowest_sequence = min(self.lowest_sequence, sequence)
 
     def grant(self, epoch: int) -> None:
-        """Note that the coordinator has confirmed a transaction with this epoch and partition."""
+        """Note that the coordinator has confirmed the transaction in this epoch and partition."""
         self._granted_epoch = max(self._granted_epoch, epoch)
 
     def revoke(self) -> None:

@@ -49,14 +49,15 @@ class _Wanted(NamedTuple):
 
 
 class FileReader:
-    """Reads from the files of one log, and remembers where the next read will continue."""
+    """Reads from the files of one log, and remembers where the next read should continue."""
 
     __slots__ = ("_next_read", "_reads", "_state")
 
     def __init__(self, state: LogState, reads: ReadQueue) -> None:
         self._state = state
         self._reads = reads
-        # Where the next read will probably continue: an offset, with its segment and byte position.
+        # The place where the next read will probably continue. It consists of an offset, that
+        # offset's segment, and its byte position.
         self._next_read: tuple[int, Segment, int] | None = None
 
     def read(
@@ -109,8 +110,8 @@ class FileReader:
         pick = read_batches
         if to_send:
             pick = partial(find_batches, window=_WINDOW_BYTES)
-            # The index allows skipping batches only in a log without gaps. With gaps, only the
-            # header of a batch says where that batch ends.
+            # The index can be used to skip batches only if the log has no gaps. With gaps, only a
+            # batch's header says where the batch ends.
             if not self._state.has_gaps:
                 pick = partial(pick, known=_indexed(segment, wanted.limit_offset))
         try:
@@ -158,12 +159,12 @@ class FileReader:
         return self._reads.run(read, finish)
 
     def _end_offset(self, number: int) -> int:
-        """Return an offset above all offsets of this segment."""
+        """Return an offset that is higher than every offset in this segment."""
         following = self._state.segments.all[number + 1 : number + 2]
         return following[0].base_offset if following else self._state.log_end_offset
 
     def _start(self, segment: Segment, offset: int) -> tuple[int, int]:
-        """Return the byte position of a batch at or before ``offset``, from which to search.
+        """Return where to start searching for ``offset``: the position of that or an earlier batch.
 
         The second value estimates the most bytes between that position and the wanted batch.
         """
@@ -182,7 +183,7 @@ class FileReader:
         return position, self._state.config.index_interval_bytes + 4096
 
     def _result(self, segment: Segment, found: FileRead, written: int) -> ReadResult | None:
-        """Turn ``found`` into the result of the read.
+        """Turn the batches in ``found`` into the result of the read.
 
         Returns None if the first ``written`` bytes of the segment had no batch to return.
         """
@@ -210,7 +211,7 @@ async def _read_on(
 
 
 def _indexed(segment: Segment, limit_offset: int) -> Callable[[int], int]:
-    """Return a function that tells ``find_batches`` how far the index lets it skip ahead.
+    """Return a function that tells ``find_batches`` how far it may skip, using the index.
 
     For a closed segment nothing can be skipped, because its index is not in memory.
     """

@@ -16,7 +16,7 @@ class SliceLostError(Exception):
 
 
 class FileSlice:
-    """``size`` bytes at ``position`` in a segment file: whole batches below ``end_offset``.
+    """Whole batches below ``end_offset``, which take ``size`` bytes at ``position`` of a file.
 
     The file stays open while a slice refers to it. So retention, compaction and topic deletion,
     which remove or replace files, do not affect a response that is being sent. A truncation, which
@@ -52,17 +52,18 @@ class FileSlice:
         return self._size
 
     def close(self) -> None:
-        """Release the file, because the slice has been sent or will not be."""
+        """Release the file, because the slice has been sent or will never be sent."""
         if not self._closed:
             self._closed = True
             self._directory.let_file_go(self._file)
 
     def __del__(self) -> None:
-        # A slice is still open here if its response was never sent because the client disconnected.
+        # The slice is still open at this point if the client disconnected before its response was
+        # sent.
         self.close()
 
     def fill_nowait(self, start: int, buffer: memoryview) -> bool:
-        """Fill ``buffer`` from ``start`` of the slice.
+        """Fill ``buffer`` with the bytes of the slice from position ``start`` on.
 
         Returns False if that would have to wait for the device.
 

@@ -29,9 +29,9 @@ from pegel_broker.log.segments.segment import (
 from pegel_broker.log.state import LogState
 
 _UNKNOWN = -1
-# These limit how much one call in the read queue searches. If timestamps are out of order, the time
-# index does not help, and a search may have to read a whole segment. Other reads must not wait that
-# long.
+# One call in the read queue searches at most this many bytes and batches. If timestamps are out of
+# order, the time index does not help, and a search may have to read a whole segment. Other reads
+# must not wait that long.
 STEP_BYTES, STEP_BATCHES = 1 << 20, 5_000
 
 
@@ -79,9 +79,9 @@ def _search_from(
 
 
 def _time_position(segment: Segment, timestamp: int, offset: int) -> int:
-    """Return the byte position to search from, or ``_UNKNOWN`` if the index is not in memory.
+    """Return the byte position to search from; ``_UNKNOWN`` if the index is not in memory.
 
-    An index in memory belongs to the event loop, so the read queue cannot do this lookup.
+    An index in memory may be used only on the event loop, so the read queue cannot do this lookup.
     """
     if segment.index is None:
         return _UNKNOWN
@@ -129,7 +129,7 @@ async def find_newest(
 
 
 async def _largest_in_file(state: LogState, reads: ReadQueue, segment: Segment) -> int | None:
-    """Return the segment's largest timestamp at or after the log start, or -1 if it has none.
+    """Return the largest timestamp of the segment's undeleted records, or -1 if it has none.
 
     Returns None if the segment is removed, replaced or truncated during the search.
     """

@@ -25,7 +25,7 @@ MAX_RELATIVE_OFFSET = 2**31 - 1
 
 
 def last_at_most(count: int, key: Callable[[int], int], target: int) -> int:
-    """Index of the last of ``count`` increasing keys that is <= ``target``, or -1."""
+    """Return the index of the last key <= ``target`` among ``count`` ascending keys, or -1."""
     low, high = 0, count
     while low < high:
         middle = (low + high) // 2
@@ -62,7 +62,7 @@ def find_indexed_byte(entries: Buffer, position: int) -> int:
 
 
 def find_time(entries: Buffer, timestamp: int) -> int:
-    """Relative offset of the last entry whose timestamp is < ``timestamp``, or 0.
+    """Return the relative offset of the last entry that is older than ``timestamp``, or 0.
 
     Every earlier record is older than ``timestamp``, so a search may start there.
     """
@@ -84,7 +84,7 @@ def last_time_entry(entries: Buffer) -> tuple[int, int]:
 
 
 def _valid_offset_entries(data: bytes, segment_size: int) -> int:
-    """Count the leading entries that are in order and lie within a segment of that size."""
+    """Count the leading entries that are in order and point into a segment of this size."""
     count = len(data) // OFFSET_ENTRY_SIZE
     offsets = column(data, 0, OFFSET_ENTRY_SIZE, count, "i")
     positions = column(data, 4, OFFSET_ENTRY_SIZE, count, "i")
@@ -105,7 +105,7 @@ def _valid_time_entries(data: bytes) -> int:
 
 
 def offset_entries_below(entries: Buffer, relative_offset: int) -> int:
-    """Size of the entries for batches that end below ``relative_offset``, in bytes."""
+    """Return the size in bytes of the entries for batches that end below ``relative_offset``."""
     unpack = OFFSET_ENTRY.unpack_from
     found = last_at_most(
         len(entries) // OFFSET_ENTRY_SIZE,
@@ -116,7 +116,7 @@ def offset_entries_below(entries: Buffer, relative_offset: int) -> int:
 
 
 def time_entries_below(entries: Buffer, relative_offset: int) -> int:
-    """Size of the entries for offsets below ``relative_offset``, in bytes."""
+    """Return the size in bytes of the entries for offsets below ``relative_offset``."""
     unpack = TIME_ENTRY.unpack_from
     found = last_at_most(
         len(entries) // TIME_ENTRY_SIZE,
@@ -127,7 +127,7 @@ def time_entries_below(entries: Buffer, relative_offset: int) -> int:
 
 
 class SegmentIndex:
-    """Both indexes of the active segment, in memory.
+    """The offset index and the time index of the active segment, in memory.
 
     ``max_timestamp`` is the largest timestamp in the segment (-1: none). The first batch to reach
     it has the relative last offset ``max_timestamp_offset``. ``saved_offsets`` and ``saved_times``
@@ -205,10 +205,10 @@ class SegmentIndex:
             self.max_timestamp, self.max_timestamp_offset = timestamp, relative_offset
 
     def truncate(self, relative_offset: int) -> None:
-        """Remove entries for offsets at or above ``relative_offset``.
+        """Remove the entries for offsets at or above ``relative_offset``.
 
-        ``max_timestamp`` is then that of the last remaining entry: the caller must add the batches
-        after it again.
+        ``max_timestamp`` falls back to the timestamp of the last remaining entry. So the caller
+        must call ``add`` again for the batches that follow that entry.
         """
         del self.offsets[offset_entries_below(self.offsets, relative_offset) :]
         del self.times[time_entries_below(self.times, relative_offset) :]

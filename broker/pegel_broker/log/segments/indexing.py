@@ -25,7 +25,7 @@ class Resumed(NamedTuple):
 
 
 def saved_index(disk: Disk, segment: Segment) -> SegmentIndex:
-    """The content of the index files, as far as it is valid."""
+    """Return the valid part of the segment's index files."""
     offsets = read_if_there(disk, segment.path(OFFSET_INDEX_SUFFIX))
     times = read_if_there(disk, segment.path(TIME_INDEX_SUFFIX))
     # If either index file is missing, rebuild both, because they are always written together.
@@ -35,7 +35,7 @@ def saved_index(disk: Disk, segment: Segment) -> SegmentIndex:
 
 
 def resume(segment: Segment, index: SegmentIndex, read: recovery.Reader) -> Resumed:
-    """Give the segment this index, and return its last indexed batch.
+    """Attach this index to the segment, and return the last batch that the index lists.
 
     If that batch is not where the index says, the index is emptied, and the scan begins at the
     start of the segment.

@@ -34,8 +34,8 @@ class MisreadError(Exception):
 class FileRead(NamedTuple):
     """The result of a read from a file, and the byte position for the next read.
 
-    If no batch of the segment ends after the offset, the result is empty and the position is the
-    end.
+    If the segment has no batch at or after the requested offset, the result is empty and the
+    position is the end of the segment.
     """
 
     result: ReadResult
@@ -54,7 +54,7 @@ def _place(chunk: Buffer, at: int, position: int) -> tuple[int, int, int]:
 
 
 def _read_header_at(read: Reader, position: int, size: int = HEADER_SIZE) -> Buffer:
-    """Read up to ``size`` bytes. Raises MisreadError if they are less than a whole header."""
+    """Read up to ``size`` bytes. Raises MisreadError if not even a whole header is there."""
     data = read(position, size)
     if len(data) < HEADER_SIZE:
         raise MisreadError(position, f"{len(data)} bytes where a batch must be")
@@ -189,7 +189,7 @@ def find_batches(
 def _gather(
     chunk: Buffer, start: int, first_offset: int, position: int, limit_offset: int, max_bytes: int
 ) -> FileRead:
-    """Return the whole batches of ``chunk`` from byte ``start`` on, within the limits.
+    """Return the whole batches in ``chunk`` from byte ``start`` on, as far as the limits allow.
 
     The first batch is included whatever its size.
     """
@@ -277,8 +277,8 @@ def _find_in_batch(
             if record_timestamp >= timestamp and offset >= start_offset:
                 return TimestampOffset(offset, record_timestamp, header.partition_leader_epoch)
     except CorruptBatchError:
-        # An earlier release accepted batches with invalid records. For such a batch, use the
-        # timestamp in the header.
+        # An earlier release accepted batches with invalid records. The records of such a batch
+        # cannot be searched, so use the timestamp in its header.
         if header.newest_ms >= timestamp:
             first = max(header.base_offset, start_offset)
             return TimestampOffset(first, header.newest_ms, header.partition_leader_epoch)
@@ -288,10 +288,11 @@ def _find_in_batch(
 def newest_in_file(
     read: Reader, position: int, end: int, start_offset: int, most: int
 ) -> tuple[int, int]:
-    """The largest timestamp at or after ``start_offset``, or -1.
+    """Return the largest timestamp of the records from ``start_offset`` on, or -1.
 
-    Only the batch that contains that offset is decoded; for the others the header is enough. Reads
-    ``most`` batches at most, and also returns the byte position after the last one.
+    Only the batch that contains ``start_offset`` is decoded. For later batches, the header is
+    enough. The function stops after ``most`` batches, and also returns the byte position at which
+    it stopped.
     """
     newest = -1
     for _ in range(most):
@@ -328,7 +329,7 @@ def newest_in(batches: Sequence[Buffer], start_offset: int) -> int:
 
 
 def find_batch_end(read: Reader, position: int, end: int, offset: int) -> tuple[int, int]:
-    """Return the byte position and base offset of the first batch that reaches ``offset``.
+    """Return the position and base offset of the first batch that reaches ``offset``.
 
     Returns ``(end, offset)`` if all batches before ``end`` are below ``offset``.
     """

@@ -25,7 +25,7 @@ class RecentBatches:
     def __init__(self) -> None:
         self._offsets: list[int] = []
         self._buffers: list[Buffer] = []
-        self._head = 0  # batches before this index were dropped
+        self._head = 0  # The batches before this index have been dropped.
         self.first_offset = -1
 
     def __len__(self) -> int:
@@ -67,14 +67,14 @@ class RecentBatches:
         self._head, self.first_offset = 0, -1
 
     def batches_from(self, offset: int) -> list[Buffer]:
-        """The batches that begin at ``offset`` or later, and the one before them."""
+        """Return the batches that begin at ``offset`` or later, plus the one batch before them."""
         start = bisect_right(self._offsets, offset, self._head) - 1
         return self._buffers[max(start, self._head) :]
 
     def read(
         self, offset: int, max_bytes: int, limit_offset: int, end_offset: int, min_one: bool
     ) -> ReadResult:
-        """Read whole batches below ``limit_offset``, from the first that ends after ``offset``.
+        """Read whole batches, from the one that contains or follows ``offset`` to ``limit_offset``.
 
         All batches that end after ``offset`` must be in memory. ``end_offset`` is the log end
         offset, which must be above ``offset``.

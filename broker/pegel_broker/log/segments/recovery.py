@@ -19,11 +19,13 @@ Buffer = bytes | bytearray | memoryview
 Reader = Callable[[int, int], Buffer]
 """Reads up to ``size`` bytes from a byte position; shorter only at the end of the file."""
 
-# The cost of recovering batches is counted in bytes: their size, plus this much for each batch.
+# The cost of recovering batches is measured in bytes. It is their total size plus this many bytes
+# for each batch.
 BATCH_COST = 16 << 10
 
 SCAN_CHUNK_BYTES = 1 << 20
-# A scan of headers reads this much at a time. The rest of a larger batch is skipped unread.
+# A scan of the headers reads this many bytes at a time. If a batch is larger, the scan skips the
+# rest of that batch without reading it.
 HEADER_SCAN_CHUNK_BYTES = 64 << 10
 # The search for valid batches after an invalid one computes checksums over at most this many bytes.
 # If that budget runs out, the search assumes that a valid batch follows, so the log counts as
@@ -32,7 +34,7 @@ SEARCH_BUDGET_BYTES = 256 << 20
 
 
 class ScanEnd(NamedTuple):
-    """Where a scan stopped: the byte after the last valid batch, and the offset after it.
+    """The place where a scan stopped: the byte position and offset after the last valid batch.
 
     ``problem`` says why the batch at ``position`` is invalid, and is None if the scan found no
     invalid batch. ``cut_short`` is true if the file ends within that batch, and the bytes that are
@@ -152,7 +154,7 @@ def _is_valid(batch: Buffer, header: BatchHeader) -> bool:
 def evidence(
     *, next_offset: int, recovery_point: int, high_watermark: int, valid_after: bool
 ) -> str:
-    """Return the reason for the decision of ``is_damage``, for the error message."""
+    """Return the evidence on which ``is_damage`` has decided, for the error message."""
     end = max(recovery_point, high_watermark)
     if end <= next_offset:
         why = "valid batches follow it" if valid_after else "it does not look like a torn write"
@@ -173,7 +175,7 @@ def is_damage(
     cut_short: bool,
     page_cache_lost: bool,
 ) -> bool:
-    """Whether an invalid batch at ``next_offset`` is damage, not the torn end of the last write.
+    """Whether an invalid batch at ``next_offset`` is damage, rather than a torn last write.
 
     Everything below the recovery point was synced, so an invalid batch there is always damage.
 

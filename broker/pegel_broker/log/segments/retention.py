@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 
 class SegmentFacts(NamedTuple):
-    """What retention needs to know of a segment.
+    """The facts about a segment that retention needs.
 
     ``next_base`` is the base offset of the next segment, or the log end for the last segment.
     """
@@ -26,7 +26,7 @@ def expired_segments(
     retention_ms: int,
     retention_bytes: int,
 ) -> int:
-    """How many of the oldest ``segments`` to remove; those above the high watermark stay.
+    """Return how many of the oldest ``segments`` to remove, up to the high watermark.
 
     A segment is removed if its newest record is older than ``retention_ms``, if the log has at
     least ``retention_bytes`` without it, or if it is below the log start offset. A limit of -1

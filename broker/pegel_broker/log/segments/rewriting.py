@@ -41,7 +41,7 @@ BURST_BYTES = 16 * 1024 * 1024
 
 
 class SegmentReader:
-    """Reads a segment in chunks of whole batches, from the batch that contains an offset.
+    """Reads a segment in chunks of whole batches, starting at the batch with a given offset.
 
     Reading stops at byte ``end``, where a batch must begin. The default is the end of the segment.
     """
@@ -91,7 +91,7 @@ class SegmentReader:
 
 
 class SegmentWriter:
-    """Writes the segment that will replace ``replaced``, which are neighbours in a log.
+    """Writes the segment that will replace the neighbouring segments in ``replaced``.
 
     The event loop may use ``segment`` once ``finish`` has returned.
     """
@@ -109,8 +109,8 @@ class SegmentWriter:
         self._synced = 0
         self._held: list[File] = []
         self._file: File | None = None
-        # The files are renamed in this order, so once the ``.log`` file is in place, its indexes
-        # are too.
+        # The files are renamed in this order. So once the ``.log`` file is in place, its indexes
+        # are in place too.
         self._suffixes = [OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, LOG_SUFFIX]
 
     @property
@@ -143,7 +143,7 @@ class SegmentWriter:
         self.add([view[at : at + header.size] for at, header in iter_batches(chunk)])
 
     def finish(self, aborted: bytes | None = None) -> None:
-        """Sync everything, and keep large old files open until ``close``.
+        """Sync the new files, and keep the large old files open until ``close``.
 
         Freeing the space of a removed file is slow, and is done by the thread that closes the file
         last. Holding the old files open keeps that work out of the read queue.

@@ -26,15 +26,15 @@ from pegel_broker.log.segments.index import (
 )
 from pegel_broker.log.segments.reading import MisreadError
 
-# Files written by compaction: ``.cleaned`` while incomplete, ``.swap`` when complete and about to
-# replace others.
+# Compaction writes its files with the suffix ``.cleaned``. Once a file is complete and about to
+# replace others, it gets the suffix ``.swap``.
 CLEANED_SUFFIX = ".cleaned"
 SWAP_SUFFIX = ".swap"
 _NOT_CUT = 2**63 - 1
 
 
 class Segment:
-    """The state of one segment. The event loop owns it, except for the two file handles.
+    """The state of one segment. Only the event loop uses it, apart from the two file handles.
 
     ``size`` counts every byte appended, and ``written`` counts the bytes known to be in the file.
     ``index`` exists until the segment is full and its files are complete. After that, the index
@@ -71,11 +71,11 @@ class Segment:
         self.base_offset = base_offset
         self.created_ms = created_ms
         self.changed_ms = created_ms  # when the segment was last written to
-        # Whether records may be newer than ``max_timestamp``. That is possible if the segment was
-        # written by an earlier release, which accepted batch headers that lacked the largest
-        # timestamp.
+        # Whether some records may be newer than ``max_timestamp``. That is possible if an earlier
+        # release wrote the segment, because such releases accepted batch headers that lacked the
+        # largest timestamp.
         self.doubtful = False
-        # Whether a scan for the true largest timestamp of a ``doubtful`` segment has begun.
+        # Whether a scan has begun to find the true largest timestamp of this ``doubtful`` segment.
         self.looked_at = False
         self.size = 0
         self.written = 0
@@ -104,7 +104,7 @@ class Segment:
         return other
 
     def close_writer(self) -> None:
-        """Close the file for appends. Call this in the write queue, which owns it."""
+        """Close the file that appends are written to. Call this only in the write queue."""
         if self.writer is not None:
             self.writer.close()
             self.writer = None
@@ -143,7 +143,7 @@ def sync_path(disk: Disk, path: str) -> None:
 
 
 def write_tail(disk: Disk, path: str, saved: int, data: bytes, *, sync: bool) -> None:
-    """Make the file consist of its first ``saved`` bytes followed by ``data``."""
+    """Keep the first ``saved`` bytes of the file, and replace the rest with ``data``."""
     file = disk.open(path, create=True)
     try:
         size = file.size()
@@ -211,7 +211,7 @@ def take_unsaved(index: SegmentIndex) -> Unsaved:
 
 
 def save_unsaved(disk: Disk, segment: Segment, unsaved: Unsaved) -> None:
-    """Write and sync what ``take_unsaved`` returned, in a disk queue.
+    """Write and sync the entries that ``take_unsaved`` has returned. Call this in a disk queue.
 
     The time index must never be behind the offset index. Recovery continues at the last offset
     entry, and takes the largest timestamp up to there from the time index.
@@ -233,7 +233,7 @@ def save_aborted(disk: Disk, segment: Segment, entries: bytes) -> None:
         file.sync()
     finally:
         file.close()
-    # The file's directory entry must be synced before the snapshot that relies on the file.
+    # Sync the file's directory entry now, because a later snapshot relies on the file.
     disk.sync_directory(segment.folder)
 
 
@@ -257,7 +257,7 @@ def remove_snapshots(disk: Disk, folder: str, offsets: Iterable[int]) -> None:
 
 
 class IndexFile:
-    """Binary search in an index file, reading single entries.
+    """Searches an index file by bisection, reading one entry at a time.
 
     A missing file counts as empty: the search in the segment then starts at its beginning.
     """
@@ -282,7 +282,7 @@ class IndexFile:
         return entry[1] if entry else 0
 
     def _find(self, entry: Struct, key: int, target: int) -> tuple[int, int] | None:
-        """The last entry whose field number ``key`` is <= ``target``."""
+        """Return the last entry in which the field at position ``key`` is at most ``target``."""
         try:
             file = self._disk.open(self._path)
         except FileNotFoundError:

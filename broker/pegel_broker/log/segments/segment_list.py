@@ -35,7 +35,7 @@ class SegmentList:
 
     @property
     def first_offset(self) -> int:
-        """Base offset of the oldest segment. The log may start within it."""
+        """The base offset of the oldest segment. The log start offset may be higher."""
         return self.all[0].base_offset
 
     @property
@@ -61,7 +61,7 @@ class SegmentList:
             self.snapshots.append(offset)
 
     def take_superseded_snapshots(self, high_watermark: int) -> list[int]:
-        """Drop the unneeded snapshots of the last three segments, and return their offsets.
+        """Drop the snapshots that the last three segments no longer need; return their offsets.
 
         The newest snapshot stays, and so do those at the start of a segment. Two snapshots below
         the high watermark stay as well, because a truncation needs a snapshot below its target
@@ -92,7 +92,7 @@ class SegmentList:
         """
         at = self.all.index(old[0])
         self.all[at : at + len(old)] = [new]
-        # The newest snapshot always stays: it may be all that is known about a producer.
+        # Always keep the newest snapshot, because it may be the only record of a producer.
         end = min(self.all[at + 1].base_offset, max(self.snapshots, default=0))
         return self._take_snapshots(new.base_offset + 1, end)
 

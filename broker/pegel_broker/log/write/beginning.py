@@ -18,7 +18,7 @@ def may_begin_at(state: LogState, base_offset: int, next_offset: int) -> bool:
 def begin_at(
     state: LogState, writer: LogWriter, checkpoints: DirectoryCheckpoints, base_offset: int
 ) -> None:
-    """Start an empty log at ``base_offset``, which is below its log start offset.
+    """Start an empty log at ``base_offset``, which is below the log start offset.
 
     A leader keeps the whole batch that contains its log start offset, and a new replica gets that
     batch first. New appends are written once the files have been replaced.
@@ -33,7 +33,7 @@ def begin_at(
     disk = directory.disk
     directory.drop_reader(replaced)
     fresh = Segment(state.folder, base_offset, directory.clock.wall_ms())
-    # The producer snapshots must go, or recovery would assume that they cover the new batch.
+    # Remove the producer snapshots, or recovery would assume that they cover the new batch.
     snapshots = state.segments.snapshots
     state.segments.adopt([fresh], [])
     writer.forget((replaced,))

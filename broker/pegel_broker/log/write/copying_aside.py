@@ -22,7 +22,7 @@ CHUNK_BYTES = 1 << 20
 def copy_aside(
     disk: Disk, segments: Sequence[Segment], offset: int, partial: str, target: str
 ) -> None:
-    """Create the folder ``target`` durably, with the batches that extend to ``offset`` or beyond.
+    """Copy the batches that reach ``offset`` or beyond into the new folder ``target``, durably.
 
     Args:
         segments: from the one that contains ``offset`` to the end of the log.

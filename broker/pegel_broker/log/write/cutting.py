@@ -67,7 +67,8 @@ class Cut:
         end = self._cut_segment(disk, last, len(entries_from(aborted, last.base_offset)))
         segments = [*whole, last]
         if end < self.log_start_offset:
-            # The log start offset was within the first removed batch, so nothing readable is left.
+            # The log start offset lay within the first removed batch, so no readable record is
+            # left.
             return start_empty(disk, segments, self.log_start_offset, self.now_ms)
         replay = ProducerReplay(
             disk,

@@ -20,7 +20,7 @@ def remove_directory(
     *,
     keeps_files: bool,
 ) -> None:
-    """Rename the log's directory once its queued file work is finished, and complete ``done``.
+    """Rename the log's directory once its queued file operations are done; complete ``done``.
 
     The renamed directory is then removed, unless ``keeps_files`` is true.
     """
@@ -51,7 +51,8 @@ def remove_directory(
             done.set_result(None)
 
     if directory.offline is not None:
-        # Nothing can be renamed now. The next start removes the log if the directory works again.
+        # The directory is offline, so nothing can be renamed now. If the directory works again, the
+        # next start removes the log.
         done.set_result(None)
     else:
         directory.run("write", release, released, makes_room=True)

@@ -26,7 +26,7 @@ _LOOKED_AT_ONCE = 10_000
 
 
 class LogStart:
-    """Raises ``log_start_offset`` of ``state`` and removes the segments below it.
+    """Raises a log's start offset, and removes the segments below that offset.
 
     ``on_log_start()`` is called whenever it has moved.
     """
@@ -110,10 +110,10 @@ class LogStart:
         return count
 
     def _removable(self) -> int:
-        """How many segments may be removed now; the others are removed by a later call.
+        """Return how many segments may be removed now. A later call removes the others.
 
-        During a compaction's file replacement no segment may be removed, because its files would
-        come back.
+        No segment may be removed while compaction is replacing files, because the replacement would
+        bring the segment's files back.
         """
         state = self._state
         if state.truncation is not None or state.replacement is not None:
@@ -192,8 +192,9 @@ class LogStart:
             for segment in gone:
                 segment.close_writer()
             if not state.deleted and state.segments.first_offset == kept.base_offset:
-                # The name of the first segment says where the log starts. Its file must exist
-                # before the others are removed, even if nothing has been written to it yet.
+                # The name of the first segment records where the log starts. So that segment's file
+                # must exist before the older files are removed, even if nothing has been written to
+                # it yet.
                 disk.open(kept.path(), create=True).close()
                 disk.sync_directory(kept.folder)
 

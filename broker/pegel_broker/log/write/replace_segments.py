@@ -24,7 +24,7 @@ def replace_segments(
     compacted: SegmentWriter,
     aborted: bytes | None,
 ) -> asyncio.Future[None]:
-    """Replace segments in the log at once, and their files later; see ``LogState.replacement``.
+    """Replace the segments in memory now, and their files later; see ``LogState.replacement``.
 
     The files are replaced in the read queue, so reads that are already queued see the old files,
     and later reads see the new files. ``aborted`` must be what was passed to

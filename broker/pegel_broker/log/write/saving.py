@@ -29,8 +29,8 @@ from pegel_broker.log.segments.segment import (
 )
 from pegel_broker.log.state import LogState
 
-# A log is saved once the cost of recovering its tail reaches this (see ``BATCH_COST``). That is the
-# case after 32 MiB, or after 2,000 small batches.
+# A log is saved once the cost of recovering its tail reaches this value (see ``BATCH_COST``). That
+# happens after 32 MiB, or after 2,000 small batches.
 TAIL_COST = 32 << 20
 # Each save writes a snapshot of all producers. If that snapshot is large, the next save waits until
 # the tail's recovery cost is this multiple of the snapshot's size. That keeps the bytes written by
@@ -40,7 +40,7 @@ COST_PER_SNAPSHOT_BYTE = 16
 
 @dataclass(frozen=True, slots=True)
 class SavePoint:
-    """A log as it was when it ended at ``offset``, and its active segment had ``size`` bytes.
+    """The state of a log when it ended at ``offset`` and its active segment had ``size`` bytes.
 
     Attributes:
         unsaved: what the segment's index files lack.
@@ -78,7 +78,7 @@ class SavePoint:
         )
 
     def write(self, disk: Disk) -> FrozenProducers | None:
-        """Save the files in a disk queue, once the batches are written.
+        """Write the files of this save point. Call this in a disk queue, after the batches.
 
         Returns the packed producers.
 
@@ -121,7 +121,7 @@ class LogSaver:
         self._state = state
         self._checkpoints = checkpoints
         self._on_saved = on_saved
-        # A save is considered again when the cost of recovering the tail reaches this value.
+        # The saver considers a save again once the cost of recovering the tail reaches this value.
         self._due_at = 0
         self._writing: SavePoint | None = None  # the save that the background queue has begun
         self.unwritten: list[SavePoint] = []
@@ -167,7 +167,7 @@ class LogSaver:
     def save(self, *, closes: bool = False) -> None:
         """Save the log as it is now.
 
-        Does nothing during a truncation, which calls ``consider`` when it ends.
+        This does nothing during a truncation. The truncation calls ``consider`` when it ends.
         """
         state = self._state
         if state.truncation is not None or state.offline is not None or state.deleted:
@@ -179,14 +179,14 @@ class LogSaver:
         self.on_written()
 
     def on_written(self) -> None:
-        """Begin the saves whose batches are in the files."""
+        """Begin the saves for which all batches are written."""
         state, directory = self._state, self._checkpoints.directory
         while self.unwritten and self.unwritten[0].segment.written >= self.unwritten[0].size:
             point = self.unwritten.pop(0)
             if point.closes:
                 directory.run("write", point.segment.close_writer)
-            # Write the leader epochs before the save: recovery rebuilds only the epochs that begin
-            # after the last save.
+            # Write the leader epochs before the save, because recovery rebuilds only the epochs
+            # that begin after the last save.
             self._checkpoints.write_epochs(state)
             directory.run("background", partial(self._write, point), partial(self._saved, point))
 
@@ -211,7 +211,8 @@ class LogSaver:
         state.segments.add_snapshot(point.offset)
         self._on_saved(point)
         if state.truncation is None:
-            # Keep all snapshots during a truncation, which may be about to load one of them.
+            # Keep all snapshots during a truncation, because the truncation may need to load one of
+            # them.
             self._remove(state.segments.take_superseded_snapshots(state.high_watermark))
 
     def _remove(self, snapshots: list[int]) -> None:
@@ -225,7 +226,7 @@ class LogSaver:
             directory.run("background", remove)
 
     def expire_producers(self, until_ms: int) -> None:
-        """Forget the producers that wrote nothing after this time, in the background."""
+        """In the background, forget the producers that wrote nothing after this time."""
         producers = self._state.producers
         producers.expire_verifications(until_ms)
         # Keep a reference to the current store, because a truncation may give the log a new store

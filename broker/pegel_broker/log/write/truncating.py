@@ -41,7 +41,7 @@ class LogTruncation:
         self._directory = checkpoints.directory
 
     def begin(self) -> None:
-        """Start once the writes in progress are done."""
+        """Start the truncation once the writes in progress are done."""
         self._state.truncation = self._truncation
         self._writer.when_idle(self._await_replacement)
 
@@ -54,7 +54,7 @@ class LogTruncation:
             replacement.add_done_callback(lambda _done: self._keep_copy())
 
     def _keep_copy(self) -> None:
-        """Copy the batches aside if that was requested, and only then go on to truncate."""
+        """Copy the batches aside if that was requested, and truncate only afterwards."""
         state, truncation, directory = self._state, self._truncation, self._directory
         if not truncation.keeps_copy or state.truncation is not truncation:
             self._lower_checkpoints()
@@ -127,7 +127,8 @@ class LogTruncation:
         """
         state, truncation = self._state, self._truncation
         if state.truncation is not truncation:
-            # The log was deleted or has failed meanwhile. Damaged files must stay as they are.
+            # The log was deleted or has failed in the meantime. If it has failed, its damaged files
+            # must stay as they are.
             return
         disk, now_ms = self._directory.disk, self._directory.clock.wall_ms()
         segments = list(state.segments.all)

@@ -22,7 +22,7 @@ from pegel_broker.log.write.saving import LogSaver, SavePoint
 
 
 class LogWriter:
-    """Advances ``written_offset``, ``stable_offset`` and ``recovery_point`` of ``state``.
+    """Writes a log's batches, and advances its written offset and recovery point.
 
     ``on_stable`` is called when ``stable_offset`` has advanced, ``on_offline(reason)`` once if the
     log fails.
@@ -75,7 +75,7 @@ class LogWriter:
         self.begin_anew()
 
     def begin_anew(self) -> None:
-        """Continue at the end of the files, which have just been loaded."""
+        """Continue writing at the end of the files, which have just been loaded."""
         assert not self._pending
         assert not self._in_flight
         state = self._state
@@ -262,7 +262,7 @@ class LogWriter:
             self._directory.enqueue(self)
 
     def look_idle(self) -> None:
-        """Call the function given to ``when_idle``, if the files match the log now."""
+        """If the files match the log now, call the function that was given to ``when_idle``."""
         call, state = self._on_idle, self._state
         if call is None or not state.ready or self._pending or self._in_flight or state.removals:
             return
@@ -300,7 +300,7 @@ class LogWriter:
         if self._state.offline is not None:
             return
         self._state.offline = reason
-        if self._directory.offline is None:  # the disk works, but this log's content is damaged
+        if self._directory.offline is None:  # The disk works, but this log's content is damaged.
             self._directory.stats.corrupt += 1
         self._stop_writing()
         self._on_offline(reason)

@@ -52,7 +52,8 @@ _log = logging.getLogger("pegel.broker")
 # With this timeout and the back-off below, the fetcher reconnects within 1.3 seconds after a leader
 # has become reachable again.
 CONNECT_TIMEOUT = 2.0
-# Seconds to wait for a response, in addition to the requested wait; see ``AnswerTimeout``.
+# Seconds to wait for a response, in addition to the time for which the leader may hold the fetch;
+# see ``AnswerTimeout``.
 ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX = 2.0, 10.0
 # Seconds between keep-alive requests while a slow local disk delays the next fetch.
 KEEP_ALIVE_INTERVAL = 1.0
@@ -72,8 +73,9 @@ NO_ROOM_FETCH_INTERVAL = 0.5
 # When a partition is added, the fetch in flight is interrupted after this many seconds. The delay
 # lets partitions that are added together (a new topic, a failover) go into one request.
 INTERRUPT_DELAY = 0.002
-# The maximum wait of a throttled fetch. It is short because only one throttled fetcher works at a
-# time: a leader that hangs or has no records would otherwise keep the other fetchers waiting.
+# The longest time for which a leader may hold a throttled fetch. The time is short because only one
+# throttled fetcher works at a time, so a leader that hangs or has no records would keep the other
+# fetchers waiting.
 THROTTLED_WAIT_MS = 20
 THROTTLED_REQUEST_TIMEOUT = 2.0
 # The longest sleep, in seconds, before the quota is checked again. A higher quota or a cancelled
@@ -109,8 +111,8 @@ class ThrottledFetchers:
     turn: asyncio.Lock
     pace: ReassignmentPace
     clients: ClientActivity
-    # Returns the sum of the log end offsets being copied, the number of records still to be copied,
-    # and the number of brokers that are receiving replicas.
+    # This function returns three totals: the sum of the log end offsets being copied, the number of
+    # records still to be copied, and the number of brokers that are receiving replicas.
     copy_progress: Callable[[], tuple[int, int, int]]
     on_caught_up: Callable[[LocalReplica], None]
 
@@ -234,7 +236,8 @@ class ReplicaFetcher:
     def on_no_room(self) -> None:
         """Tell the leader at once that this broker's disk is full.
 
-        No regular fetch would report it while all partitions are waiting for disk space.
+        The leader would not learn of the full disk otherwise, because no regular fetch is sent
+        while all partitions are waiting for disk space.
         """
         if not self._reported_no_room:
             self._keep_alive()
@@ -284,7 +287,7 @@ class ReplicaFetcher:
             back_off = min(2 * back_off, BACK_OFF_MAX)
 
     async def _pause_without_room(self) -> None:
-        """Sleep until the minimum interval between fetches of a full follower has passed."""
+        """Sleep for the rest of the minimum interval between fetches while the disk is full."""
         interval = min(NO_ROOM_FETCH_INTERVAL, self._options.fetch_wait_max_ms / 1000)
         remaining = self._round_began + interval - self._clock.monotonic()
         if remaining > 0:
@@ -299,7 +302,7 @@ class ReplicaFetcher:
                 await self._pause_for_clients(throttled)
 
     async def _wait_for_change(self) -> None:
-        """Wait while there is no partition to fetch, or appended records are not written yet."""
+        """Wait until there is a partition to fetch and all appended records are written."""
         self._asks_since = None
         self._changed.clear()
         keep_alive = self._loop.call_later(KEEP_ALIVE_INTERVAL, self._keep_alive)
@@ -360,11 +363,11 @@ class ReplicaFetcher:
             rest = pace.rest(took, appending, busy=busy, clients=clients)
             if rest > 0:
                 await asyncio.sleep(rest)
-        # If the response was much smaller than requested, the fetcher has caught up. It must not
-        # pause then, because it has to stay close to the log end to join the ISR.
+        # If the response was much smaller than requested, the fetcher has caught up. The fetcher
+        # must not pause then, because it has to stay close to the log end to join the ISR.
 
     async def _wait_for_quota(self, limit: RateLimit) -> None:
-        """Wait until the KIP-73 quota allows another fetch, even if another fetcher used it up.
+        """Wait until the KIP-73 quota, which all fetchers share, allows another fetch.
 
         Batches are fetched whole, so one round may use up several minutes' worth of the quota.
         """
@@ -408,9 +411,9 @@ class ReplicaFetcher:
     async def _round(self, connection: Connection) -> None:
         """Send one request and process its response."""
         self._round_began = self._clock.monotonic()
-        # A single future is completed by whichever comes first: the response, a failure, the
-        # timeout or an interruption. Waiting for several futures would take a task, which would be
-        # the most expensive part of a round.
+        # One future stands for all outcomes, and is completed by whichever comes first: the
+        # response, a failure, the timeout or an interruption. Waiting for several futures would
+        # need a task, and that task would be the most expensive part of a round.
         answer, self._interrupting_answer = self._interrupting_answer, None
         if answer is None:
             answer = self._loop.create_future()
@@ -503,10 +506,9 @@ class ReplicaFetcher:
         followed = self._followed
         begins = followed.begins_session
         topics, forgotten = followed.next_request()
-        # The leader may delay its response only after it has been sent all changed partitions.
-        # Until then, requests follow each other without waiting. The response to the first request
-        # of a session must not be delayed either: that request cannot be interrupted, because the
-        # session has no id yet.
+        # The leader may delay its response only once all changed partitions have been sent to it.
+        # Until then, requests follow each other without waiting. A session's first request must not
+        # be delayed either. It could not be interrupted, because the session has no id yet.
         self._may_wait = not followed.dirty and not begins
         wait = self._options.fetch_wait_max_ms if self._throttled is None else THROTTLED_WAIT_MS
         wait = wait if self._may_wait else 0
@@ -559,8 +561,8 @@ class ReplicaFetcher:
             return False
         if end != replica.log.state.log_end_offset:
             # The response to an interrupting request repeats records that were already appended
-            # from this leader. Skip the records but apply the high watermark, which may be new: the
-            # leader sends each value only once.
+            # from this leader. Skip those records. Still apply the high watermark, which may be
+            # new, because the leader sends each high watermark only once.
             if end < replica.log.log_end_offset and not _is_refusal(data):
                 self._take_offsets(key, following, data)
             return False
@@ -627,8 +629,8 @@ class ReplicaFetcher:
         if replica.core.on_leader_high_watermark(data.high_watermark, log.log_end_offset):
             replica.on_high_watermark()
         if self._throttled is not None and log.log_end_offset >= data.high_watermark:
-            # Stop throttling the replica: it joins the ISR with its next fetch, and from then on
-            # writes wait for it.
+            # Stop throttling the replica. It joins the ISR with its next fetch, and from then on
+            # writes have to wait for this replica.
             self._throttled.on_caught_up(replica)
         if data.log_start_offset > log.log_start_offset:
             start = min(data.log_start_offset, replica.core.high_watermark)
@@ -657,7 +659,7 @@ class ReplicaFetcher:
         self._back_off(key, following)
 
     def _back_off(self, key: Key, following: FetchedPartition) -> None:
-        """Delay the partition, twice as long after each further error."""
+        """Delay the partition's next fetch. The delay doubles with each further error."""
         self._delay(key, following, following.back_off or PARTITION_BACK_OFF)
         doubled = 2 * (following.back_off or PARTITION_BACK_OFF)
         following.back_off = min(doubled, PARTITION_BACK_OFF_MAX)
@@ -685,9 +687,10 @@ class ReplicaFetcher:
             self._truncate(key, following, offset, restart=False)
 
     def _truncation_offset(self, replica: LocalReplica, data: PartitionData) -> int:
-        """Return the offset at which this log diverges from the leader's, judging by one response.
+        """Return the offset at which this log diverges from the leader's log.
 
-        The next response may show that the logs diverge even earlier.
+        The result is based on one response. The next response may show that the logs diverge even
+        earlier.
         """
         epoch, end = data.diverging_epoch.epoch, data.diverging_epoch.end_offset
         own_epoch, own_end = replica.log.end_offset_for_epoch(epoch)

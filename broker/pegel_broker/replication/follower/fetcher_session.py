@@ -19,7 +19,8 @@ from pegel_broker.replication.partition.follower_links import NO_ROOM_BYTES
 if TYPE_CHECKING:
     from pegel_broker.replication.partition.replica import LocalReplica
 
-# Topic id and partition. The id is a number here, which is quicker to hash than a UUID.
+# A key is a topic id and a partition. The id is stored as an integer, which is quicker to hash than
+# a UUID.
 Key = tuple[int, int]
 # The most partitions in one request. The leader reads all of them in one turn of its event loop.
 NAMED_MAX = 500
@@ -30,7 +31,7 @@ _MAY_FETCH = attrgetter("may_fetch")
 
 @dataclass(slots=True)
 class FetchedPartition:
-    """One partition, and what was last requested for it.
+    """One partition that is being fetched, and the values of the last request for it.
 
     Attributes:
         asked: the values last sent: fetch offset, leader epoch, epoch of the last batch, log start
@@ -54,7 +55,7 @@ class FetchedPartition:
 
 
 class FetcherSession:
-    """The partitions of one fetcher and its session. ``max_bytes`` applies to each partition.
+    """One fetcher's partitions and fetch session. ``max_bytes`` applies to each partition.
 
     Attributes:
         partitions: all partitions that are being replicated.
@@ -79,7 +80,7 @@ class FetcherSession:
         self.dirty: dict[Key, None] = {}
         self.session_id = 0
         self.session_epoch = 0
-        # Whether the leader declined to create a session, because it has no room for another one.
+        # Whether the leader has declined to create a session, because its session cache is full.
         self._refused = False
 
     @property
@@ -97,7 +98,7 @@ class FetcherSession:
 
     @property
     def next_epoch(self) -> int:
-        """The epoch of the request after the one in flight."""
+        """Return the session epoch for the request that follows the one in flight."""
         return 1 if self.session_epoch == _LAST_EPOCH else self.session_epoch + 1
 
     def add(self, key: Key, following: FetchedPartition) -> None:
@@ -142,7 +143,7 @@ class FetcherSession:
             self.session_epoch = self.next_epoch
 
     def next_request(self) -> tuple[list[FetchTopic], list[ForgottenTopic]]:
-        """Return what the next request includes, and what it removes from the session.
+        """Return the partitions that the next request includes, and those that it removes.
 
         A new session includes all partitions, later requests only what changed. If there are more
         than ``NAMED_MAX`` partitions, they are spread over several requests. If the leader does not

@@ -20,7 +20,7 @@ from pegel_broker.replication.partition.pending_replicas import PendingReplicas
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.throttle import ClientActivity, RateLimit, ReassignmentPace
 
-# Leader id, and whether the fetcher is throttled.
+# A fetcher is identified by its leader's id, and by whether it is throttled.
 _Key = tuple[int, bool]
 # A leader counts as unresponsive if it has not answered within the fetch's maximum wait plus this
 # many seconds.
@@ -69,7 +69,7 @@ class ReplicaFetchers:
         }
 
     def follow(self, replica: LocalReplica) -> None:
-        """Assign the replica to its current leader's fetcher, the throttled one if necessary."""
+        """Assign the replica to the regular or the throttled fetcher for its current leader."""
         assert isinstance(replica.core.state, Follower)
         self.forget(replica)
         key = (replica.core.state.leader_id, replica.throttled)

@@ -52,7 +52,7 @@ class Appender:
         self._stats = stats
 
     def check_for(self, config: LogConfig) -> AppendCheck[Any] | None:
-        """Return the add-on's check of client batches, if it covers a topic with this config."""
+        """Return the add-on's check of client batches, or None if it does not cover this topic."""
         check = self._check
         return check if check is not None and check.covers(config) else None
 
@@ -61,11 +61,11 @@ class Appender:
         return self._refusal(replica, ACKS_LEADER, now) is None
 
     def acks_instead_of_one(self, now: float) -> int:
-        """Return the acks to use for a write with acks=1: acks=all if this broker has no lease.
+        """Return the acks that a write with acks=1 needs: acks=all if there is no lease.
 
-        With acks=all, a leader that has been replaced cannot acknowledge anything. It would have to
-        wait for all in-sync replicas, but one of them is the new leader and no longer fetches from
-        it.
+        With acks=all, a leader that has been replaced cannot acknowledge anything. That leader
+        would have to wait for all in-sync replicas, but one of them is the new leader and has
+        stopped fetching.
         """
         return ACKS_LEADER if self._lease.holds(now) else ACKS_ALL
 
@@ -204,7 +204,7 @@ class Appender:
     def _too_early(
         self, replica: LocalReplica, records: memoryview | CheckedBatch, now: float
     ) -> PartitionProduceResult | None:
-        """Reject a batch if its producer may have to retry an earlier one first."""
+        """Reject a batch if its producer may have to retry an earlier batch first."""
         header = idempotent_header(records)
         if header is None:
             return None

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import asyncio
 
-# Seconds that one turn of the event loop may spend on checks. The limit is far above what ordinary
-# requests need, so that their batches stay off the worker thread, where a check costs more.
+# Seconds that one turn of the event loop may spend on checks. Ordinary requests need far less, so
+# their batches do not go to the worker thread, where a check costs more.
 TURN_SECONDS = 0.02
-# Once checks have taken this many seconds, a callback is scheduled to reset the budget in the next
-# turn of the event loop. Below this threshold, small requests are spared the cost of the callback.
+# Once checks have taken this many seconds, a callback is scheduled that resets the budget in the
+# next turn of the event loop. The threshold spares small requests the cost of that callback.
 _NOTICEABLE_SECONDS = 0.002
 
 

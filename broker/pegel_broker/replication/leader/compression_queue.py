@@ -43,8 +43,8 @@ WAITING_BYTES_MAX = 64 << 20
 # shrunk by half. Rejecting batches would not slow down producers with acks=0, which never see the
 # error.
 CROWDED_BYTES = 16 << 20
-# The most batches of one connection that are submitted to the thread at a time. With only one, the
-# thread would wait for the event loop after each batch.
+# The most batches of one connection that are submitted to the thread at a time. If the limit were
+# one, the thread would have to wait for the event loop after each batch.
 BATCHES_PER_TURN = 4
 _NOT_APPENDED = 2**63 - 1
 
@@ -85,8 +85,8 @@ class CompressionQueue:
         self._appender = appender
         self._retried_batches = retried_batches
         self.lines: dict[LocalReplica, deque[_Waiting]] = {}
-        # For each sender, the partitions whose first batch has to be checked on the thread. The
-        # thread has been given the first ``BATCHES_PER_TURN`` of these batches.
+        # This maps each sender to the partitions whose first batch has to be checked on the thread.
+        # The first ``BATCHES_PER_TURN`` of those batches have been submitted to the thread.
         self._unchecked: dict[str | int, deque[LocalReplica]] = {}
         self._bytes = 0
         self._awaiting_room: list[Callable[[], None]] = []
@@ -116,7 +116,8 @@ class CompressionQueue:
         self._bytes += len(records)
         deadline = self._world.clock.monotonic() + max(timeout_ms, 0) / 1000
         operation = DelayedProduce(deadline, _NOT_APPENDED, PartitionProduceResult())
-        # With acks=0 there is no response to time out, and a timeout would hide a later refusal.
+        # Set no timeout for acks=0. Such a request has no response, and a timeout would hide a
+        # later refusal.
         if acks != ACKS_NONE:
             self._purgatory.add(operation)
         sender = read_header(records).producer_id if not peer and _is_idempotent(records) else peer
@@ -146,7 +147,7 @@ class CompressionQueue:
         return self._queue
 
     def _append_checked(self, replica: LocalReplica) -> None:
-        """Append the partition's queued batches, up to the first that the thread has to check."""
+        """Append the partition's queued batches, and stop at one that is not checked yet."""
         line = self.lines[replica]
         while line:
             waiting = line[0]
@@ -160,7 +161,7 @@ class CompressionQueue:
         del self.lines[replica]
 
     def _check(self, replica: LocalReplica) -> None:
-        """Give the partition's first batch to the thread."""
+        """Submit the partition's first batch to the worker thread."""
         records, config = self.lines[replica][0].records, replica.log.config
         now_ms, check = self._world.clock.wall_ms(), self._appender.check_for(config)
         self._thread().run(

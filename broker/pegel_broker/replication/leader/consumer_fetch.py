@@ -69,7 +69,7 @@ async def _fetch_counted(
     respond: Callable[[Results], T],
     held: list[LocalReplica],
 ) -> T:
-    """Wait briefly until followers have the records that were held back, then fetch."""
+    """Wait briefly until followers have the records that the leader delayed, then fetch."""
     deadline = source.clock.monotonic() + COUNTED_WITHIN
     await followed_up_to([(replica, replica.alone_until) for replica in held], deadline)
     response = fetch(source, purgatory, plan, respond, is_first=False)
@@ -111,8 +111,8 @@ class DelayedFetch(FetchWaiter):
         self._respond = respond
         self._results = results
         self._changed: set[int] = set()
-        # The size of the results that need not be read again. It counts towards min_bytes and
-        # max_bytes.
+        # The size of the results that need not be read again. This size counts towards min_bytes
+        # and max_bytes.
         self._kept_bytes = sum(map(_SIZE, results))
         self._scheduled = False
         self._at_once = False
@@ -131,8 +131,9 @@ class DelayedFetch(FetchWaiter):
             self._replicas.append(replica)
             offset = self._plan.items[number].fetch_offset
             if self.waits_for_appends and replica.log.state.log_end_offset > offset:
-                # Records were appended during the read. A follower's fetch can cause this itself:
-                # it acknowledges earlier records, which may make a coordinator append more.
+                # Records were appended during the read. A follower's fetch can itself cause that,
+                # because the fetch acknowledges earlier records, and a coordinator may then append
+                # more.
                 self.signal(number, WakeUrgency.NOW)
         self._purgatory.add(self)
         return response
@@ -153,7 +154,7 @@ class DelayedFetch(FetchWaiter):
         self._respond_if_ready()
 
     def _respond_if_ready(self) -> None:
-        """Read the changed items. Respond if there is enough data or the time is up."""
+        """Read the changed items, and respond if there is enough data or the wait is over."""
         self._scheduled = False
         response, source, plan = self._response, self._source, self._plan
         if response is None:

@@ -20,7 +20,7 @@ HIGH_WATERMARK = -1
 
 
 class RecordDeletion:
-    """Deletes records and tracks the low watermark."""
+    """Serves DeleteRecords requests, and tracks each partition's low watermark."""
 
     def __init__(
         self, clock: Clock, metadata: MetadataCache, partitions: LocalReplicas, lease: Lease
@@ -74,7 +74,7 @@ class RecordDeletion:
         return operation.future
 
     def on_progress(self, replica: LocalReplica) -> None:
-        """Check a waiting request again, after a follower has deleted records or has gone."""
+        """Check a waiting request again, because a follower has deleted records or is gone."""
         replica.on_low_watermark(self._low_watermark(replica))
 
     def on_brokers_changed(self) -> None:

@@ -38,7 +38,7 @@ class SessionError(Exception):
 
 @dataclass(slots=True)
 class SessionPartition:
-    """What was last requested for a partition, and what the last response said about it.
+    """The last request for one partition of a session, and the last response about it.
 
     ``number`` stays the same while the partition is in the session. An offset of -2 means that no
     response has said anything yet.
@@ -112,7 +112,7 @@ class FetchSession:
 
 
 class SessionRequest(NamedTuple):
-    """A request with its session resolved; ``session`` is None for a sessionless fetch.
+    """A fetch request together with its session. ``session`` is None if there is no session.
 
     ``named`` holds the partitions that the request itself lists. An incremental request lists only
     the partitions that changed. ``named_numbers`` holds their numbers in the session, and

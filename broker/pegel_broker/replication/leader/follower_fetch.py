@@ -48,11 +48,11 @@ from pegel_broker.replication.results import FetchItem, FetchPlan, Found, Partit
 _log = logging.getLogger("pegel.broker")
 
 FULL_ROUND_SECONDS = 20.0
-# The longest wait of a fetch that follows a non-empty response. The value is the default of Kafka's
-# replica.fetch.wait.max.ms.
+# The longest time for which a fetch is held if the previous response was not empty. The value is
+# the default of Kafka's replica.fetch.wait.max.ms.
 NEWS_WAIT_SECONDS = 0.5
-# The most sessions that a follower can have: one for each of its fetchers, and one from before it
-# reconnected.
+# The most sessions that a follower can have. Each of its fetchers needs one, and may have left
+# another behind when it reconnected.
 MAX_PER_FOLLOWER = 4
 # The most partitions that are read in one turn of the event loop. Reading this many takes about ten
 # milliseconds.
@@ -94,7 +94,7 @@ class FollowerFetches:
         self._heard_at[follower] = self._source.clock.monotonic()
 
     def heard_at(self) -> dict[int, float]:
-        """Return when each broker last fetched, or infinity if one of its fetches is waiting here.
+        """Return when each broker last fetched, or infinity if its fetch is waiting here.
 
         For a broker that has not fetched yet, the time is when this broker started.
         """
@@ -198,17 +198,18 @@ class FollowerFetch(FetchWaiter):
         self._replicas: dict[int, LocalReplica] = {}
         # The partitions to read for the next response, in the order in which they changed.
         self._changed = {known.number: None for known in session.partitions.values()}
-        # The partitions that are being read only because of the periodic full read. They should
-        # have nothing new.
+        # These partitions were not marked as changed, and are being read only as part of the
+        # periodic full read. They should have nothing new.
         self._unmarked: set[int] = set()
-        # The partitions whose records were sent, and for which the follower has not reported a new
-        # fetch offset yet. With thousands of partitions, reporting them all takes several requests.
+        # The partitions whose records were sent to the follower, but whose new fetch offset the
+        # follower has not reported yet. With thousands of partitions, the follower needs several
+        # requests to report them all.
         self._sent: dict[int, None] = {}
-        # Results that were read since the last response and contain no records.
+        # The results without records that were read since the last response.
         self._results: dict[int, PartitionFetchResult] = {}
         self._wait: _Wait | None = None
         # The response to the waiting request. It is sent the moment it is complete, so that this
-        # follower can process it while the leader is still reading for the next follower.
+        # follower can process it while the leader is still reading for other followers.
         self._response: PromptFuture | None = None
         # The time of the last response, or infinity while a request waits.
         self.heard_at = float("-inf")
@@ -234,13 +235,14 @@ class FollowerFetch(FetchWaiter):
             self._changed[number] = None
             self._sent.pop(number, None)
         if not request.named_numbers:
-            # A request without partitions means that the follower has reported all that it
-            # appended. Records that were sent but not reported have to be sent again.
+            # A request without partitions means that the follower has reported all its new fetch
+            # offsets. Any records that were sent but are not covered by those offsets have to be
+            # sent again.
             self._changed |= self._sent
             self._sent = {}
 
     def _watch(self, number: int, item: FetchItem) -> LocalReplica | None:
-        """Watch the replica that hosts the partition now."""
+        """Watch the local replica that currently holds the partition."""
         replica = self._source.partitions.find(item)
         if replica is not self._replicas.get(number):
             self._unwatch(number)
@@ -266,7 +268,7 @@ class FollowerFetch(FetchWaiter):
     def request(
         self, plan: FetchPlan, request: SessionRequest, respond: Callable[[Found], T]
     ) -> T | asyncio.Future[T]:
-        """Serve a fetch: read the partitions that it lists and those marked as changed.
+        """Serve a fetch, reading the partitions that it lists and those marked as changed.
 
         Wait if there is too little data and no error.
         """
@@ -339,7 +341,7 @@ class FollowerFetch(FetchWaiter):
             self._respond_if_ready()
 
     def _attempt(self, plan: FetchPlan) -> Found | asyncio.Future[Found] | None:
-        """Return the content of the response, if there is enough data or the time is up."""
+        """Return the content of the response, if there is enough data or the wait is over."""
         reader = FollowerReader(self._source, plan)
         at_once, results = self._at_once, self._results
         # Start a new set of changed partitions, because reading can itself change partitions. For
@@ -369,11 +371,12 @@ class FollowerFetch(FetchWaiter):
         if not goes and reader.size >= plan.min_bytes:
             goes = has_rest or self._woken or not self._hold(reader.size, with_records)
         if not goes:
-            # No response is sent yet. Partitions that returned records are marked again, to be read
-            # afresh for the response. Results without records are kept until then.
+            # No response is sent yet. The partitions that returned records are marked again, so
+            # they are read afresh for the response. The results without records are kept for that
+            # response.
             self._changed = dict.fromkeys(with_records) | self._changed
-            # Any marked partitions beyond ``READ_AT_ONCE`` are read for the same response, in the
-            # next turn of the event loop.
+            # If more than ``READ_AT_ONCE`` partitions are marked, read the remaining ones in the
+            # next turn of the event loop. They go into the same response.
             if has_rest:
                 self._wake()
             return None
@@ -410,9 +413,10 @@ class FollowerFetch(FetchWaiter):
         )
 
     def _hold(self, size: int, results: dict[int, PartitionFetchResult]) -> bool:
-        """Try to delay these records, to send them with later ones. Return True if delayed.
+        """Try to delay these records, to send them with later ones; return True if delayed.
 
-        They are delayed only if they are small, reach the log end, and nobody is waiting for them.
+        Records are delayed only if they are small, reach the log end, and nobody is waiting for
+        them.
         """
         return (
             size < ENOUGH_BYTES
@@ -425,7 +429,7 @@ class FollowerFetch(FetchWaiter):
         )
 
     def _may_wait(self, number: int) -> bool:
-        """Whether this partition's records may be sent later, as nobody is waiting for them.
+        """Whether nobody is waiting for this partition's records, so they may be sent later.
 
         A follower outside the ISR gets its records at once, because it has to catch up before it
         can join.
@@ -490,7 +494,7 @@ class FollowerFetch(FetchWaiter):
             response.set_from(wait.respond, found)
 
     def _on_cancelled(self, response: PromptFuture) -> None:
-        """End a wait whose connection was closed before there was data."""
+        """End the wait, because the connection was closed before there was data to send."""
         self.heard_at = self._source.clock.monotonic()
         if response is self._response:
             self._response = None

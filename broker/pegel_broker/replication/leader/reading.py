@@ -25,10 +25,10 @@ from pegel_broker.replication.send_memory import SendMemory
 from pegel_controller.metadata import MetadataImage
 
 _ALL = 2**31
-# While a consumer waits at the log end, the leader sends each record to followers at once. A single
-# fetch counts as waiting for at most this many seconds, whatever wait it asks for.
+# While a consumer waits at the log end, the leader sends each record to the followers at once. One
+# fetch has that effect for at most this many seconds, even if it asks to wait longer.
 LONGEST_LOOK = 60.0
-# Reads from disk in progress, by the index of their result.
+# This maps the index of a result to its read from disk that is still in progress.
 Pending = dict[int, asyncio.Future[ReadResult]]
 Numbered = TypeVar("Numbered", list[PartitionFetchResult], dict[int, PartitionFetchResult])
 
@@ -50,7 +50,7 @@ class ReadContext:
 
 
 class FetchReader:
-    """Reads the items of one plan in order, within its ``max_bytes``."""
+    """Reads the items of a fetch plan in order, without exceeding the plan's ``max_bytes``."""
 
     __slots__ = (
         "_in_memory",
@@ -71,12 +71,12 @@ class FetchReader:
         self._in_memory = 0  # bytes of records that the response holds in memory
         # An error or a divergence sets this flag, so that the response is sent without waiting.
         self.urgent = False
-        # The replicas for which a consumer's fetch should wait briefly. The consumer has reached
-        # the high watermark, but there are newer, acknowledged records that had not been sent to
-        # followers yet.
+        # The replicas for which a consumer's fetch should wait briefly. On these replicas the
+        # consumer has reached the high watermark, but the leader has newer, acknowledged records
+        # that it had not yet sent to the followers.
         self.held: list[LocalReplica] = []
-        # The replicas for which this fetch has a lower offset than the follower had acknowledged
-        # before.
+        # The replicas for which this fetch's offset is lower than an offset that the follower has
+        # acknowledged before.
         self.contradicted: list[LocalReplica] = []
         self.pending: Pending = {}
 
@@ -89,7 +89,7 @@ class FetchReader:
     def _refuse(
         self, item: FetchItem, replica: LocalReplica | None, error: ErrorCode = ErrorCode.NONE
     ) -> PartitionFetchResult:
-        """Return why the partition cannot be read here, and who leads it (KIP-951)."""
+        """Return the error that prevents reading here, and the partition's leader (KIP-951)."""
         self.urgent = True
         if replica is None:
             return _not_found(self._source.metadata.image, item)
@@ -175,9 +175,9 @@ class ConsumerReader(FetchReader):
         result = PartitionFetchResult(ErrorCode.NONE, committed, stable, log.state.log_start_offset)
         leads = isinstance(core.state, Leader)
         if not leads and item.fetch_offset > committed:
-            # The consumer has an offset beyond this follower's high watermark, from another replica
-            # or from its own writes. Until the high watermark reaches that offset, the follower
-            # cannot tell whether it exists (KIP-392). The fetch waits until then.
+            # The consumer's offset is beyond this follower's high watermark. The consumer got that
+            # offset from another replica or from its own writes. This follower cannot tell whether
+            # the offset exists until its high watermark gets there (KIP-392), so the fetch waits.
             result.error = ErrorCode.OFFSET_NOT_AVAILABLE
             return result
         held = replica.expedite_followers(min(plan.max_wait_ms / 1000, LONGEST_LOOK))
@@ -221,12 +221,12 @@ class FollowerReader(FetchReader):
         in_sync = follower in core.state.isr
         if item.fetch_offset != log.log_end_offset:
             if item.max_bytes == NO_ROOM_BYTES == self.plan.max_bytes:
-                # The follower's disk is full, so send no records. The empty read still returns an
-                # error if the follower's fetch offset has been deleted here.
+                # The follower's disk is full, so send no records. Do an empty read anyway, because
+                # it returns an error if the follower's fetch offset has been deleted here.
                 self._add_records(number, item, replica.log, result, limit=item.fetch_offset)
             elif in_sync or not replica.throttled_as_leader:
-                # Producers wait for in-sync followers. These followers therefore always get the
-                # newest batches from memory, even if slow consumers have used up the memory that is
+                # In-sync followers always get the newest batches from memory, because producers
+                # wait for them. This holds even if slow consumers have used up the memory that is
                 # allowed for responses.
                 self._add_records(
                     number,
@@ -280,7 +280,7 @@ class FollowerReader(FetchReader):
 
 
 def _not_found(image: MetadataImage, item: FetchItem) -> PartitionFetchResult:
-    """Return why this broker does not have the partition, and who leads it (KIP-951)."""
+    """Return the error for a partition that this broker lacks, and its leader (KIP-951)."""
     name = item.topic
     if not name:
         topic = image.topics_by_id.get(item.topic_id)
@@ -310,7 +310,7 @@ async def collect(results: Numbered, pending: Pending) -> Numbered:
 def _preferred_replica(
     metadata: MetadataCache, replica: LocalReplica, rack: str, fetch_offset: int
 ) -> int:
-    """An in-sync follower in the client's rack that has the requested offset, or -1 (KIP-392)."""
+    """Return an in-sync follower in the client's rack that has the offset, or -1 (KIP-392)."""
     state, brokers = replica.core.state, metadata.image.brokers
     own = brokers.get(metadata.node_id)
     if not isinstance(state, Leader) or (own is not None and own.rack == rack):

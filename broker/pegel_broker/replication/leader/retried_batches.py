@@ -28,8 +28,9 @@ from pegel.protocol.record_batch.batch import (
 from pegel_broker.log.validation import CheckedBatch
 from pegel_broker.replication.results import PartitionProduceResult
 
-# The most batches that are rejected because they follow a rejected one. Clients have at most five
-# batches in flight, so if more arrive, the gap in sequence numbers has another cause.
+# After one batch was rejected, at most this many later batches are rejected because of it. Clients
+# have at most five batches in flight, so if more arrive, the gap in sequence numbers has another
+# cause.
 BEHIND_MAX = 4
 # The most rejected batches that are remembered for all partitions together. The oldest is forgotten
 # first, because producers that moved to another leader do not come back.
@@ -70,7 +71,7 @@ class RetriedBatches:
     def note(
         self, place: Place, records: memoryview | CheckedBatch, result: PartitionProduceResult
     ) -> PartitionProduceResult:
-        """Remember a batch that was not appended, if the error is retriable. Returns ``result``."""
+        """Remember a batch that was rejected with a retriable error, and return ``result``."""
         header = idempotent_header(records)
         if not result.error.retriable or header is None:
             return result
@@ -119,7 +120,7 @@ def idempotent_header(records: memoryview | CheckedBatch) -> BatchHeader | None:
 
 
 def _is_behind(header: BatchHeader, first: _RejectedBatch) -> bool:
-    """Whether the batch follows the rejected one.
+    """Whether the batch comes after the rejected batch in the producer's sequence.
 
     Sequence numbers wrap around, so a distance of more than half their range means "earlier".
     """

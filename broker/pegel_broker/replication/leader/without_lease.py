@@ -31,10 +31,11 @@ from pegel_broker.replication.partition.witnesses import ROUND_SECONDS, Witnesse
 
 _log = logging.getLogger("pegel.broker")
 
-# Seconds after which the connection to a broker that does not answer is replaced.
+# If another broker does not answer for this many seconds, the connection to it is replaced.
 ANSWER_TIMEOUT = 2.0
 
-# Sends a request to the broker with that id, with a timeout in seconds. Raises PegelError.
+# This function sends a request to the broker with the given id, with a timeout in seconds. It
+# raises PegelError on failure.
 AskBroker = Callable[[int, Message, float], Awaitable[Message]]
 
 
@@ -82,7 +83,7 @@ class WithoutLease:
     # -- what a leader may do
 
     def may_go_on(self, replica: LocalReplica) -> bool:
-        """Whether this replica may keep accepting writes without a lease, as if with acks=all."""
+        """Whether this replica may keep accepting writes without a lease, using acks=all."""
         state = replica.core.state
         if not isinstance(state, Leader) or state.resigned or self._is_replaced():
             return False
@@ -105,7 +106,7 @@ class WithoutLease:
         return values["unclean.leader.election.enable"] is True
 
     def is_confirmed(self, replica: LocalReplica, now: float) -> bool:
-        """Whether ``may_go_on`` holds, and the ISR has recently confirmed this broker as live."""
+        """Whether ``may_go_on`` is true, and the ISR has recently confirmed this broker as live."""
         state = replica.core.state
         return (
             isinstance(state, Leader)
@@ -234,7 +235,7 @@ class WithoutLease:
             _settle(self._waiting.popleft(), is_confirmed=is_confirmed)
 
     def _fail_stuck_writes(self) -> None:
-        """Answer producers that wait for a replica which will not confirm their records.
+        """Fail the produce requests that wait for a replica that will not confirm their records.
 
         The error must not be NOT_LEADER_OR_FOLLOWER: the records may yet be committed.
         """

@@ -39,7 +39,7 @@ _Key = tuple[UUID, int]
 
 
 class MetadataApplier:
-    """The only class that adds and removes replicas in ``partitions``.
+    """Applies metadata to replicas. No other class adds or removes replicas in ``partitions``.
 
     ``on_offline()`` is called each time the log of a replica fails.
     """
@@ -66,10 +66,10 @@ class MetadataApplier:
         self._clock = clock
         self._on_offline = on_offline
         self._closed = False
-        # How many replicas were created and changed. The totals are logged once no change is
-        # pending.
+        # The numbers of created and of changed replicas. They are logged once no change is pending.
         self._made = self._changed = 0
-        self._strays: deque[PartitionLog] | None = None  # logs that are still to be deleted
+        # The logs that belong to no replica and are still to be deleted.
+        self._strays: deque[PartitionLog] | None = None
         self._next_slice: asyncio.Handle | None = None
         self._next_strays: asyncio.Handle | None = None
 
@@ -94,8 +94,9 @@ class MetadataApplier:
             for number in range(len(gone.partitions)):
                 replica = partitions.get_by_id(topic_id, number)
                 if replica is not None:
-                    # The replica's files may be deleted in a later turn. End its role now, so that
-                    # writes to a new topic of the same name cannot end up in those files.
+                    # The replica's files may be deleted in a later turn of the event loop. End the
+                    # replica's role now, so that writes to a new topic of the same name cannot end
+                    # up in those files.
                     replica.core.on_dropped()
                     (now if at_once else later)[topic_id, number] = replica
         for topic_id, topic in delta.topics_changed.items():
@@ -131,7 +132,7 @@ class MetadataApplier:
             self._update_replica(key)
 
     def _open_pending(self, rest: float = 0.0) -> None:
-        """Schedule the next slice of pending changes, to be applied after ``rest`` seconds."""
+        """Schedule the next slice of pending changes to be applied after ``rest`` seconds."""
         if self._next_slice is None and self._pending_replicas:
             self._next_slice = asyncio.get_running_loop().call_later(rest, self._make_slice)
 

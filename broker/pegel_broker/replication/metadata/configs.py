@@ -12,7 +12,7 @@ from pegel_controller.metadata.image import RESOURCE_BROKER, RESOURCE_TOPIC
 
 
 class TopicConfigs:
-    """Passes configs on to logs and fetchers.
+    """Passes changed topic and broker configs on to the logs and the fetchers.
 
     ``leader_limit`` throttles what this broker sends to followers (KIP-73).
     """

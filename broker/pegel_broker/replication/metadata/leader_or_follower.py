@@ -48,9 +48,9 @@ class ReplicaRoles:
         state = replica.core.state
         self._fetchers.forget(replica)
         if isinstance(before, Leader) and isinstance(state, Leader):
-            # This replica leads again in a new epoch, so the records that it appended stay and will
-            # be committed. Failing the produce requests that wait for them would be wrong:
-            # librdkafka treats NOT_LEADER_OR_FOLLOWER as "not persisted" and would write the
+            # This replica leads again in a new epoch, so the records that it appended will stay and
+            # be committed. The produce requests that wait for those records must not fail.
+            # librdkafka takes NOT_LEADER_OR_FOLLOWER to mean "not persisted", and would write the
             # records again under a new producer epoch.
             replica.wake_readers()
         else:

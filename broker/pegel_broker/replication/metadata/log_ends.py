@@ -11,7 +11,7 @@ from pegel_controller.rpc.recovery_messages import LogEnd, Wanted
 
 
 def log_ends(partitions: LocalReplicas, wanted: Iterable[Wanted]) -> tuple[LogEnd, ...]:
-    """Return the end of each requested log, provided that the log can no longer change.
+    """Return the end of each requested log, leaving out the logs that can still change.
 
     A log can no longer change if there is no leader in the requested epoch, and everything appended
     or truncated in earlier epochs is written. The controller asks again later for logs that are

@@ -20,7 +20,8 @@ from pegel_controller.metadata.quorum_recovery import predates_recovery
 
 _log = logging.getLogger("pegel.broker")
 
-# The topic id of a log whose ``partition.metadata`` file was only partly written.
+# This value stands for the topic id of a log whose ``partition.metadata`` file was only partly
+# written.
 _TORN = UUID(int=0)
 
 

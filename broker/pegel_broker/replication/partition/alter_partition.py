@@ -35,11 +35,11 @@ RETRY_DELAY = 0.050
 # Seconds to pause after an unexpected error, meaning one that does not come from the controller or
 # the network.
 FAILURE_DELAY = 1.0
-# Partitions checked in one turn of the event loop, and sent in one request.
+# The most partitions that are checked in one turn of the event loop and sent in one request.
 CONSIDERED_AT_ONCE = 500
 # At most this many ISR changes of one request are logged individually.
 TOLD_MAX = 50
-# Errors that mean the change was certainly not made, even if no metadata update follows.
+# After these errors, the ISR change was certainly not made, even if no metadata update follows.
 _DEFINITE = {ErrorCode.INELIGIBLE_REPLICA, ErrorCode.INVALID_REQUEST}
 
 T = TypeVar("T")
@@ -92,7 +92,7 @@ class AlterPartitionManager:
         # partition has no fetch that would trigger a check.
         self._unsteady: dict[LocalReplica, None] = {}
         self._rejoin_timer: asyncio.TimerHandle | None = None
-        self._failed = False  # whether an error occurred in this round
+        self._failed = False  # Whether an error has occurred in the current round of checks.
         self._task = asyncio.create_task(self._run(), name="isr-sync")
 
     def consider(self, replica: LocalReplica) -> None:
@@ -101,10 +101,10 @@ class AlterPartitionManager:
         self._wake.set()
 
     def on_brokers_changed(self) -> None:
-        """Remove replicas on ineligible brokers from the ISRs of partitions in use.
+        """Remove the replicas of ineligible brokers from the ISRs of the partitions in use.
 
-        The controller removes them too, but with thousands of partitions it needs several steps,
-        and writes with acks=all would have to wait until it is done.
+        The controller removes these replicas too. But with thousands of partitions it needs several
+        steps, and writes with acks=all would have to wait until the last step.
         """
         brokers = self._metadata.image.brokers
         before, self._gone = self._gone, {b for b, known in brokers.items() if not known.eligible}
@@ -163,7 +163,7 @@ class AlterPartitionManager:
             self._look_soon()
 
     def on_broker_eligible(self, broker_id: int) -> None:
-        """Let a returning broker rejoin the ISRs of the partitions where it has caught up."""
+        """Let a returning broker rejoin the ISR of each partition on which it has caught up."""
         for replica in self._partitions.sorted():
             state = replica.core.state
             if isinstance(state, Leader) and broker_id in state.followers:
@@ -209,7 +209,7 @@ class AlterPartitionManager:
             self._look_soon()
 
     def _look_at_links(self) -> list[int]:
-        """Update the state of the links, and return the silent followers."""
+        """Update the state of the links to the followers, and return the silent followers."""
         now = self._clock.monotonic()
         if self._look_timer is not None and now > self._look_at + TICK:
             self._links.on_standstill(now)
@@ -336,7 +336,8 @@ class AlterPartitionManager:
             )
         )
         core.on_isr_refused(core.state.epoch, definite=result.error in _DEFINITE)
-        replica.advance()  # the high watermark may no longer have to wait for the rejected replica
+        # The rejected replica no longer holds back the high watermark, which may advance now.
+        replica.advance()
 
 
 def _tell(asked: Sequence[tuple[LocalReplica, AlterPartitionItem]]) -> None:

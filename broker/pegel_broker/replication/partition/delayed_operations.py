@@ -24,7 +24,7 @@ class WakeUrgency(IntEnum):
 
 @dataclass(slots=True, eq=False)
 class DelayedProduce(DelayedOperation):
-    """An appended batch that is acknowledged when ``required_offset`` is reached.
+    """A produce request that is acknowledged once the replicas reach ``required_offset``.
 
     ``on_done`` is called once with ``result``, in the same turn of the event loop that completes
     the operation.
@@ -50,7 +50,7 @@ class DelayedProduce(DelayedOperation):
 
 
 class DelayedListOffsets(DelayedOperation):
-    """A request for the log end that waits until followers have everything below ``end``.
+    """A request for the log end offset that waits until the followers have reached ``end``.
 
     ``future`` completes when the followers have those records, or at the deadline. Until then the
     operation stays in the list ``waiting``.
@@ -98,7 +98,7 @@ class DelayedDeleteRecords(DelayedOperation):
 
 
 class FetchWaiter(DelayedOperation):
-    """A fetch that waits for data. ``signal`` tells it which of its items has changed.
+    """A fetch that waits for data. ``signal`` reports which of the fetch's items has changed.
 
     ``follower`` is the id of the fetching replica, or -1 for a consumer.
     """

@@ -19,7 +19,7 @@ ENOUGH_BYTES = 64 * 1024
 
 
 class FetchBatching:
-    """Decides, for one follower, whether records may be held back and until when."""
+    """Decides, for one follower, whether and until when the leader may delay records."""
 
     __slots__ = ("_clock", "_held", "_loop", "_over_at", "_timer")
 
@@ -31,9 +31,10 @@ class FetchBatching:
         self._timer: asyncio.TimerHandle | None = None
 
     def hold(self, on_over: Callable[[], None]) -> bool:
-        """Hold records back until ``on_over`` is called.
+        """Delay the follower's records until ``on_over`` is called.
 
-        Returns False, and holds nothing back, if the previous records were sent long enough ago.
+        If the previous records were sent long enough ago, nothing is delayed and the result is
+        False.
         """
         if self._timer is None:
             left = self._over_at - self._clock.monotonic()

@@ -16,9 +16,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-# After its first removal for silence, a follower rejoins the ISR as soon as it has caught up. After
-# the second, it has to wait this many seconds first. The wait doubles with each further removal, up
-# to ``replica.lag.time.max.ms``.
+# A follower that was removed from the ISR for silence once may rejoin as soon as it has caught up.
+# After a second removal, the follower has to wait this many seconds first. The wait doubles with
+# each further removal, up to ``replica.lag.time.max.ms``.
 REJOIN_PAUSE_MIN = 2.0
 # If a follower is not removed again for this many seconds, its earlier removals are forgotten.
 FORGIVEN_AFTER = 600.0
@@ -47,7 +47,7 @@ class FollowerLinks:
         self._pause_max = pause_max
         self._links: dict[int, _Link] = {}
         self._awake_since = float("-inf")
-        self.full: set[int] = set()  # followers that had no room at their last fetch
+        self.full: set[int] = set()  # The followers whose disk was full at their last fetch.
         # The slow followers, each with a description of the delays that it caused.
         self.slow: dict[int, str] = {}
 
@@ -56,7 +56,7 @@ class FollowerLinks:
         self._awake_since = now
 
     def look(self, now: float, heard_at: Mapping[int, float]) -> None:
-        """Update which followers are silent.
+        """Update the set of silent followers.
 
         ``heard_at`` has the time of each follower's last fetch, or infinity if one of its fetches
         is waiting here.

@@ -18,18 +18,20 @@ from pegel.runtime.plurals import counted
 
 # Seconds for which hold-ups (overlong waits of producers for one replica) are remembered.
 WINDOW = 30.0
-# A slow broker has caused at least this many hold-ups, spread over at least this many seconds.
+# A broker counts as slow only if it has caused at least this many hold-ups, spread over at least
+# this many seconds.
 HOLD_UPS_MIN = 6
 SPAN_MIN = 2.0
-# A broker is slow only if its hold-ups make up at least this share of the time in which there were
-# writes.
+# A broker counts as slow only if its hold-ups make up at least this share of the time during which
+# there were writes.
 SHARE_MIN = 0.25
-# A leader reports itself as slow only if its own hold-ups reach this larger share. A stalled leader
-# cannot see whether its followers stalled too, so the controller has to confirm the report. The
-# share is larger because the controller has less evidence than a leader has about a follower.
+# A leader reports itself as slow only if its own hold-ups reach this larger share of the time. A
+# stalled leader cannot see whether its followers stalled too, so the controller has to confirm the
+# report. The share is larger because the controller has less evidence than a leader has about a
+# follower.
 OWN_SHARE_MIN = 0.5
-# A broker is slow only if its hold-ups add up to at least this many times the median of the other
-# replicas' totals.
+# A broker counts as slow only if its hold-ups add up to at least this many times the median total
+# of the other brokers.
 CONTRAST = 4.0
 # Seconds for which a slow broker has to keep up before it stops counting as slow. Each relapse
 # doubles the time, so that the ISR does not flap.
@@ -63,9 +65,10 @@ class _Record:
 
 
 class HoldUps:
-    """The hold-ups that one leader has seen, by broker.
+    """The hold-ups that one leader has seen, for each broker.
 
-    The leader's own hold-ups are the waits for its disk, and the times in which it was stopped.
+    A hold-up is an overlong wait of producers for one replica. The leader's own hold-ups are the
+    waits for its disk, and the times in which its process was stopped.
     """
 
     def __init__(self, node_id: int) -> None:
@@ -151,8 +154,8 @@ class HoldUps:
             for other, record in self._records.items()
             if other != broker and record.watched_at > now - WINDOW
         ]
-        # The comparison needs at least two other replicas. With only one, it is impossible to tell
-        # which of the two brokers is the unusual one.
+        # The comparison needs at least two other brokers. With only one other broker, it is
+        # impossible to tell which of the two is the unusual one.
         if len(others) < 2 or self._total(broker) < CONTRAST * median_high(others):
             return ""
         longest = max(hold_up.seconds for hold_up in latest)
@@ -166,9 +169,9 @@ class HoldUps:
 
 
 def _latest_series(hold_ups: deque[_HoldUp], now: float) -> list[_HoldUp]:
-    """Return the latest hold-ups that satisfy ``HOLD_UPS_MIN`` and ``SPAN_MIN``, oldest first.
+    """Return the latest hold-ups that together reach ``HOLD_UPS_MIN`` and ``SPAN_MIN``.
 
-    The series is as short as possible, and empty if there are not enough hold-ups.
+    The series is as short as possible, oldest first. It is empty if there are not enough hold-ups.
     """
     series: list[_HoldUp] = []
     for hold_up in reversed(hold_ups):

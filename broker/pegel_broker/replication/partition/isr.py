@@ -51,14 +51,14 @@ class ReplicaProgress:
         return self.log_end_offset < leader_end and now - self.caught_up_at > lag_max
 
     def may_join(self, high_watermark: int, epoch_start_offset: int) -> bool:
-        """Whether the follower has reached the high watermark and this leader epoch's start."""
+        """Whether the follower has reached both the high watermark and the leader epoch's start."""
         return self.log_end_offset >= max(high_watermark, epoch_start_offset)
 
 
 def may_be_in_sync(
     image: MetadataImage, partition: tuple[UUID, int], broker_id: int, broker_epoch: int
 ) -> bool:
-    """Whether the controller would accept this replica, which last fetched in ``broker_epoch``."""
+    """Whether the controller would admit this replica, given the broker epoch of its fetch."""
     broker = image.brokers.get(broker_id)
     return (
         broker is not None

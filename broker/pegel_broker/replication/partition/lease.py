@@ -9,7 +9,7 @@ from pegel_broker.replication.partition.partition import Leader, Partition, Stat
 
 
 class Lease:
-    """This broker's permission to acknowledge writes without asking anybody.
+    """This broker's permission to acknowledge writes without asking other brokers.
 
     Times are monotonic, in seconds. After the lease has expired, ``WithoutLease`` decides whether a
     leader may still accept writes.
@@ -25,8 +25,8 @@ class Lease:
     def __init__(self) -> None:
         self._until = float("-inf")
         self._retired = False
-        # The partitions that were handed over, by topic id and number, each with the leader epoch
-        # that was given up.
+        # This maps each partition that was handed over to the leader epoch that was given up. The
+        # key is the topic id and the partition number.
         self._handed_over: dict[tuple[UUID, int], tuple[Partition, int]] = {}
 
     def renew(self, valid_until: float) -> None:
@@ -76,7 +76,7 @@ class Lease:
             self._handed_over[topic_id, partition.partition] = partition, epoch
 
     def handed_over(self) -> tuple[tuple[UUID, int, int], ...]:
-        """Topic id, partition and epoch of every partition that still waits for its new leader."""
+        """Return topic id, partition and epoch of each handover that has no new leader yet."""
         for key, (partition, epoch) in list(self._handed_over.items()):
             state = partition.state
             if not isinstance(state, Leader) or state.epoch != epoch:

@@ -30,13 +30,13 @@ class MetadataCache:
         self.broker_epoch = broker_epoch
         self.image = MetadataImage()
         self._static = static_configs
-        # Topics with the same overrides share one computed config. The cache is valid as long as
-        # ``image.configs`` is the same object as ``_known``.
+        # Topics with the same overrides share one computed config. This cache stays valid as long
+        # as ``image.configs`` is the same object as ``_known``.
         self._known = self.image.configs
         self._found: dict[frozenset[tuple[str, str]], tuple[Mapping[str, Value], LogConfig]] = {}
 
     def topic_config(self, topic: str) -> tuple[Mapping[str, Value], LogConfig]:
-        """Return the topic's effective config, as values by Kafka name and as a ``LogConfig``."""
+        """Return the topic's effective config twice: by Kafka's names, and as a ``LogConfig``."""
         image = self.image
         if image.configs is not self._known:  # images share this dict until a config changes
             self._known = image.configs

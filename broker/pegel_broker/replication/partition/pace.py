@@ -24,12 +24,12 @@ from pegel_broker.replication.partition.replica import LocalReplica
 THRESHOLD_KEY = "replica.slow.threshold.ms"
 # The fewest seconds between two samples. The usual interval is half the threshold.
 INTERVAL_MIN = 0.010
-# Partitions examined for one sample.
+# The most partitions that are examined for one sample.
 SAMPLED_MAX = 100
 
 
 class _Sample(NamedTuple):
-    """A producer has been waiting since ``at`` for a broker to reach ``offset``."""
+    """One measurement: since ``at``, a producer has waited for a broker to reach ``offset``."""
 
     replica: LocalReplica
     leader: Leader
@@ -142,8 +142,8 @@ class ReplicaPace:
             self._hold_ups.on_busy(now - began)
         late = now - began - interval
         if late > threshold:
-            # Discard the samples, because the fetches that followers have sent meanwhile have not
-            # been read yet.
+            # Discard the samples. Followers may have sent fetches during the delay that this
+            # process has not read yet.
             self._samples.clear()
             self._on_late(now, late, worked=self._process_time() - process_time_before)
         else:
@@ -176,8 +176,8 @@ class ReplicaPace:
                 or broker not in self._watched(replica, sample.leader)
             ):
                 del self._samples[broker]
-            # A record that just misses a fetch needs two round trips. Allow for them, so that
-            # network distance alone never makes a follower slow.
+            # A record that is appended just after a fetch needs two round trips to be replicated.
+            # Allow for both, so that network distance alone never makes a follower count as slow.
             elif now - sample.at > threshold + 2 * self._round_trip(broker):
                 self._hold_ups.on_overdue(now, broker, sample.at)
                 self._update()

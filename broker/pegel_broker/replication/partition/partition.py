@@ -20,8 +20,8 @@ _ALL_HEARD = FollowerLinks(float("inf"), 0.0)
 # Seconds after an election in which clients may still be waiting for the previous leader's
 # response. This is the request timeout of Java clients; librdkafka may wait twice as long.
 NEW_SECONDS = 30.0
-# A slow follower stays in the ISR if fewer replicas than this would remain, whatever
-# min.insync.replicas allows.
+# A slow follower stays in the ISR if fewer than this many replicas would remain, even if
+# min.insync.replicas is lower.
 COPIES_MIN = 2
 
 
@@ -38,27 +38,27 @@ class Leader:
     replicas: tuple[int, ...]
     isr: tuple[int, ...]
     followers: dict[int, ReplicaProgress] = field(default_factory=dict)
-    # The ISR that was requested from the controller. It is reset to None once the response or the
-    # metadata shows the outcome.
+    # The ISR that this leader has requested from the controller. It is reset to None once the
+    # response or the metadata shows the outcome.
     proposed: tuple[int, ...] | None = None
     # The regular number of replicas: a reassignment temporarily adds some (KIP-455).
     replication_factor: int = 0
     # The partition epoch in the latest metadata. An AlterPartition response may have a higher
-    # epoch. Until the metadata catches up, this leader may be missing earlier changes, such as a
-    # new min.insync.replicas or replication factor.
+    # epoch. In that case the metadata lags, and this leader may not know of earlier changes yet,
+    # such as a new min.insync.replicas or replication factor.
     reported_partition_epoch: int = -1
     # True if another replica is about to take over. This leader then accepts no more writes in this
     # epoch, even if the lease is valid.
     resigned: bool = False
-    # When each replica last left the ISR. This shows which replica a slow request had been waiting
-    # for.
+    # The time at which each replica last left the ISR. These times show which replica a slow
+    # request had been waiting for.
     left_isr_at: dict[int, float] = field(default_factory=dict)
     # Until this time, clients may still be waiting for a response from the previous leader.
     new_until: float = float("-inf")
 
     @property
     def maximal_isr(self) -> tuple[int, ...]:
-        """The committed ISR, plus replicas whose addition may already be committed."""
+        """Return the committed ISR plus the replicas that this leader has proposed to add."""
         if self.proposed is None:
             return self.isr
         return tuple(sorted({*self.isr, *self.proposed}))
@@ -222,7 +222,7 @@ class Partition:
         log_start_offset: int,
         leader_end: int,
     ) -> ErrorCode:
-        """Record a follower's fetch, which confirms that it has written all below ``offset``.
+        """Record a follower's fetch, which confirms that all records below ``offset`` are written.
 
         Returns UNKNOWN_LEADER_EPOCH if the partition has no such replica, because the metadata of
         one side is stale. As in Kafka, returns NOT_LEADER_OR_FOLLOWER for a delayed request from
@@ -246,10 +246,10 @@ class Partition:
         return UNKNOWN_END if progress is None else progress.log_end_offset
 
     def on_append(self, now: float, end_before: int) -> None:
-        """Note that the log has grown. Followers that had everything were caught up until now.
+        """Note that the log has grown. Followers at the old log end were caught up until now.
 
-        Updating their ``caught_up_at`` here means that a follower need not list an idle partition
-        in every fetch just to show that it is still caught up.
+        Their ``caught_up_at`` is updated here. So a follower need not list an idle partition in
+        every fetch just to show that it is still caught up.
         """
         state = self.state
         if isinstance(state, Leader):
@@ -281,9 +281,9 @@ class Partition:
         return self._advance_to(reached)
 
     def on_leader_high_watermark(self, high_watermark: int, log_end_offset: int) -> bool:
-        """As a follower, advance to the leader's high watermark, or to the end of this log.
+        """As a follower, adopt the leader's high watermark, but not beyond this log's end.
 
-        Returns whether it moved.
+        Returns whether the high watermark has moved.
         """
         return isinstance(self.state, Follower) and self._advance_to(
             min(high_watermark, log_end_offset)
@@ -307,7 +307,7 @@ class Partition:
 
     @property
     def is_settled(self) -> bool:
-        """Whether the high watermark covers everything that earlier leaders let consumers read."""
+        """Whether the high watermark has reached every offset that earlier leaders exposed."""
         state = self.state
         return isinstance(state, Leader) and self.high_watermark >= state.epoch_start_offset
 
@@ -428,7 +428,7 @@ class Partition:
         return progress is not None and progress.log_end_offset < leader_end
 
     def next_lag_deadline(self, leader_end: int, lag_max: float) -> float | None:
-        """Return when an in-sync follower that is behind now will exceed the maximum lag."""
+        """Return when the first in-sync follower that is behind will exceed the maximum lag."""
         state = self.state
         if not isinstance(state, Leader):
             return None

@@ -14,14 +14,14 @@ from uuid import UUID
 # Up to this many changes are applied immediately.
 FEW = 32
 # If there are more changes, this many replicas are created or removed per turn of the event loop,
-# which takes about a millisecond. Turns have to be short, because a heartbeat needs several of them
-# on both the broker and the controller.
+# which takes about a millisecond. The turns have to be short, because one heartbeat needs several
+# turns on both the broker and the controller.
 SLICE = 8
 # Changing the role or ISR of an existing replica is this many times cheaper than creating a
 # replica.
 ROLES_FOR_ONE = 8
-# Seconds to pause after each slice of role or ISR changes. Thousands of roles change when a broker
-# fails, just when all clients need the event loop.
+# Seconds to pause after each slice of role or ISR changes. The pause leaves time for clients:
+# thousands of roles change when a broker fails, which is just when all clients need the event loop.
 REST = 0.005
 
 
@@ -30,7 +30,7 @@ def _raise(error: Exception) -> None:
 
 
 class PendingReplicas:
-    """Pending replicas by topic id and partition.
+    """The replicas whose metadata change is not applied yet, by topic id and partition.
 
     Until a pending replica is updated, the broker behaves as if it had not heard of the change. For
     example, it does not know a new topic, or still follows a leader that is gone.
@@ -61,7 +61,7 @@ class PendingReplicas:
         return len(self._waiting)
 
     def add(self, key: tuple[UUID, int], *, in_use: bool = False) -> None:
-        """Add a replica. Replicas that are ``in_use`` go before all others."""
+        """Add a replica. Replicas that are ``in_use`` are updated before all others."""
         self._waiting[key] = None
         if in_use:
             self._waiting.move_to_end(key, last=False)

@@ -34,16 +34,17 @@ from pegel_controller.metadata import PartitionState
 
 _log = logging.getLogger("pegel.broker")
 
-# Seconds for which a consumer may read from a follower before it asks the leader again. Clients go
-# back to the leader when their metadata is this old (metadata.max.age.ms in Kafka's clients).
+# Seconds for which a consumer may read from a follower before it asks the leader again. The value
+# is metadata.max.age.ms of Kafka's clients, which return to the leader when their metadata is this
+# old.
 READ_ELSEWHERE_TIME = 300.0
 # A consumer that got a response is expected to fetch again within this many seconds.
 LOOKS_AGAIN_SECONDS = 0.2
-# Seconds that a consumer's fetch, ListOffsets or DeleteRecords waits for followers to replicate
-# records that were already acknowledged.
+# A consumer's fetch, ListOffsets or DeleteRecords waits at most this many seconds for the followers
+# to replicate records that were already acknowledged.
 COUNTED_WITHIN = 0.1
-# A partition counts as in use for this long after a write. It will probably be written to again
-# soon, so its producers would notice a slow role change.
+# A partition counts as in use for this long after a write. Such a partition will probably be
+# written to again soon, so its producers would notice a slow role change.
 IN_USE_MS = 5_000
 
 
@@ -100,15 +101,19 @@ class LocalReplica:
         # those in ``acks_leader`` wait until the leader has written their records.
         self.acks_all: deque[DelayedProduce] = deque()
         self.acks_leader: deque[DelayedProduce] = deque()
-        # Called when the high watermark moves. A coordinator sets this to replay committed records.
+        # This callback runs when the high watermark moves. A coordinator sets it in order to replay
+        # committed records.
         self.on_committed: Callable[[], None] | None = None
-        # Called when a follower has written all appended records. Its fetcher sets this.
+        # This callback runs when this replica, as a follower, has written all appended records. The
+        # replica's fetcher sets it.
         self.on_copied: Callable[[], None] | None = None
-        # Called for each transaction marker that this leader appends, with the offset after it.
+        # This callback gets each transaction marker that this leader appends, and the offset after
+        # the marker.
         self.on_marker: Callable[[EndMarker, int], None] | None = None
-        # Waiting fetches, with the index of this partition among their items.
+        # This maps each waiting fetch to the position of this partition in the fetch's list of
+        # items.
         self.watchers: dict[FetchWaiter, int] = {}
-        # DeleteRecords requests waiting for every live replica.
+        # The DeleteRecords requests that wait until every live replica has deleted the records.
         self.delayed_delete_records: list[DelayedDeleteRecords] = []
         # Until this time, consumers may be reading from a follower, so each new high watermark is
         # sent to followers at once. Afterwards the high watermark waits for the next response,
@@ -117,10 +122,10 @@ class LocalReplica:
         # The offset after the last batch with acks=0 or 1. Such batches are acknowledged before
         # followers have them.
         self.alone_until = 0
-        # Requests for the log end, waiting for the high watermark.
+        # The requests for the log end offset that wait for the high watermark to advance.
         self.delayed_list_offsets: list[DelayedListOffsets] = []
-        # Until this time, a consumer needs an up-to-date high watermark, so no records are held
-        # back from followers.
+        # Until this time, a consumer needs an up-to-date high watermark, so the leader sends all
+        # records to the followers without delay.
         self._awaited_until = float("-inf")
 
     @property
@@ -165,7 +170,7 @@ class LocalReplica:
 
     @property
     def leader_hint(self) -> tuple[int, int]:
-        """Leader id and epoch as far as this replica knows; the id is -1 if there is no leader."""
+        """Return the leader id and epoch that this replica knows; the id is -1 without a leader."""
         state = self.core.state
         if isinstance(state, Leader):
             return self.core.node_id, state.epoch
@@ -229,7 +234,7 @@ class LocalReplica:
         return is_first and high_watermark < self.alone_until
 
     def catch_up(self, deadline: float, end: int) -> asyncio.Future[None] | None:
-        """Return a future for when all in-sync replicas have the records below ``end``.
+        """Return a future that completes when all in-sync replicas have reached ``end``.
 
         The future completes at the deadline at the latest. Returns None if the replicas have those
         records already, or cannot get them.
@@ -242,7 +247,7 @@ class LocalReplica:
         if log.offline is not None or log.truncation is not None:
             return None
         if not self.core.has_enough_in_sync(self.min_insync_replicas):
-            self.expedite_followers()  # waiting is useless: the high watermark cannot advance
+            self.expedite_followers()  # Do not wait, because the high watermark cannot advance.
             return None
         waiting = DelayedListOffsets(deadline, end, self.delayed_list_offsets)
         self.delayed_list_offsets.append(waiting)
@@ -282,7 +287,7 @@ class LocalReplica:
             self.on_copied()
 
     def on_truncated(self, before: int, *, restarted: bool) -> None:
-        """React to a truncation of the log where it diverged from the leader's log.
+        """React after the log was truncated at the point where it diverged from the leader's.
 
         ``before`` is the log end offset before the truncation. ``restarted`` is true if the log was
         emptied and starts again at its current end offset.
@@ -318,9 +323,9 @@ class LocalReplica:
             # This replica is still truncating its log to match an earlier leader.
             return ErrorCode.NOT_LEADER_OR_FOLLOWER
         if follower not in state.followers:
-            # The metadata of one side is stale, so this leader cannot record the follower's offset.
-            # In a fetch session, a follower normally sends each offset only once. As in Kafka, the
-            # error makes it send the offset again.
+            # The metadata of the leader or of the follower is stale, so this leader cannot record
+            # the follower's offset. In a fetch session, a follower normally sends each offset only
+            # once. As in Kafka, this error makes the follower send the offset again.
             return ErrorCode.UNKNOWN_LEADER_EPOCH
         return ErrorCode.NONE
 
@@ -373,7 +378,7 @@ class LocalReplica:
         self.wake_readers()
 
     def ask_again(self, follower: int, but_for: FetchWaiter | None = None) -> None:
-        """Wake the follower's other waiting fetches, because one fetch has moved its offset back.
+        """Wake the follower's other waiting fetches, because one fetch has lowered its offset.
 
         A fetch from an old connection may arrive after the fetches of the follower's new
         connection, and set the follower's offset back. A follower reports each offset only once, so
@@ -405,7 +410,7 @@ class LocalReplica:
         self._tell_followers(WakeUrgency.ANYWAY)
 
     def on_low_watermark(self, low_watermark: int) -> None:
-        """Complete the DeleteRecords requests whose offset ``low_watermark`` has reached."""
+        """Complete the DeleteRecords requests for offsets up to ``low_watermark``."""
         waiting, self.delayed_delete_records = self.delayed_delete_records, []
         for trim in waiting:
             if trim.done:

@@ -12,7 +12,7 @@ from pegel_broker.replication.results import FetchItem
 
 
 class LocalReplicas:
-    """The replicas of this broker, in two indexes.
+    """The replicas of this broker, indexed by topic name and by topic id.
 
     Both indexes always have the same replicas.
 
@@ -55,7 +55,7 @@ class LocalReplicas:
         return list(self._by_name.values())
 
     def why_not(self, topic: str, partition: int) -> ErrorCode:
-        """The error for a partition that has no replica here."""
+        """Return the error for a partition that has no replica on this broker."""
         if self._metadata.image.partition(topic, partition) is None:
             return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         return ErrorCode.NOT_LEADER_OR_FOLLOWER

@@ -12,7 +12,7 @@ from pegel.runtime import Clock
 UNLIMITED = 2**63 - 1
 # A burst may use as many bytes as the quota allows in this many seconds.
 BURST_SECONDS = 1.0
-# Clients count as present for this long after a request that wrote or read records.
+# Clients count as present for this many seconds after a request that wrote or read records.
 PRESENCE_SECONDS = 1.0
 # While clients are present, reassignments copy for only a share of the time, which lies between
 # these limits. If several brokers receive replicas at once, they divide that share among
@@ -22,7 +22,7 @@ SHARE_MIN = 1 / 8
 SHARE_STEP = 1 / 64
 FLOOR_MIN = 1 / 64
 # The leader counts as busy if ``BUSY_ANSWERS`` responses in a row take ``BUSY_FACTOR`` times as
-# long as the fastest. A single slow response can have any cause.
+# long as its fastest response. A single slow response proves nothing.
 BUSY_FACTOR = 2.0
 BUSY_ANSWERS = 4
 QUICKEST_WINDOW_SECONDS = 30.0
@@ -177,7 +177,7 @@ class ReassignmentPace:
 
 
 class ResponseDelays:
-    """Compares a leader's response times with its fastest recent one.
+    """Compares a leader's response times with its fastest recent response.
 
     Only responses of about the same size are compared. The fastest is taken from only the current
     time window and the previous one. So if a leader becomes permanently slower, its new response
@@ -205,7 +205,7 @@ class ResponseDelays:
 
 
 def throttled_replicas(entries: Iterable[str]) -> frozenset[tuple[int, int]] | None:
-    """(partition, broker) pairs of ``*.replication.throttled.replicas``; None means all (``*``).
+    """Parse ``*.replication.throttled.replicas`` into (partition, broker) pairs; None for ``*``.
 
     Entries that are not of the form ``partition:broker`` are ignored, as in Kafka; they are
     validated when the config is set.

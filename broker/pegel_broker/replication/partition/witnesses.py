@@ -13,15 +13,15 @@ from collections.abc import Collection, Iterable
 
 # Seconds between two queries to the same broker. One such interval is a round.
 ROUND_SECONDS = 0.2
-# A broker is silent after this many rounds without an answer. Rounds are counted instead of
-# seconds, so that a pause of this process is not blamed on others.
+# A broker counts as silent after this many rounds without an answer. Rounds are counted instead of
+# seconds, so that a pause of this process does not make other brokers look silent.
 SILENT_ROUNDS = 5
 # Seconds for which an answer counts as recent.
 RECENT_SECONDS = 1.0
 
 
 class Witnesses:
-    """The other brokers' answers to whether this broker is live, while no controller responds.
+    """Collects other brokers' confirmations that this broker is live, if no controller responds.
 
     Each query to a broker has a number, ``question``. A positive answer confirms that this broker
     was still the leader at all times before that query was sent.
@@ -36,8 +36,8 @@ class Witnesses:
         self.silent: set[int] = set()
         self.objecting: set[int] = set()
         self._missed_rounds: dict[int, int] = {}
-        # For each broker, the number of the last query that it answered positively, and the time at
-        # which that query was sent.
+        # For each broker, these hold the number of the last query that the broker answered
+        # positively, and the time at which that query was sent.
         self._confirmed: dict[int, int] = {}
         self._confirmed_at: dict[int, float] = {}
         self._last_round_at = float("-inf")
@@ -72,7 +72,7 @@ class Witnesses:
         return bool(self.objecting) or not self.silent.isdisjoint(brokers)
 
     def have_confirmed(self, brokers: Iterable[int], question: int) -> bool:
-        """Whether all of these brokers gave a positive answer to query ``question`` or later."""
+        """Whether each of these brokers has confirmed the query ``question`` or a later one."""
         return all(self._confirmed.get(broker, -1) >= question for broker in brokers)
 
     def have_confirmed_recently(self, brokers: Iterable[int], now: float) -> bool:

@@ -13,13 +13,13 @@ from typing import TypeAlias
 
 from pegel_broker.coordinator.group.assignors.spec import Numbered, Subscriber
 
-# By topic and partition, the racks that have a replica.
+# This maps each topic and partition to the racks that have a replica.
 Racks = Mapping[int, Sequence[Sequence[str]]]
-# The most rounds of swapping partitions. Each round takes linear time, and usually the third one
+# The most rounds of swapping partitions. Each round takes linear time, and the third round usually
 # finds nothing more to swap.
 MAX_ROUNDS = 16
-# The most candidate partitions that are examined for one swap. A candidate is unsuitable if either
-# member would get a partition of a topic that it does not subscribe to.
+# The most candidate partitions that are examined for one swap. A candidate is unsuitable if the
+# swap would give either member a partition of a topic that the member does not subscribe to.
 _MOST_LOOKS = 16
 
 _Place: TypeAlias = tuple[int, int]
@@ -112,7 +112,7 @@ def _is_far(place: _Place, owner: Subscriber, racks: Racks) -> bool:
 
 
 def _trade(owners: dict[_Place, Subscriber], racks: Racks) -> bool:
-    """Do one round of swaps that bring partitions into their owners' racks.
+    """Do one round of swaps, so that more partitions have a replica in their owner's rack.
 
     Returns whether any partitions were swapped.
     """
@@ -121,8 +121,8 @@ def _trade(owners: dict[_Place, Subscriber], racks: Racks) -> bool:
     nowhere = [place for place in owners if not racks[place[0]][place[1]]]
     for place in (*nowhere, *far):
         offers.setdefault((owners[place].rack, None), deque()).append(place)
-    # First offer the partitions that have no replica in their owner's rack, because swapping one of
-    # these can help both members.
+    # First offer the partitions that have no replica in their owner's rack, because swapping such a
+    # partition can help both members.
     for place in dict.fromkeys([*far, *owners]):
         for rack in racks[place[0]][place[1]]:
             offers.setdefault((owners[place].rack, rack), deque()).append(place)

@@ -50,7 +50,7 @@ def assign_range(members: Sequence[Subscriber], counts: Mapping[int, int]) -> di
 def trade_numbers_for_racks(
     members: Sequence[Subscriber], target: Mapping[str, Numbered], racks: Racks
 ) -> dict[str, Numbered]:
-    """Make a target of ``assign_range`` rack-aware, as ``trade_for_racks`` does for ``uniform``.
+    """Make a target assignment of ``assign_range`` rack-aware, like ``trade_for_racks``.
 
     Topics that are divided in the same way must stay aligned, so members trade a partition number
     for all of these topics at once. The trades are kept only if more partitions end up in their
@@ -105,7 +105,7 @@ def _alike(members: Sequence[Subscriber], counts: Mapping[int, int]) -> Iterator
 def _divide(
     alike: _TopicClass, owners: Mapping[int, list[tuple[int, str]]]
 ) -> dict[str, list[int]]:
-    """The partition numbers of each subscriber."""
+    """Divide the partition numbers, and return the numbers of each subscriber."""
     held: dict[str, list[int]] = {member.member_id: [] for member in alike.takers}
     # The topics may have been divided differently until now. So each partition number goes to the
     # member that owns that number in the largest number of topics.
@@ -144,7 +144,7 @@ def _nearest_racks(near: Counter[str], read_in: set[str | None]) -> list[str]:
 
 
 def _count(alike: _TopicClass, target: Mapping[str, Numbered], near: Sequence[Counter[str]]) -> int:
-    """How many partitions have a replica in their reader's rack."""
+    """Count the partitions that have a replica in their consumer's rack."""
     return sum(
         near[number][member.rack]
         for member in alike.takers

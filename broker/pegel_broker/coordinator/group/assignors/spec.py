@@ -10,12 +10,12 @@ from types import MappingProxyType
 from typing import NamedTuple
 from uuid import UUID
 
-# Partition numbers by topic id; topics without partitions are left out.
+# This maps topic ids to partition numbers. Topics without partitions are left out.
 Partitions = Mapping[UUID, frozenset[int]]
 NO_PARTITIONS: Partitions = {}
 # Assignors use this form of ``Partitions``, in which topics are numbered in the order of their ids.
-# Thousands of members may have a million subscriptions, and looking up a UUID takes five times as
-# long as looking up a number.
+# Numbers are faster: looking up a UUID takes five times as long, and thousands of members may have
+# a million subscriptions.
 Numbered = Mapping[int, frozenset[int]]
 
 
@@ -35,12 +35,13 @@ class Subscriber(NamedTuple):
     rack: str | None = None
 
 
-# Takes the members and the partition count of each subscribed topic, and returns the new target.
+# An assignor takes the members and the partition count of each subscribed topic, and returns the
+# new target assignment.
 Assignor = Callable[[Sequence[Subscriber], Mapping[int, int]], dict[str, Numbered]]
 
 
 def in_order(members: Sequence[Subscriber]) -> list[Subscriber]:
-    """Sort static members first, by instance id, and then the others by member id, as in Kafka.
+    """Sort the members as Kafka does: static ones by instance id, then others by member id.
 
     A static member gets a new member id when it restarts, but must keep its place in the order.
     """

@@ -41,7 +41,7 @@ def assign_uniform(members: Sequence[Subscriber], counts: Mapping[int, int]) -> 
 def _keep(
     members: Sequence[Subscriber], counts: Mapping[int, int]
 ) -> tuple[dict[str, _Held], dict[int, list[int]]]:
-    """Return the partitions that each member can keep, and the remaining ones in order."""
+    """Return the partitions that each member can keep, and the unassigned ones in order."""
     held: dict[str, _Held] = {}
     read = frozenset[int]().union(*(member.topics for member in members))
     taken: _Held = {topic: set() for topic in read}
@@ -70,7 +70,8 @@ def _share_equally(held: Mapping[str, _Held], free: Mapping[int, list[int]]) -> 
     left = [(topic, p) for topic, partitions in free.items() for p in partitions]
     sizes = {member_id: _size(own) for member_id, own in held.items()}
     least, extra = divmod(len(left) + sum(sizes.values()), len(held))
-    # The extra partitions go first to members that already have more than the minimum.
+    # If the partitions do not divide evenly, the extra ones go first to members that already have
+    # more than the minimum.
     quotas = dict.fromkeys(held, least)
     for member_id in sorted(held, key=lambda m: sizes[m] <= least)[:extra]:
         quotas[member_id] += 1
@@ -86,7 +87,7 @@ def _share_equally(held: Mapping[str, _Held], free: Mapping[int, list[int]]) -> 
 
 
 def _give_up(held: _Held, count: int) -> Iterator[tuple[int, int]]:
-    """Take ``count`` partitions away, the last ones first."""
+    """Take ``count`` partitions away from a member, starting with its last ones."""
     for topic in sorted(held, reverse=True):
         for partition in sorted(held[topic], reverse=True)[:count]:
             held[topic].discard(partition)
@@ -130,8 +131,8 @@ def _share_by_subscription(
             if partitions:
                 topics[topic].holders[place] = partitions
     loads = [_size(held[member.member_id]) for member in members]
-    # Assign the topics with the most partitions per subscriber first, because they leave the least
-    # choice.
+    # Begin with the topics that have the most partitions per subscriber, because those topics leave
+    # the least choice.
     order = sorted(
         topics,
         key=lambda t: (-counts[t] / len(topics[t].subscribers), len(topics[t].subscribers), t),
@@ -175,7 +176,7 @@ def _even_out(topic: _Topic, loads: list[int], least: int) -> int:
     moves = 0
     while givers:
         load, giver = heappop(givers)
-        # A member can be in both heaps; entries with an old load are out of date.
+        # A member can be in both heaps. Skip the entries whose load is out of date.
         while takers[0][0] != loads[takers[0][1]]:
             _, place = heappop(takers)
             heappush(takers, (loads[place], place))

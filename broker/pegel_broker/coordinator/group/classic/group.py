@@ -66,10 +66,11 @@ class ClassicGroup:
         # Members of this generation that have not requested their assignment yet.
         self.pending_sync: set[str] = set()
         self.offsets = OffsetTable()
-        # The last committed record; None if there is none or it is a tombstone.
+        # The group's last committed record, or None if there is none or it is a tombstone.
         self.persisted: GroupMetadataValue | None = None
         self._joining = 0
-        # Whether the group was empty when the rebalance began. If so, it waits for more members.
+        # Whether the group was empty when the rebalance began. If so, the rebalance waits for more
+        # members.
         self._initial = False
         # ``_initial_delay`` is the initial rebalance delay, as configured when the rebalance began.
         # ``_initial_left`` is how much longer the group may wait if new members keep arriving. Both
@@ -88,7 +89,7 @@ class ClassicGroup:
 
     @property
     def is_vacant(self) -> bool:
-        """Whether the group has neither members nor data, and can be forgotten."""
+        """Whether the group has neither members nor data, so that it can be forgotten."""
         return (
             not self.members
             and not self.pending
@@ -130,7 +131,7 @@ class ClassicGroup:
         self.keep_alive(now, member)
 
     def remove(self, member: Member, effects: Effects, error: ErrorCode) -> None:
-        """Remove a member, and answer its waiting request with ``error``."""
+        """Remove a member, and answer the member's waiting request with ``error``."""
         self.answer_join(member, effects, error)
         self.answer_sync(member, effects, error)
         self.roster.remove(member)
@@ -210,7 +211,7 @@ class ClassicGroup:
         effects.reply(waiting.handle, response)
 
     def join_response(self, member: Member) -> JoinGroupResponse:
-        """Build the JoinGroup response for this generation. Only the leader gets the members."""
+        """Build this generation's JoinGroup response. Only the leader's lists the members."""
         leads = member.member_id == self.leader_id
         return JoinGroupResponse(
             generation_id=self.generation,
@@ -266,7 +267,7 @@ class ClassicGroup:
             self.timers.cancel(TimerKey(kind, self.group_id))
 
     def rebalance_or_complete(self, now: Moment, effects: Effects) -> None:
-        """Start a rebalance after a membership change, or complete one if all have joined."""
+        """After a membership change, start a rebalance, or complete it if all have rejoined."""
         if self.state is State.PREPARING_REBALANCE:
             self._try_complete(now, effects)
         elif self.state is not State.DEAD:
@@ -326,8 +327,8 @@ class ClassicGroup:
                 self.remove(member, effects, ErrorCode.UNKNOWN_MEMBER_ID)
         join_key = TimerKey(TimerKind.JOIN, self.group_id)
         if self.members and not self._elect_leader():
-            # Only static members are left, and none has rejoined: wait until they do or their
-            # sessions expire.
+            # Only static members are left, and none of them has rejoined. Wait until they rejoin or
+            # their sessions expire.
             self.timers.set(join_key, now.seconds + self.roster.rebalance_timeout)
             return
         self.timers.cancel(join_key)
@@ -420,7 +421,7 @@ class ClassicGroup:
             self.timers.cancel(TimerKey(TimerKind.SYNC, self.group_id))
 
     def on_sync_timer(self, now: Moment, effects: Effects) -> None:
-        """Remove members that never requested their assignment, and rebalance the others."""
+        """Remove the members that never requested their assignment, and start a rebalance."""
         if self.state not in {State.COMPLETING_REBALANCE, State.STABLE} or not self.pending_sync:
             return
         for member_id in sorted(self.pending_sync):

@@ -23,7 +23,7 @@ class PendingRequest(NamedTuple):
 
 @dataclass(slots=True)
 class Member:
-    """A member of a classic group. Invariant: at most one of ``joining`` and ``syncing`` is set."""
+    """A member of a classic group. At most one of ``joining`` and ``syncing`` is set."""
 
     member_id: str
     instance_id: str | None
@@ -31,7 +31,8 @@ class Member:
     client_host: str
     session_timeout_ms: int
     rebalance_timeout_ms: int
-    # Protocol names in order of preference, with the member's metadata for each.
+    # The member's protocols in order of preference. Each is a name and the member's metadata for
+    # that protocol.
     protocols: tuple[tuple[str, bytes], ...]
     assignment: bytes = b""
     joining: PendingRequest | None = None
@@ -53,7 +54,7 @@ class Member:
         return sum(len(data) for _, data in self.protocols)
 
     def vote(self, candidates: set[str]) -> str:
-        """Return the member's preferred protocol among the protocols that all members support."""
+        """Return this member's first choice among the protocols that all members support."""
         return next(name for name, _ in self.protocols if name in candidates)
 
     def record(self, protocol: str | None, assignment: bytes) -> MemberMetadata:
@@ -84,7 +85,7 @@ class Member:
 
 
 def subscribed_topics(subscriptions: Sequence[bytes]) -> set[str] | None:
-    """The topics in consumers' subscriptions (``ConsumerProtocol``); None if any is invalid."""
+    """Return the topics in the consumers' subscriptions; None if a subscription is invalid."""
     topics: set[str] = set()
     for data in subscriptions:
         try:

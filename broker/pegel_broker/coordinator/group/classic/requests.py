@@ -31,13 +31,13 @@ from pegel_broker.coordinator.runtime.effects import Effects, Handle, Moment
 KNOWS_MEMBER_ID_REQUIRED = 4
 KNOWS_SKIP_ASSIGNMENT = 9
 
-# At most this much of the client id goes into a member id, so that the member id always fits into a
-# record.
+# At most this many characters of the client id go into a member id, so that the member id always
+# fits into a record.
 _PREFIX_MAX = 255
 
 
 def kept_texts(request: JoinGroupRequest) -> list[str]:
-    """The strings of a request that are stored in the group's record."""
+    """Return those strings of a request that are stored in the group's record."""
     names = [p.name for p in request.protocols]
     return [request.protocol_type, request.member_id, request.group_instance_id or "", *names]
 
@@ -72,8 +72,8 @@ def join(
     elif request.group_instance_id is not None:
         _join_static(group, now, request, caller, waiting, effects)
     elif caller.version >= KNOWS_MEMBER_ID_REQUIRED:
-        # Only hand out a member id, and let the client join again with it (KIP-394). If this
-        # response is lost, no unused member is left behind in the group.
+        # Only hand out a member id now, and let the client join again with that id (KIP-394). Then
+        # a lost response does not leave an unused member behind in the group.
         member_id = new_member_id(group.random, caller.client_id)
         group.pending[member_id] = None
         deadline = now.seconds + request.session_timeout_ms / 1000
@@ -280,7 +280,7 @@ def static_rejoin_committed(
 def static_rejoin_failed(
     group: ClassicGroup, now: Moment, context: StaticRejoin, error: ErrorCode, effects: Effects
 ) -> None:
-    """Fail the join and rebalance, so that a record with the new member id gets written."""
+    """Fail the join, and start a rebalance, which writes a record with the new member id."""
     member = group.members.get(context.member_id)
     if member is None or member.joining is None or group.state is not State.STABLE:
         return

@@ -76,7 +76,7 @@ class Roster:
         return max((m.rebalance_timeout_ms for m in self.members.values()), default=0) / 1000
 
     def check(self, member_id: str, instance_id: str | None) -> ErrorCode:
-        """Return an error if the member is unknown, or if another member has its instance id."""
+        """Return an error if the member is unknown, or another member now has its instance id."""
         if instance_id is not None:
             current = self.static_ids.get(instance_id)
             if current is None:
@@ -97,7 +97,7 @@ class Roster:
         return protocol_type == self.protocol_type and any(self._votes[n] == size for n in names)
 
     def select_protocol(self) -> str:
-        """The protocol that most members prefer, among those that all support."""
+        """Among the protocols that all members support, return the one that most prefer."""
         size = len(self.members)
         common = {name for name, votes in self._votes.items() if votes == size}
         assert common, "members without a common protocol"

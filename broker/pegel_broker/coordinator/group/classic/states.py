@@ -30,7 +30,7 @@ LEGAL_TRANSITIONS = {
 
 @dataclass(frozen=True, slots=True)
 class GroupAssignment:
-    """Context of the write that persists a generation's assignment (or an empty group)."""
+    """The context of a write that stores a generation's assignment, or an empty group."""
 
     group_id: str
     generation: int
@@ -47,7 +47,7 @@ class StaticRejoin:
 
 
 def join_refused(error: ErrorCode, member_id: str, version: int) -> JoinGroupResponse:
-    """Return a JoinGroup error response. Before version 7 its protocol name cannot be null."""
+    """Return a JoinGroup error response. Before version 7, the protocol name cannot be null."""
     return JoinGroupResponse(
         error_code=error, member_id=member_id, protocol_name=None if version >= 7 else ""
     )

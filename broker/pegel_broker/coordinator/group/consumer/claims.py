@@ -9,7 +9,7 @@ K = TypeVar("K", bound=Hashable)
 
 
 class Claims(dict[K, str]):
-    """The member that owns (*claims*) each key. Change it only with ``claim`` and ``release``.
+    """Tracks which member owns (*claims*) each key. Change it only with ``claim`` and ``release``.
 
     While a compacted log is replayed, a member may still appear to own a key that it gave up long
     ago, so several members can claim one key for a while. Every claim is remembered: when one
@@ -20,7 +20,7 @@ class Claims(dict[K, str]):
 
     def __init__(self) -> None:
         super().__init__()
-        # All claimants of each key that has more than one.
+        # For each key that several members claim, the set of those members.
         self._contested: dict[K, set[str]] = {}
 
     def claim(self, keys: Iterable[K], member_id: str) -> None:

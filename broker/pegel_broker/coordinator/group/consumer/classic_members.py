@@ -79,7 +79,7 @@ def check_join(
 def joining_member(
     work: GroupOperation, group: ConsumerGroup, request: JoinGroupRequest
 ) -> tuple[ConsumerMember, ConsumerMember]:
-    """Return the member before and after the request's changes. Raises GroupRequestError."""
+    """Return the member as it was, and as the request changes it. Raises GroupRequestError."""
     assert work.caller is not None
     subscription = subscription_of(request.protocols[0].metadata)
     known = _known(work, group, request)
@@ -130,7 +130,7 @@ def join(
     known: ConsumerMember,
     updated: ConsumerMember,
 ) -> JoinGroupResponse:
-    """Move the member one step towards its target, as a heartbeat would."""
+    """Move the member one step towards its target assignment, as a heartbeat would."""
     owned = subscription_of(request.protocols[0].metadata).owned
     changed = subscribe(work, group, known, updated)
     update_target(work, group)
@@ -166,7 +166,7 @@ def partitions_by_id(partitions: Iterable[TopicPartition], topics: TopicIndex) -
 def encode_partitions_of(
     partitions: Mapping[UUID, Iterable[int]], topics: TopicIndex, subscription: bytes
 ) -> bytes:
-    """Encode the partitions as a classic assignment, in the same version as ``subscription``."""
+    """Encode the partitions as a classic assignment, in the version of ``subscription``."""
     named = [
         TopicPartition(topic.name, partition)
         for topic_id, numbers in partitions.items()
@@ -267,7 +267,7 @@ def _waits_for_partitions(group: ConsumerGroup, member: ConsumerMember) -> bool:
 def leaving(
     group: ConsumerGroup, identities: list[MemberIdentity]
 ) -> tuple[list[str], list[ErrorCode]]:
-    """Return the members that leave, and a result for each of ``identities``.
+    """Return the members that leave, and one result for each entry of ``identities``.
 
     Admin clients may identify a member by its instance id alone.
     """

@@ -32,7 +32,7 @@ class ResolvedRegex(NamedTuple):
 
 
 class ConsumerGroup(ModernGroup[ConsumerMember]):
-    """A consumer group, with these attributes in addition to those of ``ModernGroup``.
+    """A consumer group. It has the following attributes besides those of ``ModernGroup``.
 
     Attributes:
         static_ids: the member that has each instance id.
@@ -144,7 +144,7 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
         return member.topics if resolved is None else member.topics | resolved.topics
 
     def has_room_for(self, member_id: str, instance_id: str | None, limit: int) -> bool:
-        """Whether the member may join. A static member that returns keeps its former place."""
+        """Whether the group has room for the member. A returning static member always fits."""
         return (
             len(self.members) < limit or member_id in self.members or instance_id in self.static_ids
         )

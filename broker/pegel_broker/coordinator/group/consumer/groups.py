@@ -277,8 +277,8 @@ class ConsumerGroups:
         known, updated = classic_members.joining_member(work, group, request)
         response = classic_members.join(work, group, request, known, updated)
         if may_downgrade(work, group, ()):
-            # This classic member has replaced the last member that used the consumer protocol, so
-            # the group becomes a classic group.
+            # This classic member has replaced the last member that used the consumer protocol. So
+            # the group now becomes a classic group.
             rebalances = group.assignment_epoch < group.epoch
             new = self._downgrade(work, group, [], effects)
             if rebalances:
@@ -365,8 +365,8 @@ class ConsumerGroups:
         changes = Changes()
         work = self._work(now, changes, group.group_id)
         late = dict.fromkeys(member_id for _, member_id in due if member_id in group.members)
-        # Only ``MAX_REMOVED`` members fit into one batch. The others get a timer that is due at
-        # once, so they are removed in the next batch.
+        # Only ``MAX_REMOVED`` members fit into one batch. The other members get a timer that is due
+        # at once, so that the next batch removes them.
         for member_id in list(late)[MAX_REMOVED:]:
             work.set_timer(TimerKind.MEMBER, group_id, member_id, 0)
             del late[member_id]

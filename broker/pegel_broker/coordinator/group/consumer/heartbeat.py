@@ -75,7 +75,7 @@ def check_request(
 
 
 def kept_names(request: ConsumerGroupHeartbeatRequest) -> tuple[str, ...]:
-    """The strings of a request that become keys of records."""
+    """Return those strings of a request that become part of record keys."""
     return request.group_id, request.member_id, request.subscribed_topic_regex or ""
 
 
@@ -144,7 +144,7 @@ def _interval_ms(work: GroupOperation, group: ConsumerGroup, member: ConsumerMem
 def _with_request(
     member: ConsumerMember, request: ConsumerGroupHeartbeatRequest, client_id: str, host: str
 ) -> ConsumerMember:
-    """Return the member with the request's fields; omitted fields stay as they are."""
+    """Return the member, updated from the request. Fields that it omits stay as they are."""
     names, timeout_ms = request.subscribed_topic_names, request.rebalance_timeout_ms
     regex, assignor = request.subscribed_topic_regex, request.server_assignor
     said: dict[str, Any] = {
@@ -171,7 +171,10 @@ def _member(
     request: ConsumerGroupHeartbeatRequest,
     reported: ReportedPartitions,
 ) -> ConsumerMember:
-    """Return the request's sender, as a new member if it joins. Raises GroupRequestError."""
+    """Return the member that sent the request, creating one if the sender is joining.
+
+    Raises GroupRequestError.
+    """
     joins = request.member_epoch == JOINS
     member_id = request.member_id or new_member_id(work.random)
     if request.instance_id is None:
@@ -220,7 +223,7 @@ def check_static(group: ConsumerGroup, member_id: str, instance_id: str) -> Cons
 
 
 def _check_epoch(member: ConsumerMember, epoch: int, reported: ReportedPartitions) -> None:
-    """Raise FENCED_MEMBER_EPOCH unless the member joins or has its current epoch.
+    """Raise FENCED_MEMBER_EPOCH unless the request is a join or has the member's epoch.
 
     The previous epoch is accepted too if the member reports only partitions that are still assigned
     to it, because the response with the current epoch may have been lost.
@@ -255,7 +258,7 @@ def take_over(
 
 
 def leaving_member(group: ConsumerGroup, request: ConsumerGroupHeartbeatRequest) -> ConsumerMember:
-    """Return the member that the request wants to remove. Raises GroupRequestError."""
+    """Return the member that the request asks to remove. Raises GroupRequestError."""
     if request.instance_id is not None:
         return check_static(group, request.member_id, request.instance_id)
     member = group.members.get(request.member_id)

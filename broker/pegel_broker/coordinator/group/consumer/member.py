@@ -71,7 +71,7 @@ class ConsumerMember(ModernMember):
         )
 
     def with_assignment(self, value: CurrentAssignmentValue | None) -> ConsumerMember:
-        """Return the member with this assignment; a tombstone (None) leaves it no partitions."""
+        """Return the member with this assignment. With None, the member has no partitions."""
         if value is None:
             return replace(
                 self, epoch=NO_EPOCH, previous_epoch=NO_EPOCH, assigned=NOTHING, revoking=NOTHING

@@ -115,7 +115,7 @@ def _migrated(work: GroupOperation, group: ClassicGroup, member: Member) -> Cons
 
 
 def may_downgrade(work: GroupOperation, group: ConsumerGroup, leaving: Iterable[str]) -> bool:
-    """Whether only classic members remain once the ``leaving`` members are gone."""
+    """Whether only classic members would remain after the ``leaving`` members are gone."""
     gone = set(leaving)
     left = [member for member_id, member in group.members.items() if member_id not in gone]
     return (

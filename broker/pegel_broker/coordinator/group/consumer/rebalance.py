@@ -87,7 +87,7 @@ def forget_timers(work: GroupOperation, group_id: str, member_id: str) -> None:
 def subscribe(
     work: GroupOperation, group: ConsumerGroup, known: ConsumerMember, updated: ConsumerMember
 ) -> bool:
-    """Store what a request says about a member. Returns whether its subscription has changed.
+    """Update a member from its request, and return whether its subscription has changed.
 
     A new group epoch begins if the subscription, the subscribed topics' metadata, the member's rack
     or the group's assignor has changed.
@@ -104,8 +104,8 @@ def subscribe(
             work.changes.write(group, r.REGULAR_EXPRESSION, None, known.regex)
     if updated.regex:
         changed |= _resolve(work, group, updated.regex)
-    # A static member may have restarted in another rack, which calls for a new rack-aware
-    # assignment.
+    # A static member may have restarted in another rack. The rack-aware assignment then has to be
+    # computed again.
     has_moved = updated.rack_id != known.rack_id
     follow_topics(work, group, changed=changed or has_new_assignor or has_moved)
     return changed
@@ -139,7 +139,7 @@ def _resolve(work: GroupOperation, group: ConsumerGroup, pattern: str) -> bool:
 
 
 def follow_topics(work: GroupOperation, group: ConsumerGroup, *, changed: bool = False) -> None:
-    """Begin a new group epoch if ``changed`` is set, or the subscribed topics have changed."""
+    """Begin a new group epoch if ``changed`` is true or the subscribed topics have changed."""
     if not changed and group.checked_at == work.topics.index:
         return
     metadata_hash = work.topics.hash_of(group.topic_names)
@@ -164,8 +164,8 @@ def update_target(work: GroupOperation, group: ConsumerGroup) -> None:
         return
     due = group.assignment_time_ms + work.options.assignment_interval_ms
     wait = due - work.now.wall_ms
-    # Never wait longer than the interval: if the wall clock was set back, the group would otherwise
-    # get no new target for a long time.
+    # Never wait longer than the interval. Otherwise a wall clock that was set back could leave the
+    # group without a new target assignment for a long time.
     if group.assignment_time_ms and 0 < wait <= work.options.assignment_interval_ms:
         work.set_timer(TimerKind.ASSIGNMENT, group.group_id, "", wait)
         return
@@ -232,6 +232,7 @@ def remove_members(work: GroupOperation, group: ConsumerGroup, member_ids: Itera
         work.changes.write(group, r.REGULAR_EXPRESSION, None, pattern)
     follow_topics(work, group, changed=True)
     if not group.members:
-        # Nothing is left to assign, and the next member need not wait for the assignment interval.
+        # The group is empty, so there is nothing to assign. The next member that joins need not
+        # wait for the assignment interval.
         value = r.TargetMetadataValue(assignment_epoch=group.epoch, assignment_timestamp=0)
         work.changes.write(group, r.TARGET_METADATA, value)

@@ -20,7 +20,7 @@ from pegel_broker.coordinator.group.modern.group import MemberState
 
 
 class ReportedPartitions(NamedTuple):
-    """The partitions that a member reports owning; ``partitions`` is None if it sent no list."""
+    """The partitions that a member says it owns. ``partitions`` is None if it sent no list."""
 
     partitions: Partitions | None
 
@@ -60,7 +60,7 @@ class MemberTarget(NamedTuple):
 def reconcile(
     member: ConsumerMember, aim: MemberTarget, reported: ReportedPartitions, *, resubscribed: bool
 ) -> ConsumerMember:
-    """Return the member after its next step, or unchanged if there is no step to take.
+    """Return the member after its next step towards the target assignment, if it has one.
 
     ``resubscribed`` is true if the member's subscription has just changed.
 
@@ -105,7 +105,7 @@ def _joined(one: Owned, other: Owned) -> Owned:
 def _unsubscribe(
     member: ConsumerMember, aim: MemberTarget, reported: ReportedPartitions
 ) -> ConsumerMember:
-    """Revoke topics that the member has unsubscribed from, without waiting for a target."""
+    """Revoke the partitions of topics that the member has left, before any new assignment."""
     kept, lost = _split(member.assigned, lambda topic_id, _: topic_id in aim.topic_ids)
     if not lost:
         return member

@@ -39,7 +39,7 @@ class _TopicMetadata(Struct):
 
 
 class PartitionMetadataValue(Struct):
-    """A group's topics, as Kafka before 4.1 wrote them. Later releases store only a hash."""
+    """A group's topics, as Kafka stored them before 4.1. Later releases store only a hash."""
 
     topics: list[_TopicMetadata] = array(_TopicMetadata, "0+")
 

@@ -19,15 +19,15 @@ from pegel_broker.coordinator.runtime.effects import Effects, Handle, Record
 
 
 class Changes:
-    """The records that one request has produced, in order. They are already applied in memory.
+    """The records that one request has produced, in order. They are applied in memory already.
 
     Used as a context manager, this undoes the changes if the block raises any exception.
     """
 
     def __init__(self) -> None:
         self.records: list[Record] = []
-        # How many of the records belong to consumer or share groups. Such records are applied
-        # before they are committed.
+        # The number of these records that belong to consumer or share groups. Such records are
+        # applied before they are committed.
         self.ahead = 0
         self._undo: list[Undo] = []
 
@@ -52,7 +52,7 @@ class Changes:
             self._undo.append(undo)
 
     def also(self, undo: Undo) -> None:
-        """Register a function that undoes a change for which there is no record."""
+        """Register a function that undoes a change for which no record is written."""
         self._undo.append(undo)
 
     def undo(self) -> None:
@@ -98,12 +98,12 @@ class GroupWrite:
     changes: Changes
     left: int
     replies: list[Reply] = field(default_factory=list)
-    # Whether the requesters have already got a timeout. The write may still be committed.
+    # Whether the waiting requests have already timed out. The write may still be committed.
     late: bool = False
 
 
 class CommitOrder:
-    """The writes of each group that are not committed yet."""
+    """Tracks the uncommitted writes of each group, in the order in which they were made."""
 
     def __init__(self) -> None:
         self._writes: dict[str, deque[GroupWrite]] = {}

@@ -6,7 +6,7 @@ from pegel.protocol.errors import ErrorCode
 
 
 class GroupRequestError(Exception):
-    """A request is refused with ``code`` and ``message``; whatever it has changed is undone."""
+    """Refuses a request with ``code`` and ``message``. The request's changes are undone."""
 
     def __init__(self, code: ErrorCode, message: str | None = None) -> None:
         super().__init__(message or code.message)

@@ -42,7 +42,8 @@ class MemberState(IntEnum):
     STABLE = 0
     UNREVOKED_PARTITIONS = 1
     UNRELEASED_PARTITIONS = 2
-    # Stands for any state that a newer release has written and this release does not know.
+    # This value stands for any state that a newer release has written and this release does not
+    # know.
     UNKNOWN = 127
 
     @classmethod
@@ -73,7 +74,7 @@ class ModernMember(ABC):
 
     @abstractmethod
     def with_assignment(self, value: Any) -> Self:
-        """Return the member with this assignment; a tombstone (None) leaves it no partitions."""
+        """Return the member with this assignment. With None, the member has no partitions."""
 
 
 M = TypeVar("M", bound=ModernMember)
@@ -148,7 +149,7 @@ class ModernGroup(ABC, Generic[M]):
             self._apply_own(record)
 
     def undo(self, record: ModernRecord) -> Undo:
-        """Return a function that restores everything that this record would change."""
+        """Return a function that restores the state that applying this record would change."""
         kind, part = record.kind, record.part
         if kind in (self.kinds.member, self.kinds.current_assignment):
             return partial(self._put_member, part, self.members.get(part))
@@ -168,7 +169,7 @@ class ModernGroup(ABC, Generic[M]):
 
     @abstractmethod
     def stored(self) -> list[tuple[int, str]]:
-        """Return the type and ``part`` of each of the group's records, in deletion order."""
+        """Return the type and ``part`` of each of the group's records, in the order of deletion."""
 
     @property
     def is_deleted(self) -> bool:
@@ -215,7 +216,7 @@ class ModernGroup(ABC, Generic[M]):
 
     @property
     def protocol_name(self) -> str | None:
-        """Always None, because the coordinator assigns the partitions, not a client."""
+        """Return None, because the coordinator assigns the partitions instead of a client."""
         return None
 
     def target_of(self, member_id: str) -> Partitions:

@@ -62,9 +62,10 @@ def next_target(
 def changed_parts(
     group: ModernGroup[Any], target: Mapping[str, Partitions]
 ) -> dict[str, Partitions]:
-    """Return the new target assignments that have to be written, by member id.
+    """Return the members' new target assignments that have to be written, by member id.
 
-    These are the assignments that have changed, and each member's first one, even if it is empty.
+    An assignment has to be written if it has changed. A member's first assignment is always
+    written, even if it is empty.
     """
     return {
         member_id: partitions

@@ -17,7 +17,7 @@ _PATTERNS_MAX = 1_000
 
 
 class _Hash(NamedTuple):
-    """The hash of a topic, and what it was computed from."""
+    """The hash of a topic, and the metadata from which the hash was computed."""
 
     topic: TopicState
     brokers: object
@@ -26,7 +26,7 @@ class _Hash(NamedTuple):
 
 
 class TopicIndex:
-    """The cluster's topics as all groups of a broker see them; ``follow`` keeps them up to date.
+    """The cluster's topics, shared by all groups of a broker. ``follow`` keeps them up to date.
 
     Attributes:
         index: the position of the current metadata in the metadata log. Anything derived at an
@@ -41,7 +41,7 @@ class TopicIndex:
         self._image = image or MetadataImage()
         self.index = self.created_at = self._image.index
         self._hashes: dict[str, _Hash] = {}
-        # Caches the compiled form of each pattern, and all topic names that it matches.
+        # For each pattern, this cache has the compiled form and the names of all matching topics.
         self._matches: dict[str, tuple[Pattern, set[str]]] = {}
 
     def follow(self, delta: MetadataDelta, image: MetadataImage) -> None:
