@@ -147,7 +147,7 @@ class _RawConsume:
                     )
                 for frame in frames:
                     meter.latencies.add(time.perf_counter() - asked[address])
-                    self._take(frame)
+                    self._count_response(frame)
                     asked[address] = time.perf_counter()
                     key.fileobj.send(self._request(address))  # type: ignore[union-attr]
         for key in list(selector.get_map().values()):
@@ -168,7 +168,7 @@ class _RawConsume:
             committed=self._spec.committed,
         )
 
-    def _take(self, frame: memoryview) -> None:
+    def _count_response(self, frame: memoryview) -> None:
         response = decode_response(FetchResponse, FETCH_VERSION, frame)
         for data in response.responses[0].partitions if response.responses else ():
             if data.error_code:

@@ -26,10 +26,10 @@ async def _make(bootstrap: str, count: int) -> None:
     run = uuid.uuid4().hex[:12]
     names = (f"pegel-bench-{run}-{number}" for number in range(count))
     async with pegel.AsyncClient(bootstrap, tls=authority()) as client:
-        await asyncio.gather(*(_take(client, names) for _ in range(_AT_ONCE)))
+        await asyncio.gather(*(_use_ids(client, names) for _ in range(_AT_ONCE)))
 
 
-async def _take(client: pegel.AsyncClient, names: Iterator[str]) -> None:
+async def _use_ids(client: pegel.AsyncClient, names: Iterator[str]) -> None:
     for name in names:
         async with client.producer(transactional_id=name):
             pass

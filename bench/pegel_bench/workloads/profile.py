@@ -114,13 +114,13 @@ def profile(acks: Sequence[str], load: LoadSpec, say: Callable[[str], None]) -> 
                     verify=False,
                 )
                 run_workers(spec, 1, interrupt, lambda *_: None)
-                _take(cluster)
+                _collect_stacks(cluster)
                 pids = {n: node.pid for n, node in cluster.nodes.items()}
                 before = {n: total_cpu_seconds([pid]) for n, pid in pids.items()}
                 spec.seconds = load.seconds
                 requests = run_workers(spec, 1, interrupt, lambda *_: None).requests
                 spent = {n: total_cpu_seconds([pid]) - before[n] for n, pid in pids.items()}
-                stacks = _take(cluster)
+                stacks = _collect_stacks(cluster)
                 with pegel.Client(cluster.bootstrap) as client:
                     client.admin.delete_topic(topic)
                 time.sleep(_REMOVAL_WAIT)
@@ -148,7 +148,7 @@ def _least(load: LoadSpec, cluster: LocalCluster) -> tuple[float, float]:
     return bare(sum(map(len, request.frame(0))), str(cluster.data_dir))
 
 
-def _take(cluster: LocalCluster) -> dict[int, Stacks]:
+def _collect_stacks(cluster: LocalCluster) -> dict[int, Stacks]:
     """What each node has counted since the previous call."""
     taken: dict[int, Stacks] = {}
     for n, node in cluster.nodes.items():

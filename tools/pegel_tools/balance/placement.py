@@ -33,11 +33,11 @@ class Placement:
         for number, p in enumerate(partitions):
             for broker in p.replicas:
                 if broker in self.count:
-                    self._take(number, broker, p.size_bytes)
+                    self._add_replica(number, broker, p.size_bytes)
         self._heap = [(self.count[b], self.size[b], b) for b in self.staying]
         heapify(self._heap)
 
-    def _take(self, number: int, broker: int, size: int) -> None:
+    def _add_replica(self, number: int, broker: int, size: int) -> None:
         self.count[broker] += 1
         self.size[broker] += size
         self.holds[broker][number] = None
@@ -54,7 +54,7 @@ class Placement:
             self.size[giver] -= size
             del self.holds[giver][number]
             heappush(self._heap, (self.count[giver], self.size[giver], giver))
-        self._take(number, receiver, size)
+        self._add_replica(number, receiver, size)
         heappush(self._heap, (self.count[receiver], self.size[receiver], receiver))
         self.reasons.setdefault(number, []).append(reason)
 

@@ -138,7 +138,7 @@ class ClusterWatch:
         )
         return found
 
-    async def _try(self, question: Awaitable[T]) -> T | None:
+    async def _answer_or_none(self, question: Awaitable[T]) -> T | None:
         try:
             return await question
         except PegelError as error:
@@ -180,7 +180,7 @@ class ClusterWatch:
 
     async def _look_at_groups(self, found: Snapshot, broker: Endpoint) -> None:
         cluster, wait = self._cluster, self._timeout
-        listed = await self._try(
+        listed = await self._answer_or_none(
             cluster.pool.ask(broker, ListGroupsRequest(), ListGroupsResponse, timeout=wait)
         )
         if listed is None or listed.error_code:
@@ -188,7 +188,7 @@ class ClusterWatch:
         names = [g.group_id for g in listed.groups if self._groups.fullmatch(g.group_id)]
         if not names:
             return
-        for one in await self._try(describe_at(cluster, broker, names, wait)) or ():
+        for one in await self._answer_or_none(describe_at(cluster, broker, names, wait)) or ():
             if one.description is not None:
                 found.members[one.group] = len(one.description.members)
                 if one.description.type in self._group_kinds:
@@ -198,7 +198,7 @@ class ClusterWatch:
         groups = sorted(found.members)
         answers = await asyncio.gather(
             *(
-                self._try(
+                self._answer_or_none(
                     self._look_at_other_kind(found, group, leaders)
                     if group in found.kinds
                     else self._committed(group)

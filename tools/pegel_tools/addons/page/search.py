@@ -114,7 +114,7 @@ class _Matches:
             spans,
             {topic: str(known.topic_id)},
             self._sift,
-            self._take,
+            self._search_batches,
             timeout=_TIMEOUT,
             committed=False,
         )
@@ -133,7 +133,7 @@ class _Matches:
         self._worked += self._cluster.clock.monotonic() - began
         return found
 
-    async def _take(self, tp: TopicPartition, _start: int, sifted: ScanResult) -> None:
+    async def _search_batches(self, tp: TopicPartition, _start: int, sifted: ScanResult) -> None:
         await self._pause_for_broker()
         self.scanned[tp.partition] = self.scanned.get(tp.partition, 0) + sifted.scanned
         for batch in sifted.batches:
