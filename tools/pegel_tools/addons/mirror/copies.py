@@ -185,15 +185,16 @@ class Copies:
         ends: Mapping[TopicPartition, CopyEnd],
         now_ms: int,
     ) -> tuple[dict[TopicPartition, Position], dict[TopicPartition, Problem]]:
-        """The true positions of copies that are ahead of theirs, and why some cannot be sought."""
+        """New positions for copies that are ahead of theirs, and why some cannot be sought."""
         route = self._route
         found: dict[TopicPartition, Position] = {}
         errors: dict[TopicPartition, Problem] = {}
+        # Retention may have deleted the records that follow a position.
         ahead = [
             tp
             for tp in source.partitions
-            if (end := ends.get(copy_of(route, tp))) is not None
-            and end.has_more
+            if (end := ends.get(copy := copy_of(route, tp))) is not None
+            and (end.has_more or end.bounds.start > positions[copy].after_commit)
             and end.proof is not Proof.DIFFERENT
         ]
         if not ahead:
@@ -202,26 +203,28 @@ class Copies:
 
         async def find(tp: TopicPartition) -> None:
             copy = copy_of(route, tp)
-            position, stored = positions[copy], self._ledger.positions.get(copy)
+            position = positions[copy]
             if copy not in mapped or mapped[copy].end.copy <= position.end.copy:
                 return
-            # A new generation in the same copy means that the source was cut back or replaced.
-            is_same_copy = stored is not None and stored.copy_id == position.copy_id
-            if is_same_copy and mapped[copy].generation != position.generation:
-                return
             try:
-                if again := await self._history.find_again(tp, position, mapped[copy], now_ms):
+                if ends[copy].has_more:
+                    again = await self._history.find_again(tp, position, mapped[copy], now_ms)
+                elif mapped[copy].end.copy <= ends[copy].bounds.start:
+                    again = await self._history.repeat(tp, position, mapped[copy].end, now_ms)
+                else:
+                    return  # the map describes an earlier copy
+                if again is not None:
                     found[copy] = again
             except PegelError as error:
                 errors[copy] = Problem(f"its position is lost, and cannot be sought now: {error}")
 
         await each(ahead, find)
-        if found:
+        if confirmed := sum(ends[copy].has_more for copy in found):
             _log.warning(
                 "%s: %s had lost entries; found the place again in %s",
                 route,
                 route.positions_topic,
-                counted(len(found), "partition"),
+                counted(confirmed, "partition"),
             )
         return found, errors
 

@@ -18,8 +18,8 @@ from pegel.protocol.record_batch import CorruptBatchError, decode_batch
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.comparing import content_of
 from pegel_tools.addons.mirror.ledger import MapEnd, OffsetMap
-from pegel_tools.addons.mirror.offset_map import Side
-from pegel_tools.addons.mirror.positions import Position, cut_back, found_again
+from pegel_tools.addons.mirror.offset_map import Pair, Side
+from pegel_tools.addons.mirror.positions import Position, cut_back, found_again, repeating
 from pegel_tools.addons.mirror.routes import Route
 from pegel_tools.addons.mirror.source import copy_of
 from pegel_tools.copying.asking import each
@@ -94,6 +94,10 @@ class History:
         it may describe an earlier copy or source of the same name, so the records are compared.
         """
         copy, (generation, end) = copy_of(self._route, tp), mapped
+        # A new generation means that the source was cut back or replaced. But a position that has
+        # copied nothing may only stand in for a lost one, with a generation of its own.
+        if position.records != 0 and generation != position.generation:
+            return None
         if (marker := (await headers_at(self._destination, {copy: end.copy})).get(copy)) is None:
             return None
         copy_mark = Mark.of_commit(end.copy, marker.producer_id)
@@ -102,12 +106,26 @@ class History:
         found = replace(position, generation=generation, offset=end.source, end=end)
         bounds = (await bounds_of(self._source, [tp]))[tp]
         offsets = OffsetMap(self._destination, self._route)
-        common, _, is_cut = await self._search(tp, found, bounds, offsets)
+        common, is_exact, is_cut = await self._search(tp, found, bounds, offsets)
         # If no record is left to compare, only a stored position ties the map to these topics.
         if is_cut or (common is None and generation != position.generation):
             return None
         found = replace(found, source_mark=common, copy_mark=copy_mark)
-        return found_again(position, found, bounds.start, now_ms)
+        found = found_again(position, found, bounds.start, now_ms)
+        # Only committed records are copied, so a source that has fewer now was cut back.
+        if bounds.stable < end.source:
+            return cut_back(found, common, bounds.start, now_ms, is_exact=is_exact)
+        return found
+
+    async def repeat(
+        self, tp: TopicPartition, position: Position, mapped: Pair, now_ms: int
+    ) -> Position | None:
+        """Where to go on if the copy is deleted up to ``mapped``; ``None`` if the source is too.
+
+        No record can confirm the map then, and repeating records is better than skipping some.
+        """
+        start = (await BatchFetcher(self._source).starts([tp]))[tp]
+        return repeating(position, mapped.copy, now_ms) if start < mapped.source else None
 
     async def _search(
         self, tp: TopicPartition, position: Position, bounds: Bounds, offsets: OffsetMap

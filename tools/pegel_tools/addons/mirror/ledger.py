@@ -167,6 +167,10 @@ class Ledger:
             self._last, self._next_offset, self._is_own_commit = last, end, False
         return is_continued
 
+    def is_continued_at(self, offset: int) -> bool:
+        """Whether a record at this offset follows all that was read or committed."""
+        return offset >= self._next_offset
+
     def apply(self, records: Sequence[Record], next_offset: int) -> None:
         """This process has committed these records, which end at ``next_offset``."""
         self._apply(records)
@@ -260,7 +264,9 @@ class OffsetMap:
             elif offset >= Entry.decode(values[-1]).end[side]:
                 low = number + 1
             else:
-                answers = (Entry.decode(value).translate(offset, side) for value in values)
+                # The last entry counts: records are copied again if the copy and its position have
+                # both lost them, and the map may have kept its entries.
+                answers = (Entry.decode(v).translate(offset, side) for v in reversed(values))
                 return next((answer for answer in answers if answer is not None), None)
         return None
 

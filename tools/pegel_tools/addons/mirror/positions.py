@@ -83,6 +83,11 @@ class Position:
     def cursor(self) -> Cursor:
         return Cursor(max(0, self.offset), self.epoch)
 
+    @property
+    def after_commit(self) -> int:
+        """The copy's offset after the last record, and after its commit marker if that is known."""
+        return self.end.copy + (self.copy_mark is not None)
+
     def has_recent_incident(self, now_ms: int) -> bool:
         return bool(self.incident) and now_ms - self.incident_ms < INCIDENT_MS
 
@@ -209,6 +214,18 @@ def found_again(position: Position, found: Position, start: int, now_ms: int) ->
         text = f"positions were lost, so it is unknown whether {deleted_text(first, end)}"
         return _incident(found, text, now_ms)
     return found
+
+
+def repeating(position: Position, copy_end: int, now_ms: int) -> Position:
+    """Continue at an old ``position``, although later records were copied up to ``copy_end``."""
+    text = (
+        "positions were lost, and the copy has deleted the records that could confirm its place, "
+        f"so it may repeat records from its offset {copy_end} on"
+    )
+    # The offset map gets the same offsets of the source again.
+    generation = max(now_ms, position.generation + 1)
+    end = Pair(position.end.source, copy_end)
+    return _incident(replace(position, generation=generation, end=end, records=None), text, now_ms)
 
 
 def deleted_text(start: int, end: int) -> str:

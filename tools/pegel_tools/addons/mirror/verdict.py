@@ -289,7 +289,8 @@ def _problem(route: Route, seen: Seen, tp: TopicPartition) -> str:
         if problem.cause is Cause.FOREIGN_RECORDS and position.problem_cause is Cause.OTHER:
             # Nobody should delete a copy in which the mirror may still find its place.
             text = _unaccounted(position.end.copy)
-            return f"{text}; this cannot tell which, but a running mirror finds out"
+            text += "; this cannot tell which, but a running mirror finds out"
+            return position.problem or text
         return problem.text
     there = (seen.copies or {}).get(copy.topic)
     if stored is not None and stored.problem:
