@@ -1,4 +1,4 @@
-"""The feature levels that this broker supports, and what a cluster offers because of them."""
+"""The feature levels that this broker supports, and the features that the cluster can offer."""
 
 from __future__ import annotations
 

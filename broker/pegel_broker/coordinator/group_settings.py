@@ -52,7 +52,7 @@ class GroupSettings:
         return self.of(_COMMON).initial_rebalance_delay
 
     def number(self, name: str) -> int:
-        """The current value of a broker config that is an integer."""
+        """Return the current value of an integer-valued broker config."""
         found = self._value(name)
         assert isinstance(found, int)
         return found

@@ -1,7 +1,7 @@
 """Requests between the brokers of a cluster, in Kafka's own protocol.
 
-Each type of request has its own connection to each broker: responses arrive in order, and one that
-waits for a commit must not hold up the others.
+Each type of request has its own connection to each broker. The reason is that the responses on a
+connection arrive in order, and a response that waits for a commit must not hold up other types.
 """
 
 from __future__ import annotations
@@ -33,8 +33,8 @@ ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX = 2.0, 30.0
 class InterBrokerClient:
     """Sends requests to any broker, including this one.
 
-    ``image()`` returns the metadata with their addresses; ``here(message)`` handles requests to
-    this broker without a socket.
+    ``image()`` returns the metadata that has the brokers' addresses. Requests to this broker need
+    no socket, and are passed to ``here(message)``.
     """
 
     def __init__(
@@ -95,8 +95,9 @@ class InterBrokerClient:
     def on_metadata(self, delta: MetadataDelta) -> None:
         """Replace the connections to brokers that have just been unfenced.
 
-        Such a broker's host may have lost power, or have a new address. Nobody would then answer on
-        the old connections, and each type of request would take seconds to notice.
+        Such a broker's host may have lost power, or may have a new address. Nobody would then
+        answer on the old connections, and it would take seconds to detect that on the connection of
+        each request type.
         """
         for node_id, change in delta.brokers_changed.items():
             old, new = change.old, change.new

@@ -45,7 +45,8 @@ from pegel_controller.rpc.messages import CreatableTopic
 
 _log = logging.getLogger("pegel.broker")
 
-# The partition of a key while the coordinator's internal topic does not exist yet.
+# This value stands in for a key's partition as long as the coordinator's internal topic does not
+# exist.
 NO_PARTITION = -1
 
 
@@ -60,7 +61,7 @@ DeletedTopics = Mapping[UUID, str] | None
 class CoordinatorManager:
     """Runs one runtime for each kind of coordinator, and applies new metadata to them.
 
-    Call everything on the event loop.
+    All methods must be called on the event loop.
     """
 
     def __init__(
@@ -135,8 +136,8 @@ class CoordinatorManager:
         Args:
             new_machine: creates the state machine for a partition.
             commit_timeout: seconds that a request waits for its write.
-            forget_topics: removes what a machine knows about deleted topics. A new coordinator
-                checks all topics: some may have been deleted while the partition had no
+            forget_topics: removes a state machine's data about deleted topics. A new coordinator
+                checks all topics, because some may have been deleted while the partition had no
                 coordinator.
         """
 
@@ -213,7 +214,7 @@ class CoordinatorManager:
         return any(runtime.is_loading() for runtime in self.runtimes)
 
     def loading(self) -> tuple[tuple[UUID, int], ...]:
-        """Return the (topic id, partition) pairs for which a standby here is still loading.
+        """Return the (topic id, partition) pairs whose standby on this broker is still loading.
 
         The controller should prefer other leaders for these partitions.
         """
@@ -227,8 +228,8 @@ class CoordinatorManager:
     def group_states(self) -> Counter[str]:
         """Count the groups in each state. This can be called from another thread.
 
-        Classic groups keep their counters up to date. The state of each other group is computed
-        here from its members.
+        Classic groups keep their counters up to date. For all other groups, the state is computed
+        here from the group's members.
         """
         found = Counter(self.group_counters.groups_by_state)
         for partition in self.groups.partitions():
@@ -255,7 +256,7 @@ class CoordinatorManager:
     # -- finding coordinators
 
     def partition_of(self, kind: CoordinatorKind, key: str) -> int:
-        """The partition that ``key`` belongs to; ``NO_PARTITION`` if there is no such topic."""
+        """Return the partition of ``key``, or ``NO_PARTITION`` if the internal topic is missing."""
         topic = self.image.topics_by_name.get(kind.topic)
         return NO_PARTITION if topic is None else partition_for(key, len(topic.partitions))
 
@@ -284,13 +285,13 @@ class CoordinatorManager:
 def internal_topic(
     name: str, brokers: int, number_now: Callable[[str], int]
 ) -> CreatableTopic | None:
-    """Return the specification of the internal topic ``name``, or None if it is not one.
+    """Return the specification of the internal topic ``name``, or None for any other topic.
 
     ``number_now`` returns the current values of broker configs.
 
     If fewer brokers are registered than the replication factor requires, as in a development
-    cluster with one broker, there are as many replicas as brokers. (Kafka does not create the topic
-    in that case, and consumer groups do not work.)
+    cluster with one broker, the topic gets as many replicas as there are brokers. (In that case
+    Kafka does not create the topic, so its consumer groups do not work.)
     """
     kind = BY_TOPIC.get(name)
     if kind is None:

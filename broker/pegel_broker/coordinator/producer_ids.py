@@ -1,4 +1,4 @@
-"""Allocates producer ids in blocks from the controller, so that most need no request."""
+"""Gets producer ids from the controller in blocks, so that most ids need no separate request."""
 
 from __future__ import annotations
 
@@ -11,7 +11,8 @@ Allocate = Callable[[], Awaitable[tuple[int, int]]]
 class ProducerIds:
     """The producer ids that this broker may hand out.
 
-    ``allocate()`` returns the first id of a new block and the block's size; it may raise.
+    ``allocate()`` returns the first id of a new block and the block's size. It may raise an
+    exception.
     """
 
     def __init__(self, allocate: Allocate) -> None:

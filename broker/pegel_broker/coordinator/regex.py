@@ -8,16 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-# RE2's memory limit for the program and the cached states of one pattern. The limit allows about
-# 20,000 instructions.
+# RE2's memory limit for one pattern, covering its compiled program and its cached states. The limit
+# allows about 20,000 instructions.
 MEMORY_BYTES_MAX = 256 * 1024
 # Matching takes linear time, but a large pattern may still take milliseconds for each of thousands
 # of topics. A pattern is rejected once its processor time exceeds that of a typical pattern by this
 # many seconds.
 EXTRA_SECONDS_MAX = 0.4
 _USUAL_SECONDS_PER_TEXT = 50e-6
-# An upper bound for the seconds of one RE2 step. RE2 takes at most one step for each pair of an
-# instruction and a character.
+# An upper bound on the duration of one RE2 step, in seconds. RE2 takes at most one step for each
+# pair of an instruction and a character.
 _STEP_SECONDS_MAX = 100e-9
 
 

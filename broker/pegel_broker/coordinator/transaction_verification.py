@@ -32,8 +32,8 @@ _log = logging.getLogger("pegel.broker")
 # Seconds to wait for a coordinator. If the request adds a partition to the transaction, the
 # coordinator has to commit a record before it responds.
 TIMEOUT = 10.0
-# Brokers use AddPartitionsToTxn from this version on, in which one request can contain many
-# transactions.
+# This is the first version of AddPartitionsToTxn that brokers use. From this version on, one
+# request can contain many transactions.
 _BROKERS_FROM = 4
 
 
@@ -80,9 +80,9 @@ class TransactionVerification:
     ) -> ErrorCode | None:
         """Start verifying the producer's transaction for this partition, if that is necessary.
 
-        Returns ``ErrorCode.NONE`` if no further verification is needed, or an error if the epoch is
-        too old. Returns None if the coordinator is being asked; ``on_answer`` is then called with
-        its response.
+        Returns ``ErrorCode.NONE`` if no further verification is needed, or an error if the
+        producer's epoch is too old. Returns None if the coordinator is being asked; ``on_answer``
+        is then called with its response.
         """
         _, producer_id, epoch, joins = producer
         try:

@@ -22,8 +22,8 @@ from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.results import PartitionProduceResult
 
-# The most bytes that the waiting batches of all producers may take. Beyond this limit, producers
-# get a retriable error.
+# The maximum total size, in bytes, of the waiting batches of all producers. Beyond this limit,
+# producers get a retriable error.
 WAITING_BYTES_MAX = 64 << 20
 _NOT_APPENDED = 2**63 - 1
 # All clients, including old ones, retry after this error without refreshing their metadata.
@@ -34,7 +34,7 @@ _NOT_NOW = {
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
     ErrorCode.NOT_COORDINATOR,
 }
-# The Produce version from which clients know TRANSACTION_ABORTABLE.
+# The first Produce version in which clients understand TRANSACTION_ABORTABLE.
 _ABORTABLE_FROM = 11
 
 
@@ -70,7 +70,7 @@ class TransactionalProduce:
         timeout_ms: int,
         version: int,
     ) -> PartitionProduceResult | DelayedProduce:
-        """Like ``ReplicaManager.produce``; ``version`` is that of the request."""
+        """Like ``ReplicaManager.produce``. ``version`` is the version of the Produce request."""
         # If this broker is not the leader, let the replica manager return the right error.
         if not isinstance(replica.core.state, Leader):
             return self._replicas.produce(*replica.key, records, acks, timeout_ms)

@@ -39,14 +39,14 @@ class Session:
     ``NEVER`` until its entry is committed.
 
     ``serve_from_index`` is the index of the broker's registration or its latest fence, whichever is
-    later. A broker gets no lease until it has applied this index, because it may believe that it
-    still leads partitions which have a new leader.
+    later. A broker gets no lease until it has applied this index, because until then it may believe
+    that it still leads partitions that have a new leader.
 
     ``shutdown_index`` is the index of the broker's request for a controlled shutdown.
 
-    ``unfenced_index`` is the index at which the broker was last unfenced. A broker's request to be
-    fenced is ignored until the broker has applied this index. Such a request predates the
-    unfencing, and the broker has been granted a lease since.
+    ``unfenced_index`` is the index at which the broker was last unfenced. If the broker asks to be
+    fenced before it has applied this index, its request is ignored. The reason is that such a
+    request predates the unfencing, and the broker has been granted a lease since.
 
     ``features`` is None until the broker has reported its features. For ``clock_ahead_ms`` and
     ``unreachable``, see ``NodeStatus``.
@@ -76,11 +76,11 @@ class BrokerControl:
         self.crash_loops = CrashLoops()
         self.sessions: dict[int, Session] = {}
         self._gaps: dict[int, HeartbeatGaps] = {}
-        # The brokers whose last heartbeat named a slow broker. The set is usually empty, and then a
-        # heartbeat can skip the search for slow brokers.
+        # The brokers whose latest heartbeat named a slow broker. The set is usually empty, and then
+        # a heartbeat can skip the search for slow brokers.
         self._reporting_slow: set[int] = set()
-        # This maps each other controller to the feature levels that it supports, or to None if it
-        # has not been heard from.
+        # This maps each of the other controllers to the feature levels that it supports, or to None
+        # if it has not been heard from.
         self.controllers: dict[int, levels.Abilities | None] = {}
 
     def take_over(self, now: float, proposed: ProposedState, lull: float) -> None:
@@ -186,7 +186,7 @@ class BrokerControl:
             return [], HeartbeatResponse(error)
         session = self.sessions.get(broker_id)
         if session is None:
-            # A broker without a session is fenced, but its fence record may not be committed yet.
+            # A broker without a session is fenced, but its fence record might not be committed yet.
             known = committed.brokers.get(broker_id)
             fence_committed = known is not None and known.fenced
             session = Session(now, committed.index if fence_committed else NEVER)
@@ -308,11 +308,11 @@ class BrokerControl:
         return frozenset(broker for broker, s in self.sessions.items() if s.disk_full)
 
     def slow(self, image: MetadataImage) -> dict[int, str]:
-        """Return the live brokers that some live leader finds slow, each with a description.
+        """Return the live brokers that a live leader reports as slow, each with a description.
 
         A leader may report itself as slow, but its report counts only if most other brokers have
-        been running without stalls. If half of the brokers or more are found slow, the cause must
-        lie elsewhere, and the result is empty.
+        been running without stalls. If at least half of the live brokers are reported as slow, the
+        cause must lie elsewhere, and the result is empty.
         """
         if not self._reporting_slow:
             return {}
@@ -331,7 +331,7 @@ class BrokerControl:
         return 2 * len(punctual) > len(brokers)
 
     def loading(self) -> frozenset[Replica]:
-        """Return the replicas whose log a broker has to replay before it can coordinate."""
+        """Return the replicas that are still loading, and so cannot serve as coordinators yet."""
         return frozenset((key, broker) for broker, s in self.sessions.items() for key in s.loading)
 
     def replayed(self, record: Record, index: int) -> None:

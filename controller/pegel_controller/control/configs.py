@@ -35,7 +35,8 @@ from pegel_controller.rpc.messages import ConfigOperation, ConfigResource
 UNCLEAN = "unclean.leader.election.enable"
 SET, DELETE, APPEND, SUBTRACT = range(4)
 RESOURCE_CLIENT_METRICS = 16
-# This has the error message for each type of resource that has settings in Kafka but none in Pegel.
+# Some types of resources have settings in Kafka but none in Pegel. This maps each such type to its
+# error message.
 _NOTHING_TO_SET = {
     RESOURCE_CLIENT_METRICS: "Clients are not asked for their metrics, so there is nothing to "
     "subscribe to.",

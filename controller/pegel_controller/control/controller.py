@@ -108,7 +108,7 @@ class Controller:
         self.extension = None if extension is None else extension(random, self.brokers)
         self._random = random
         self._proposed: ProposedState | None = None
-        # The brokers that counted as slow at the last heartbeat.
+        # The brokers that counted as slow at the latest heartbeat.
         self._slow: frozenset[int] = frozenset()
         self._next_balance = 0.0
         self._next_advance = 0.0
@@ -132,7 +132,7 @@ class Controller:
         """Return a new cluster's first entry, which enables ELR and sets min.insync.replicas.
 
         The value of min.insync.replicas comes from this controller's own configuration, and later
-        changes of that configuration have no effect.
+        changes to that configuration have no effect.
         """
         minimum = self.options.static_configs.get("min.insync.replicas", "1").strip()
         return self._done(
@@ -179,7 +179,10 @@ class Controller:
                 self.brokers.replayed(record, index)
 
     def restore(self, image: MetadataImage, history: History) -> None:
-        """Replace the committed image and its history by a snapshot (never while active)."""
+        """Replace the committed image and its history with those of a snapshot.
+
+        This must not be called while the controller is active.
+        """
         assert self._proposed is None
         self.committed, self.history = image, history
 
@@ -204,7 +207,8 @@ class Controller:
         records, response = self.brokers.heartbeat(now, self.proposed, self.committed, request)
         slow = self.brokers.slow(self.proposed.image)
         if slow.keys() - self._slow:
-            # Ask a slow leader to hand over right away, because producers are waiting.
+            # Ask a slow leader to hand over its partitions right away, because producers are
+            # waiting.
             self._relieve()
         self._slow = frozenset(slow)
         if slow and not response.error:
@@ -250,7 +254,7 @@ class Controller:
 
     @_atomic
     def on_probe_result(self, now: float, broker_id: int, refused: bool) -> ControllerResult:
-        """Fence a disconnected broker at once if a refused connection shows that it is dead."""
+        """Fence a disconnected broker at once if it refused the probe, which shows it is dead."""
         session = self.brokers.sessions.get(broker_id)
         broker = self.proposed.image.brokers.get(broker_id)
         if not refused or session is None or not session.connection_lost or broker is None:
@@ -305,7 +309,7 @@ class Controller:
     def update_offline_replicas(
         self, now: float, request: m.UpdateOfflineReplicasRequest
     ) -> ControllerResult:
-        """Remove replicas whose log failed from ISR and ELR at once."""
+        """Immediately take the replicas with a failed log out of the ISR and the ELR."""
         error = check_epoch(self.proposed, request.broker_id, request.broker_epoch)
         if error:
             return ControllerResult((), m.UpdateOfflineReplicasResponse(error))
@@ -478,7 +482,7 @@ class Controller:
 
     @_atomic
     def decide_in_extension(self, now: float, now_ms: int, request: Wire) -> ControllerResult:
-        """Pass a request for a change to the add-on that it belongs to."""
+        """Pass an add-on's request to that add-on, which decides on the change."""
         assert self.extension is not None
         index = self.committed.index
         records, response = self.extension.decide(now, now_ms, self.proposed, index, request)
@@ -542,7 +546,10 @@ class Controller:
         return handover.Impaired(full=self.brokers.full(), slow=slow)
 
     def _unfit(self, now: float) -> frozenset[int]:
-        """Live brokers that get no new leaderships or replicas: full, slow or in a crash loop."""
+        """Return the live brokers that should get no new leaderships or replicas.
+
+        These are the brokers that have a full disk, are slow, or are in a crash loop.
+        """
         return self._impaired().brokers | self.brokers.crash_loops.waiting(now)
 
     def next_deadline(self) -> float | None:

@@ -5,8 +5,8 @@ Clients would lose their leader every few seconds, and groups would lose their c
 costly, because each new coordinator waits a whole session timeout for members that are dead.
 """
 
-# If a broker stops after running for this many seconds, the stop does not count towards a crash
-# loop.
+# If a broker stops after running for at least this many seconds, the stop does not count towards a
+# crash loop.
 STABLE_AFTER = 60.0
 # A broker in a crash loop has to stay up for at least this many seconds before it leads again. For
 # comparison, ``pegel up``, systemd and Kubernetes restart a process within seconds.
@@ -16,8 +16,9 @@ WAIT_MIN = 10.0
 class CrashLoops:
     """Tracks how long brokers stay up. A new active controller starts without this history.
 
-    The first crash after a short uptime counts as an accident. After each further one, the broker
-    has to stay up for at least twice its last uptime before it is given leadership.
+    The first crash after a short uptime counts as an accident. After each further crash of that
+    kind, the broker has to stay up for at least twice its previous uptime before it is given
+    leadership.
     """
 
     def __init__(self) -> None:

@@ -26,7 +26,8 @@ from pegel_controller.rpc.credential_messages import (
 )
 
 MAX_USER_BYTES = 255
-# The most changes in a client's request. They are planned and applied as one Raft entry.
+# The maximum number of changes in a client's request. The changes are planned and applied as one
+# Raft entry.
 MAX_CHANGES = 100
 TOO_MANY_CHANGES = f"More than {MAX_CHANGES} changes in a request: send several requests"
 
@@ -34,7 +35,7 @@ TOO_MANY_CHANGES = f"More than {MAX_CHANGES} changes in a request: send several 
 def plan_credentials(
     proposed: ProposedState, request: AlterCredentialsRequest
 ) -> tuple[list[Record], list[CredentialResult]]:
-    """Return the records and one result per user. A user's changes are all made, or none is.
+    """Return the records and one result per user. A user gets all of its changes or none.
 
     A cluster's initial users (``first_users``) are loaded from a file, and only while the cluster
     has no users. So either all of them are created or none, which lets an operator correct the file

@@ -19,7 +19,7 @@ from itertools import islice
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState, Replica
 from pegel_controller.metadata.records import Record
 
-# The most partitions that are examined for one Raft entry.
+# The maximum number of partitions that are examined for one Raft entry.
 PIECE = 1_000
 
 
@@ -52,7 +52,7 @@ class DeferredChanges:
         self._leaderless.clear()
 
     def take_over(self, proposed: ProposedState) -> None:
-        """Start over from the metadata: the previous controller may have left work undone."""
+        """Find any work that the previous controller has left undone, using the metadata."""
         self.clear()
         leaving = [b for b, state in proposed.brokers.items() if state.shutting_down]
         for broker in [*proposed.absent, *leaving]:
@@ -67,7 +67,7 @@ class DeferredChanges:
     def on_broker_left(
         self, proposed: ProposedState, broker: int, reason: str, loading: Set[Replica] = frozenset()
     ) -> list[Record]:
-        """Apply and return the first batch of changes for a broker that may no longer lead."""
+        """Apply and return the first batch of changes for a broker that must stop leading."""
         partitions = proposed.partitions_of(broker)
         later: list[PartitionKey] = []
         if len(partitions) > PIECE:

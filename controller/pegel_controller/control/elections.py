@@ -32,7 +32,7 @@ from pegel_controller.metadata.records import (
 )
 from pegel_controller.rpc import messages as m
 
-# The most characters that are kept of a broker's explanation of why a replica failed.
+# A broker's explanation of why a replica failed is cut off after this many characters.
 FAILURE_LENGTH_MAX = 500
 
 
@@ -136,11 +136,11 @@ def elect_leaders(
 ) -> tuple[list[Record], m.ElectLeadersResponse]:
     """Hold preferred (0) or unclean (1) elections.
 
-    As in Kafka, a request for all partitions reports only the changed ones.
+    As in Kafka, a request for all partitions gets results only for the partitions that changed.
 
-    If a partition has a live leader, that leader is first asked to hand over, and the response
-    lists the partition in ``awaited``. An unclean election is held at once, using the log ends that
-    are known by then.
+    If a partition has a live leader, that leader is first asked to hand over the partition, and the
+    response lists the partition in ``awaited``. An unclean election is held at once, using the log
+    ends that are known by then.
     """
     if request.election_type not in (0, 1):
         wrong, message = ErrorCode.INVALID_REQUEST, f"Unknown election type {request.election_type}"
@@ -219,10 +219,10 @@ def adopt_minimum(
 
     ``before`` is the image without the records in ``configs``.
 
-    If the minimum was raised, the partition epoch is bumped. An ISR change from a leader that has
-    not applied the new value is then rejected. Otherwise that leader could shrink the ISR and keep
-    acknowledging writes under the old minimum. The controller, using the new minimum, would put the
-    removed replicas in the ELR, although they lack those writes.
+    If the minimum was raised, the partition epoch is bumped. The controller then rejects ISR
+    changes from a leader that has not applied the new value. Otherwise that leader could shrink the
+    ISR and keep acknowledging writes under the old minimum. The controller, using the new minimum,
+    would put the removed replicas in the ELR, although they lack those writes.
 
     If the minimum was lowered so far that the current ISR is sufficient, the ELR is emptied. The
     leader now carries on without the replicas that left, so they may lack acknowledged records
@@ -287,7 +287,10 @@ def elect_where_allowed(
 
 
 def _topics_with(key: str, proposed: ProposedState, configs: Sequence[Record]) -> list[str]:
-    """Return the topics whose config ``key`` has changed; all topics if its default has."""
+    """Return the topics whose config ``key`` has changed.
+
+    If the cluster-wide default has changed, all topics are returned.
+    """
     names = {c.resource_name for c in configs if isinstance(c, ConfigRecord) and c.key == key}
     topics = proposed.image.topics_by_name
     return sorted(topics if "" in names else names & topics.keys())
@@ -323,11 +326,11 @@ def balance(
     unfit: Set[int] = frozenset(),
     loading: Set[Replica] = frozenset(),
 ) -> None:
-    """Ask leaders to hand over to eligible preferred replicas, at most `limit` at a time.
+    """Ask leaders to hand over at most `limit` partitions to their eligible preferred replicas.
 
-    Brokers in ``unfit``, such as full or slow ones, do not get their partitions back yet. Replicas
-    in ``loading`` are skipped too, because clients would have to wait until the coordinator has
-    loaded its state.
+    Brokers in ``unfit``, such as those that are slow or have a full disk, do not get their
+    partitions back yet. Replicas in ``loading`` are skipped too, because clients would have to wait
+    until the coordinator has loaded its state.
     """
     asked = 0
     for topic_id, topic in proposed.image.topics_by_id.items():
@@ -350,7 +353,8 @@ def offline_replicas(
     """Process a broker's list of failed replicas. Newly failed ones leave the ISR and ELR.
 
     The list is valid until the broker registers again. A listed replica can neither lead nor join
-    an ISR, even if it was the last one in sync. The changes are applied to ``proposed``.
+    an ISR, even if it was the only remaining in-sync replica. The changes are applied to
+    ``proposed``.
     """
     broker_id, topics = request.broker_id, proposed.image.topics_by_id
     known = proposed.image.brokers[broker_id]

@@ -16,7 +16,7 @@ from pegel_controller.metadata.wire import Wire
 class ControlExtension(Protocol):
     """Handles an add-on's requests and deadlines. Like ``Controller``, this does no I/O.
 
-    ``now`` is in monotonic seconds, ``now_ms`` is the wall clock, and ``index`` is that of the
+    ``now`` is in monotonic seconds, ``now_ms`` is the wall clock, and ``index`` is the index of the
     newest committed entry. Records that a method returns are already applied to ``proposed``.
     """
 

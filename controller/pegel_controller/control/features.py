@@ -83,8 +83,8 @@ def settle(
             if least < level and _level_in_use(proposed, name) <= least:
                 records.append(FeatureRecord(name, least))
             continue
-        # This controller knows nothing about a broker that has not contacted it since it became
-        # active. Such a broker may run any release.
+        # If a broker has not been in contact since this controller became active, nothing is known
+        # about that broker. Such a broker may run any release.
         can = [known.get(broker, {}).get(name) for broker in proposed.image.brokers]
         if can and name in OF_CONTROLLERS:
             can += [(able or {}).get(name) for able in controllers.values()]

@@ -1,9 +1,9 @@
 """Moves leadership away from a live leader: it resigns first, then another replica is elected.
 
 A live leader holds a lease. If another replica were elected at once, both would accept writes with
-acks=1 until the old leader heard of it. So the controller first asks the leader, in a heartbeat
-response, to hand over. The leader then rejects all further writes and resigns. Only after that is
-its successor elected.
+acks=1 until the old leader heard of the election. So the controller first asks the leader, in a
+heartbeat response, to hand over the partition. The leader then rejects all further writes and
+resigns. Only after that is its successor elected.
 """
 
 from collections.abc import Iterable
@@ -33,7 +33,8 @@ class Impaired:
     def rank(self, broker: int) -> int:
         """Return how impaired the broker is; lower is better.
 
-        A slow leader still accepts writes, while a full one does not.
+        A full disk ranks worse than slowness, because a slow leader still accepts writes, but a
+        leader with a full disk does not.
         """
         return 2 if broker in self.full else int(broker in self.slow)
 

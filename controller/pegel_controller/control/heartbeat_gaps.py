@@ -1,7 +1,7 @@
 """How long a live broker may be silent."""
 
-# However irregular a broker's heartbeats are, it is fenced after this many seconds of silence. This
-# is Apache Kafka's default session timeout.
+# A broker is fenced after this many seconds of silence at the latest, no matter how irregular its
+# heartbeats are. This is Apache Kafka's default session timeout.
 SILENCE_MAX = 9.0
 # The minimum number of seconds between two sampled gaps. While a broker waits to be unfenced, it
 # sends a heartbeat every few milliseconds. Sampling all of those gaps would make the estimate too

@@ -1,8 +1,9 @@
 """Removes the replication throttle of reassignments once they have finished.
 
-The command that starts reassignments may set the throttle, but may no longer be running when the
-last reassignment ends, for example because it was interrupted or a laptop was closed. So the active
-controller removes the throttle once no reassignment has been running for a while.
+The command that starts reassignments may set the throttle, but that command might no longer be
+running when the final reassignment ends, for example because it was interrupted or a laptop was
+closed. So the active controller removes the throttle once no reassignment has been running for a
+while.
 """
 
 from pegel_controller.control.proposed_state import ProposedState

@@ -32,7 +32,7 @@ class TokenBucket:
         self._at, self._tokens = now, most
 
     def tokens(self, now: float) -> float:
-        """Return the tokens available now, which is negative if too many were taken."""
+        """Return the number of tokens available now. It is negative if too many were taken."""
         earned = max(0.0, now - self._at) * self.rate
         self._at, self._tokens = now, min(self.most, self._tokens + earned)
         return self._tokens
@@ -72,7 +72,7 @@ class Allowance:
 
 
 class Mutations:
-    """The token buckets of all clients. A client can save up tokens for ``span`` seconds."""
+    """The token buckets of all clients. A client can save up ``span`` seconds' worth of tokens."""
 
     def __init__(self, span: float) -> None:
         self._span = span

@@ -25,7 +25,7 @@ class ControllerOptions:
     session_timeout: float = 2.0
     takeover_grace: float = TAKEOVER_GRACE
     # Seconds for which an unclean recovery waits for the other replicas to return. The wait begins
-    # with the return of the last replica that had all records (see ``recovery``).
+    # when the replica that was the last to hold all records returns (see ``recovery``).
     recovery_timeout: float = 10.0
     balance_interval: float = 5.0
     balance_batch_max: int = 1000
@@ -46,9 +46,9 @@ class ControllerOptions:
 class ControllerResult:
     """A decision of the controller, which consists of records to propose and a response.
 
-    The records must be proposed as ONE entry, and the response sent only once that is committed.
-    They are already applied to the controller's proposed state. `response` is None for events that
-    nobody waits for.
+    The records must be proposed as ONE entry, and the response must not be sent until that entry is
+    committed. The records are already applied to the controller's proposed state. `response` is
+    None for events that nobody waits for.
     """
 
     records: tuple[Record, ...] = ()

@@ -92,7 +92,9 @@ def election_inputs(state: PartitionState) -> tuple[object, ...]:
 def change_like(
     other: PartitionChangeRecord, topic_id: UUID, number: int, old: PartitionState
 ) -> PartitionChangeRecord:
-    """Return the change for this partition by copying that of one with equal ``election_inputs``.
+    """Return this partition's change, copied from the change of another partition.
+
+    Both partitions must have equal ``election_inputs``.
 
     The reused change must not start a reassignment.
     """
@@ -207,10 +209,10 @@ def _last_known(
     """Return the last known ELR, with the most recently added replica first.
 
     These replicas had every acknowledged record when they lost their page cache. Their disks may
-    still have those records, whether synced or by luck. If ISR and ELR (``trusted``) are empty, the
-    controller waits for the first replica of this list to return, and then compares log ends
-    (``recovery``). A replica that has lost its disk stays in the list only if no other replica is
-    trusted or listed.
+    still have those records, either because the records were synced or by luck. If ISR and ELR
+    (``trusted``) are empty, the controller waits for the first replica of this list to return, and
+    then compares log ends (``recovery``). A replica that has lost its disk stays in the list only
+    if no other replica is trusted or listed.
     """
     known = [r for r in old.last_known_elr if r not in trusted and r != lost]
     was_known = lost in old.isr or lost in old.elr or lost in old.last_known_elr

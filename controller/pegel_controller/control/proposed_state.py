@@ -77,7 +77,8 @@ class ProposedState:
     def apply(self, records: Sequence[Record]) -> None:
         """Apply the records.
 
-        Raises ``ValueError`` if one does not fit; the state is then unchanged.
+        Raises ``ValueError`` if a record does not fit the current state. The state is then
+        unchanged.
         """
         changes = [record for record in records if isinstance(record, PartitionChangeRecord)]
         if len(changes) == len(records):
@@ -105,7 +106,7 @@ class ProposedState:
         self._image = image
 
     def _change(self, records: Sequence[PartitionChangeRecord]) -> None:
-        """Apply the records like ``apply``, for the case that they change only partitions."""
+        """Do the work of ``apply`` for records that change only partitions."""
         changed: dict[PartitionKey, PartitionState] = {}
         for record in records:
             key = (record.topic_id, record.partition)
@@ -125,7 +126,7 @@ class ProposedState:
     def _index_change(self, record: PartitionChangeRecord) -> None:
         """Update the indexes.
 
-        This relies on a partition changing its replicas at most once per ``apply``.
+        This assumes that a partition's replicas change at most once in each call of ``apply``.
         """
         key = (record.topic_id, record.partition)
         if record.replicas:
@@ -151,7 +152,7 @@ class ProposedState:
         return state is not None and state.eligible
 
     def eligible_for(self, key: PartitionKey) -> Callable[[int], bool]:
-        """Return which brokers may join this partition's ISR or lead the partition."""
+        """Return a function that tells whether a broker may lead this partition or join its ISR."""
 
         def eligible(broker: int) -> bool:
             state = self._image.brokers.get(broker)
@@ -303,7 +304,7 @@ class _Cause:
 
 
 def _with_who_is_needed(change: PartitionChangeRecord) -> PartitionChangeRecord:
-    """If the ISR and the ELR are both empty, add to ``detail`` which broker has to return.
+    """If the ISR and the ELR are both empty, name in ``detail`` the broker that has to return.
 
     Operators cannot tell that from the two empty lists.
     """

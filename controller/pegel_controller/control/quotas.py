@@ -35,8 +35,8 @@ from pegel_controller.rpc.quota_messages import AlterQuotasRequest, QuotaAlterat
 # entry.
 MAX_CHANGES = 1_000
 TOO_MANY_CHANGES = f"More than {MAX_CHANGES:,} limits in a request: send several requests"
-# The maximum length of a user name or client id in UTF-8. The limit is high because certificate
-# subjects can be long.
+# The maximum length of a user name or client id, in UTF-8 bytes. The limit is high because
+# certificate subjects can be long.
 MAX_NAME_BYTES = 1_024
 
 # Each pair holds the largest value that a limit may have, and the words with which Kafka's error
@@ -140,7 +140,7 @@ def _checked(parts: tuple[tuple[str, str | None], ...]) -> Entity:
 def _address(text: str) -> str:
     """Return the address in the form that brokers use.
 
-    Host names are refused: their address can change.
+    Host names are refused, because a host's address can change.
     """
     try:
         ip_address(text)

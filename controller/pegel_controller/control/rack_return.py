@@ -22,7 +22,7 @@ class RackReturn:
 
     Only stand-ins are moved. A stand-in is a replica that the controller had to put on a rack that
     already had a replica of the partition. If a scan finds nothing to move, the next scan waits
-    until the metadata changes, or the set of brokers that may receive replicas.
+    until either the metadata or the set of brokers that may receive replicas has changed.
     """
 
     def __init__(self) -> None:

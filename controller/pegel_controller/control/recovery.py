@@ -53,7 +53,7 @@ class _Round:
     leader_epoch: int
     # This maps each replica to the broker epoch in which it reported, and to its log end.
     ends: dict[int, tuple[int, End]] = field(default_factory=dict)
-    # The time since which the first replica of the last known ELR has been able to lead. It is None
+    # The time at which the first replica of the last known ELR became able to lead. It is None
     # while that replica cannot lead.
     since: float | None = None
 
@@ -70,8 +70,9 @@ class Recoveries:
         self.timeout = timeout
         self._rounds: dict[PartitionKey, _Round] = {}
         # ``_to_ask`` holds the partitions whose log ends each broker still has to report.
-        # ``_asked`` and ``_advanced`` hold the metadata that ``wanted`` and ``advance`` last
-        # scanned. These methods need not scan all partitions again until the metadata changes.
+        # ``_asked`` and ``_advanced`` hold the metadata that ``wanted`` and ``advance`` scanned
+        # most recently. These methods need not scan all partitions again until the metadata
+        # changes.
         self._to_ask: dict[int, dict[PartitionKey, None]] = {}
         self._asked: dict[int, _Seen] = {}
         self._advanced: _Seen | None = None
@@ -242,7 +243,8 @@ def _is_seen(before: _Seen | None, proposed: ProposedState) -> bool:
 def _may_have_an_end(proposed: ProposedState, key: PartitionKey, replica: int) -> bool:
     """Whether this replica may still report a log end.
 
-    It will not if its log has failed, or if its broker was removed from the cluster.
+    The replica will not report one if its log has failed, or if its broker was removed from the
+    cluster.
     """
     broker = proposed.brokers.get(replica)
     return broker is not None and (broker.fenced or key not in broker.offline_replicas)

@@ -28,17 +28,17 @@ NEVER = float("inf")
 _FOR_GOOD = float("-inf")
 TIMEOUT_KEY = "replica.replacement.timeout.ms"
 MOVES_KEY = "replica.replacement.moves.max"
-# The most replicas that one broker receives at a time. The limit keeps a single broker from
-# becoming the bottleneck of the whole rebuild.
+# The maximum number of replicas that one broker receives at a time. The limit keeps a single broker
+# from becoming the bottleneck of the whole rebuild.
 MOVES_PER_RECEIVER_MAX = 4
 
 
 class Replacements:
-    """Plans replacements for lost replicas, and tracks how long each absent broker is gone."""
+    """Plans replacements for lost replicas, and tracks how long each broker has been absent."""
 
     def __init__(self) -> None:
         self._gone_since: dict[int, float] = {}
-        # If the last plan found nothing to do, this holds the lost brokers and the image at that
+        # If the latest plan found nothing to do, this holds the lost brokers and the image at that
         # time. Planning is skipped until one of the two changes.
         self._in_vain: tuple[set[int], MetadataImage] | None = None
 
@@ -47,7 +47,10 @@ class Replacements:
         self._in_vain = None
 
     def plan(self, now: float, proposed: ProposedState, handovers: Handovers) -> list[Record]:
-        """Start to rebuild as many replicas as the limits allow, and apply that to ``proposed``."""
+        """Start to rebuild as many replicas as the limits allow.
+
+        The records are applied to ``proposed``.
+        """
         brokers = proposed.image.brokers
         known = {b: since for b, since in self._gone_since.items() if since != _FOR_GOOD}
         self._gone_since = {
@@ -76,7 +79,7 @@ class Replacements:
         )
 
     def is_behind(self, proposed: ProposedState) -> bool:
-        """Whether a broker has returned since the last call of ``plan``, so that another is due.
+        """Whether ``plan`` has to run again, because a broker has returned in the meantime.
 
         Only ``plan`` resets the broker's timeout. If the broker left again before ``plan`` ran, its
         old timeout would keep running.
@@ -186,9 +189,9 @@ def spread(slots: Sequence[Slot], load: Mapping[int, int]) -> list[int | None]:
     """Choose a broker for each slot, or None if none fits, and spread the replicas evenly.
 
     The search starts greedily, and takes the slots of preferred leaders first so that leaders are
-    spread too. It then improves the plan while one broker has at least two replicas more than
-    another. To do so, it looks for an augmenting path: a chain of brokers in which each can pass
-    one of its slots to the next. If there is no such path, no better plan exists.
+    spread too. It then improves the plan for as long as one broker has at least two replicas more
+    than another. To do so, it looks for an augmenting path: a chain of brokers in which each can
+    pass one of its slots to the next. If there is no such path, no better plan exists.
     """
     total = dict(load)
     chosen: list[int | None] = [None] * len(slots)

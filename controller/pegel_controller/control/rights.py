@@ -20,8 +20,8 @@ from pegel_controller.rpc.rights_messages import (
     RuleResult,
 )
 
-# The most ACLs in a cluster. The limit exists because every broker and controller keeps all ACLs in
-# memory.
+# The maximum number of ACLs in a cluster. The limit exists because every broker and controller
+# keeps all ACLs in memory.
 MAX_RULES = 100_000
 MAX_RULE_BYTES = 4096
 # One request may make at most this many changes, as in Kafka. They are planned and applied as one
@@ -46,7 +46,7 @@ def plan_rights(
 ) -> tuple[list[Record], AlterRightsResponse]:
     """Plan the changes of ACLs.
 
-    Adding a rule that already exists is no error, and writes no record.
+    Adding a rule that already exists is not an error, and writes no record.
     """
     keys = dict.fromkeys(kept(proposed.image))
     gone: dict[str, None] = {}

@@ -95,7 +95,7 @@ def folded(name: str) -> str:
 
 
 def by_folded_name(image: MetadataImage) -> dict[str, str]:
-    """Return all topics by their ``folded`` name. That name must be unique."""
+    """Return all topic names, keyed by their ``folded`` form, which must be unique."""
     return {folded(name): name for name in image.topics_by_name}
 
 
@@ -107,7 +107,7 @@ def plan_topic(
     random: Random,
     options: ControllerOptions,
 ) -> tuple[UUID, int, int, list[Record]]:
-    """Return the id, partitions, replication factor and records of a new topic.
+    """Return the id, partition count, replication factor and records of a new topic.
 
     Raises ``TopicError``.
 
@@ -307,7 +307,8 @@ def plan_deletions(
 
     Deletion cannot be undone, so a topic is not deleted if the request is ambiguous: if an entry
     has both name and id, or if a topic appears twice, whether by name or by id. ``allow`` is called
-    for each topic with its number of partitions, and raises `TopicError` if it must not be deleted.
+    for each topic with its number of partitions, and raises `TopicError` if the topic must not be
+    deleted.
     """
     named = Counter((item.name, item.topic_id) for item in wanted)
     by_name = [image.topics_by_name.get(item.name) for item in wanted if item.name is not None]
@@ -356,9 +357,9 @@ def plan_deletions(
 def _check_deletable(topic: TopicState) -> None:
     """Refuse to delete an internal topic unless it is already broken. Raises ``TopicError``.
 
-    A topic counts as broken while one of its partitions has no leader: the groups or transactions
-    in that partition cannot work. If the partition's replicas are lost for good, recreating the
-    topic is the only way out.
+    A topic counts as broken while one of its partitions has no leader, because the groups or
+    transactions in that partition cannot work. If the partition's replicas are lost for good,
+    recreating the topic is the only way out.
     """
     if topic.name in _HOLDS and all(p.leader >= 0 for p in topic.partitions):
         message = (

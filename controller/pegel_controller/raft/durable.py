@@ -23,7 +23,7 @@ class Durable:
         self._end = last_index
         # The lowest index whose entry was replaced since the last Ready.
         self._cut: int | None = None
-        # This has an entry for each ``Ready`` that is not synced yet. The entry holds the time at
+        # This has a pair for each ``Ready`` that is not synced yet. The pair holds the time at
         # which the node returned that ``Ready``, and the lowest log index that the ``Ready``
         # replaces.
         self._handed: deque[tuple[float, int | None]] = deque()

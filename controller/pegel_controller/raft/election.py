@@ -97,7 +97,8 @@ class Election:
     def _has_heard_all(self, state: PreCandidate) -> bool:
         """Whether every voter has answered.
 
-        A new cluster may be formed only then, because any voter might know of an existing cluster.
+        A new cluster may be formed only after all voters have answered, because any voter might
+        know of an existing cluster.
         """
         return all(voter in state.votes for voter in self._server.memberships.newest.voters)
 
@@ -215,7 +216,8 @@ class Election:
         server, index = self._server, response.commit_index
         if not response.directory or not server.memberships.newest.directories:
             return False
-        # The term is also None if a snapshot has replaced the entry.
+        # ``term_at`` returns None not only beyond the log's end, but also for an entry that is
+        # already compacted into a snapshot.
         held = server.log.term_at(index)
         return index > server.log.last_index or held not in (None, response.commit_term)
 

@@ -25,7 +25,8 @@ class Following:
 
     The leader's messages may show that this server has lost entries that it had acknowledged,
     because its data directory was restored from an old copy or the end of its log is missing. The
-    directory then gets a new id. Like an empty directory, it has no vote until it has caught up.
+    directory then gets a new id. As with an empty directory, the server then has no vote until it
+    has caught up.
     """
 
     def __init__(self, server: ServerState, role: Role, random: Random) -> None:

@@ -15,7 +15,8 @@ class RaftTransport(Protocol):
     def send(self, peer_id: int, payload: bytes) -> None:
         """Send a payload on a best-effort basis.
 
-        This never blocks or raises, and keeps the order per peer while connected.
+        This never blocks or raises. Payloads to one peer stay in order as long as the connection
+        lasts.
         """
         ...
 

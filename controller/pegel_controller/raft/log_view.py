@@ -1,7 +1,8 @@
 """The log as the Raft core sees it: the entries in memory that follow a snapshot.
 
 Indexes start at 1. Entries up to ``snapshot_index`` are compacted; only the term of the last of
-them is still known. Committed entries must never be truncated; trying to is an error.
+them is still known. Committed entries must never be truncated, and any attempt to do so is an
+error.
 """
 
 from __future__ import annotations
@@ -76,8 +77,8 @@ class LogView:
 
         The caller must have checked that the logs match just before ``entries``. Truncating
         unconditionally would let a delayed, shorter message remove entries that this node has
-        acknowledged. Returns the first truncated index, or None, and the entries that were
-        appended.
+        acknowledged. Returns the first truncated index (None if nothing was truncated) and the
+        entries that were appended.
 
         Raises:
             RaftError: the leader contradicts a committed entry.
@@ -124,7 +125,10 @@ class LogView:
         return self._entries[after + 1 - self.first_index : last + 1 - self.first_index]
 
     def slice(self, start: int, end: int, bytes_max: int) -> list[Entry]:
-        """Entries from ``start`` to ``end``, up to ``bytes_max``, but at least one."""
+        """Return the entries from ``start`` to ``end`` that fit into ``bytes_max`` bytes.
+
+        The first entry is returned even if it is larger than that.
+        """
         chosen: list[Entry] = []
         size = 0
         for entry in self.between(start - 1, end):
@@ -148,7 +152,7 @@ class LogView:
         self.snapshot_index, self.snapshot_term = index, term
 
     def reset(self, index: int, term: int) -> None:
-        """Empty the log after a snapshot that lies beyond the log's end or contradicts the log."""
+        """Empty the log, because a snapshot lies beyond the log's end or contradicts the log."""
         assert index > self.commit_index
         self._entries.clear()
         self.snapshot_index, self.snapshot_term, self.commit_index = index, term, index

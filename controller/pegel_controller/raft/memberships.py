@@ -10,7 +10,7 @@ from pegel_controller.raft.voters import Membership
 
 
 class Memberships:
-    """The memberships by log index.
+    """The memberships in the log, each with its log index.
 
     ``newest`` is the last membership in the log, committed or not. ``newest_index`` is its index.
     """
@@ -26,7 +26,7 @@ class Memberships:
         return twin
 
     def deciding(self, commit_index: int) -> tuple[Membership, ...]:
-        """Return the memberships in each of which a decision needs a quorum.
+        """Return the memberships that decide. A decision needs a quorum in each of them.
 
         The result always includes ``newest``. While ``newest`` is not known to be committed, the
         result also includes the previous membership if the number of voters changed from two to

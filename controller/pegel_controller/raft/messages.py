@@ -28,10 +28,10 @@ class VoteRequest:
     If ``pre_vote`` is true, the candidate only asks whether it would get the vote, and no server
     increases its term (Ongaro, 2014, section 9.6).
 
-    ``transfer`` is set by a candidate whose leader told it to take over. Only then may a voter that
-    still hears a leader grant its vote. ``directory`` is the directory id that the candidate's
-    voter set has for this voter, or empty if any directory may vote. ``is_formed`` is true if the
-    candidate knows of committed entries.
+    ``transfer`` is set by a candidate whose leader told it to take over. A voter that still hears
+    from a leader grants its vote only if ``transfer`` is set. ``directory`` is the directory id
+    that the candidate's voter set has for this voter, or empty if any directory may vote.
+    ``is_formed`` is true if the candidate knows of committed entries.
     """
 
     term: int
@@ -66,7 +66,7 @@ class VoteResponse:
 class AppendRequest:
     """A request to append entries after ``previous_index``, or a heartbeat if there are none.
 
-    ``directory`` is the directory id in the follower's last response, and ``confirmed_index`` is
+    ``directory`` is the directory id in the follower's latest response, and ``confirmed_index`` is
     the last entry that this directory has acknowledged to this leader.
     """
 
@@ -165,10 +165,11 @@ _ENTRIES = [field.name for field in fields(AppendRequest)].index("entries")
 
 
 def _numbers_of(message_type: type[Message]) -> Callable[[list[Any]], tuple[Any, ...]]:
-    """Return a function that selects a message's numeric fields, for checking them at once."""
+    """Return a function that selects a message's numeric fields, to check them all together."""
     declared = enumerate(_FIELDS[message_type], start=1)
     places = [place for place, (_, annotation) in declared if annotation == "int"]
-    # Repeat the first position, because itemgetter returns a tuple only if it gets at least two.
+    # Repeat the first position, because itemgetter returns a tuple only if it gets at least two
+    # positions.
     return itemgetter(*places, places[0])
 
 

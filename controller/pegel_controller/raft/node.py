@@ -43,8 +43,8 @@ class RaftNode:
 
     If ``may_form`` is true and the disk is empty, this server may help to form a new cluster. A
     server that is known to have belonged to a cluster waits to hear from that cluster instead.
-    ``new_log_id`` is the id that this server gives to a log that has none. If it is empty, a random
-    id is used.
+    ``new_log_id`` is the id that this server gives to a log without an id. If ``new_log_id`` is
+    empty, a random id is used.
     """
 
     def __init__(
@@ -128,7 +128,7 @@ class RaftNode:
         return self._server.memberships.newest
 
     def membership_at(self, index: int) -> Membership:
-        """Return the membership that applies at ``index``, as a snapshot there has to record."""
+        """Return the membership that applies at ``index``. A snapshot at that index stores it."""
         return self._server.memberships.at(index)
 
     @property
@@ -190,7 +190,7 @@ class RaftNode:
             self._name_directories(now)
 
     def _name_directories(self, now: float) -> None:
-        """If this server leads, append the next change of the voters' directory ids that is due."""
+        """If this server leads and a voter's directory id is due to change, append that change."""
         leader, server, options = self._role.state, self._server, self._options
         if not isinstance(leader, Leader) or leader.transfer_to is not None or not server.directory:
             return
@@ -234,7 +234,7 @@ class RaftNode:
                 self._election.on_timeout_now(sender, message, now)
 
     def on_cluster_exists(self, now: float) -> None:
-        """Note that a node of an existing cluster has connected, so no new one may be formed."""
+        """Note that a node of an existing cluster has connected. This rules out a new cluster."""
         self._now = now
         self._election.on_cluster_exists(now)
 

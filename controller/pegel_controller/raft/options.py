@@ -18,8 +18,8 @@ class RaftOptions:
     election_timeout_min: float = 0.600
     election_timeout_max: float = 0.900
     # If a leader was silent for a while but came back, followers add the length of that silence to
-    # their election timeout. They add at most ``lull_max`` seconds, and do so for the next
-    # ``lull_remembered`` seconds.
+    # their election timeout. They add at most ``lull_max`` seconds, and keep the longer timeout for
+    # the next ``lull_remembered`` seconds.
     lull_max: float = 1.0
     lull_remembered: float = 60.0
     peer_lost_delay_min: float = 0.005

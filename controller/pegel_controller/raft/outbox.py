@@ -5,8 +5,8 @@ from __future__ import annotations
 from pegel_controller.raft.log_view import Entry, EntryKind, LogView
 from pegel_controller.raft.ready import Envelope, HardState, ReadResult, Ready, Snapshot
 
-# The most entries to apply in one Ready. A server that restarts or catches up has thousands of
-# entries to apply, and has to answer heartbeats in between.
+# The maximum number of entries to apply in one Ready. The limit is needed because a server that
+# restarts or catches up has thousands of entries to apply, and has to answer heartbeats in between.
 COMMITTED_MAX = 200
 
 

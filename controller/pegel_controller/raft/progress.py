@@ -30,21 +30,21 @@ class Progress:
     state: ProgressState = ProgressState.PROBE
     # True while a probe or a snapshot chunk is unanswered. The next heartbeat allows a retry.
     waiting: bool = False
-    # When the follower's last message arrived.
+    # The time at which the follower's latest message arrived.
     heard_at: float = float("-inf")
-    # When the follower last had all of the leader's entries.
+    # The most recent time at which the follower had all of the leader's entries.
     caught_up_at: float = float("-inf")
     # The number of the newest heartbeat round (``read_sequence``) that the follower has answered.
     acknowledged_sequence: int = 0
     commit_sent: int = 0
     snapshot_index: int = 0
     snapshot_offset: int = 0
-    # The last index and the size of each unacknowledged append.
+    # For each unacknowledged append, the index of its final entry and its size.
     inflight: deque[tuple[int, int]] = field(default_factory=deque)
     inflight_bytes: int = 0
-    # The directory id in the follower's last response, or None if it has not answered yet.
+    # The directory id in the follower's latest response, or None if it has not answered yet.
     directory: bytes | None = None
-    # When the follower first reported this directory id.
+    # The time at which the follower first reported this directory id.
     directory_since: float = float("-inf")
 
     def sent(self, last_index: int, size: int) -> None:

@@ -1,14 +1,14 @@
 """Majority arithmetic over the voters of one configuration.
 
-Membership changes one server at a time, so that any two quorums of consecutive configurations share
-a voter (Ongaro, 2014, section 4.1). Decisions therefore need a quorum of only one configuration,
-with one exception.
+The membership changes by only one server at a time, so that any two quorums of consecutive
+configurations share a voter (Ongaro, 2014, section 4.1). Decisions therefore need a quorum of only
+one configuration, with one exception.
 
 A voter whose disk was replaced has forgotten its entries and its votes. Such a voter therefore does
 not count towards a quorum. Only voters that still have their directory count; the code calls them
 ``remembering`` voters. If there are two voters and one has lost its disk, this rule would block the
-cluster forever. But each of the two has everything that was committed, so one remembering voter is
-enough, provided that the other voter agrees.
+cluster forever. But with two voters, each one holds every committed entry, so one remembering voter
+is enough, provided that the other voter agrees.
 
 With this special case, quorums of consecutive configurations may no longer overlap, because the
 remembering voter need not be in a quorum of the next or the previous configuration. Helped by the
@@ -37,7 +37,10 @@ def quorum_size(voter_count: int) -> int:
 
 
 def remembering_size(voter_count: int) -> int:
-    """Return how many voters of a quorum must still have the directory that the voter set lists."""
+    """Return how many voters in a quorum must still have their original directory.
+
+    A voter's original directory is the one that the voter set lists for it.
+    """
     return 1 if voter_count == 2 else quorum_size(voter_count)
 
 
@@ -59,7 +62,10 @@ def quorum_time(
     heard_at: Mapping[int, float],
     remembering: Collection[int] | None = None,
 ) -> float:
-    """Return the latest time such that a quorum has been heard from since then, or -inf."""
+    """Return the most recent time since which a quorum has been heard from.
+
+    Returns -inf if no quorum has been heard from yet.
+    """
     return _reached(voters, heard_at, remembering, float("-inf"))
 
 

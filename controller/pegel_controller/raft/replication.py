@@ -228,8 +228,8 @@ class Replication:
         held[server.node_id] = server.disk.index
         ahead = [index for index in held.values() if index > commit]
         if len(ahead) < quorum_size(len(server.memberships.newest.voters)):
-            # In the usual case, too few servers are ahead of the commit index to form a quorum.
-            # There is then no need to check which servers have a valid directory id.
+            # This is the usual case: the servers that are ahead of the commit index are too few to
+            # form a quorum. There is then no need to check which servers have a valid directory id.
             return
         index = self._rounds.reached(leader, held)
         # An entry of an older term is committed only together with an entry of the current term
@@ -251,7 +251,10 @@ class Replication:
             leader.end_transfer()
 
     def begin_transfer(self, leader: Leader, to: int | None, now: float) -> int:
-        """Hand over to ``to``, or to the most advanced voter; returns the target."""
+        """Start to transfer the leadership, and return the target.
+
+        The target is the node ``to``, or the most advanced voter if ``to`` is None.
+        """
         server = self._server
         others = [
             peer

@@ -26,8 +26,8 @@ class Role:
         self, server: ServerState, timeouts: ElectionTimeouts, options: RaftOptions, now: float
     ) -> None:
         self._server, self._timeouts, self._options = server, timeouts, options
-        # A restarted server grants no vote for one election timeout. Before the restart, it may
-        # have answered a leader whose lease is still valid.
+        # A restarted server grants no vote until one election timeout has passed. The reason is
+        # that before the restart, it may have answered a leader whose lease is still valid.
         self._quiet_until = now + options.election_timeout_min if server.term else now
         self.state: State = Follower(timeouts.deadline(server.term, now))
 
@@ -43,7 +43,7 @@ class Role:
         return self.state.leader_id if isinstance(self.state, Follower) else None
 
     def hears_leader(self, now: float) -> bool:
-        """Whether a leader's lease may still depend on this server's last response.
+        """Whether a leader's lease may still depend on this server's latest response.
 
         If so, this server must not vote for another candidate.
         """
@@ -53,7 +53,10 @@ class Role:
         return now < heard + self._options.election_timeout_min
 
     def follow(self, term: int, leader_id: int | None, now: float) -> None:
-        """Enter ``term``, which must not be an older one, and follow its leader if known."""
+        """Enter ``term``, and follow that term's leader if it is known.
+
+        ``term`` must not be below the current term.
+        """
         server, state, timeouts = self._server, self.state, self._timeouts
         heard_at = now
         if isinstance(state, Leader):

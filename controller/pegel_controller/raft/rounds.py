@@ -58,8 +58,9 @@ class Rounds:
         """Whether a quorum has answered a recent round, so that no other leader can exist yet."""
         if leader.transfer_to is not None:
             return False
-        # After a round has begun, the voters that answered it vote for nobody else for this long.
-        # Each voter measures that time with its own clock, so allow for clock drift.
+        # A voter that has answered a round votes for no other server until the minimum election
+        # timeout has passed since the round began. Each voter measures that time with its own
+        # clock, so allow for clock drift.
         lease = self._options.election_timeout_min / CLOCK_DRIFT
         return now < self._lease_start(leader) + lease
 

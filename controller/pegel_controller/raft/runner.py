@@ -107,7 +107,7 @@ class RaftRunner:
         return bool(self._node and not self._closed and self._node.lease_valid(now))
 
     def lull(self, now: float) -> float:
-        """Return the longest recent time, in seconds, that a leader was silent and came back.
+        """Return the longest recent silence, in seconds, after which a leader came back.
 
         Such silences are typical of a busy machine.
         """
@@ -116,8 +116,8 @@ class RaftRunner:
     def awake_since(self, now: float) -> float:
         """Return when this leader last resumed after a pause of at least a heartbeat interval.
 
-        Returns ``now`` if it has only just resumed. Callers use this so that they do not mistake
-        this process's own pause for silence of the other nodes.
+        Returns ``now`` if the leader has only just resumed. Callers use this so that they do not
+        mistake this process's own pause for silence of the other nodes.
         """
         node = self._node
         late = node is not None and now > node.next_deadline() + self._options.heartbeat_interval
@@ -143,7 +143,7 @@ class RaftRunner:
 
     @property
     def has_applied_own_vote(self) -> bool:
-        """Whether the committed voter set has this node, and all committed entries are applied.
+        """Whether the committed voter set lists this node, and all committed entries are applied.
 
         The voter set must list the id of this node's current directory.
         """
@@ -288,7 +288,7 @@ class RaftRunner:
         await asyncio.shield(future)
 
     async def transfer_leadership(self, to: int | None = None) -> None:
-        """Hand over to ``to``, or to the most advanced voter.
+        """Transfer the leadership to the node ``to``, or by default to the most advanced voter.
 
         Raises:
             NotLeaderError: this node does not lead.
@@ -325,7 +325,10 @@ class RaftRunner:
         self._schedule_pump()
 
     def on_cluster_exists(self) -> None:
-        """Do not form a new cluster, because one exists. May be called during log recovery."""
+        """Do not form a new cluster, because a cluster already exists.
+
+        This may be called during log recovery.
+        """
         self._may_form = False
         if self._node is not None and not self._closed:
             self._node.on_cluster_exists(self._world.clock.monotonic())
@@ -338,7 +341,10 @@ class RaftRunner:
         """
 
     def on_peer_lost(self, peer_id: int) -> None:
-        """Note that the process of ``peer_id`` is dead. If it was the leader, elect another now."""
+        """Note that the process of ``peer_id`` is dead.
+
+        If that peer was the leader, an election starts without the usual timeout.
+        """
         if self._node is not None and not self._closed:
             self._node.on_peer_lost(peer_id, self._world.clock.monotonic())
             self._schedule_pump()

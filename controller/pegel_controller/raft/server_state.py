@@ -62,7 +62,7 @@ class ServerState:
 
     @property
     def deciding(self) -> tuple[Membership, ...]:
-        """Return the memberships in each of which a decision needs a quorum, newest first."""
+        """Return the memberships that decide, newest first. A decision needs a quorum in each."""
         return self.memberships.deciding(self.log.commit_index)
 
     # -- directories
@@ -80,7 +80,7 @@ class ServerState:
             return False
         # A sole voter may vote regardless of its directory id, because no other voter can have more
         # entries. The exception is a server that started empty and is still copying the log. Such a
-        # server may have copied only as far as an outdated membership in which it was the sole
+        # server may have copied the log only up to an outdated membership in which it was the sole
         # voter.
         has_joined_empty = self.is_new and self._knows_cluster
         is_alone = membership.voters == (self.node_id,) and not has_joined_empty
@@ -101,8 +101,8 @@ class ServerState:
     def is_leaving(self) -> bool:
         """Whether a membership change that may still be uncommitted has removed this voter.
 
-        Such a server still has to campaign. It may be the only server with that change in its log,
-        and then no other server can be elected (Ongaro, 2014, section 4.2.2).
+        Such a server still has to campaign. The reason is that it may be the only server with that
+        change in its log, and then no other server can be elected (Ongaro, 2014, section 4.2.2).
         """
         members = self.memberships
         if self.node_id in members.newest.voters or members.newest_index <= self.log.commit_index:
@@ -113,8 +113,8 @@ class ServerState:
         """Whether a candidate may count this server's vote without knowing its directory id.
 
         Candidates count such votes if their voter set has no directory ids yet. That is unsafe if
-        this directory has replaced a lost one, because it may lack entries that the server had
-        acknowledged before the loss.
+        this directory has replaced a lost one, because this directory may lack entries that the
+        server had acknowledged before the loss.
         """
         named = self.memberships.newest
         if self.is_new and self.directory:
@@ -124,7 +124,7 @@ class ServerState:
         return self.node_id not in named.voters or named.is_voter(self.node_id, self.directory)
 
     def holds_vote(self, voter: int, directory: bytes | None) -> bool:
-        """Whether ``voter`` may vote with ``directory``, which is None if not yet known."""
+        """Whether ``voter`` may vote with this directory id. None means the id is not yet known."""
         if directory is None or voter == self.node_id:
             return True
         return self.memberships.newest.is_voter(voter, directory) or any(
@@ -178,7 +178,7 @@ class ServerState:
     def install(self, snapshot: Snapshot) -> None:
         """Install a leader's snapshot. Keep the later entries if they match the snapshot.
 
-        Dropping such entries could lose some that this node has acknowledged.
+        Those entries must not be dropped, because this node may have acknowledged some of them.
         """
         matches = self.log.term_at(snapshot.index) == snapshot.term
         if matches:

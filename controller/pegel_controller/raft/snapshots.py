@@ -64,8 +64,8 @@ class Snapshots:
     async def close(self, node: RaftNode | None) -> None:
         """Before closing, take the snapshot that ``wanted_from`` asks for, if that is still due.
 
-        The node may next be started with an older release, which must not find the entries that
-        this snapshot replaces.
+        This matters because the node might be restarted with an older release, and that release
+        must not see the entries that this snapshot replaces.
         """
         await end_tasks([self._task] if self._task else [])
         if node is not None and node.log.snapshot_index < self.wanted_from and self._is_due(node):

@@ -106,7 +106,7 @@ class RaftStorage:
                 await self._queue.submit(finish)
         self._queue.close()
         if self._snapshot_queue is not None:
-            # Wait for the queue to drain, because its ``close`` would otherwise block the event
+            # Wait for the queue to drain, because closing the queue would otherwise block the event
             # loop.
             await self._snapshot_queue.submit(lambda: None)
             self._snapshot_queue.close()
@@ -153,7 +153,10 @@ class RaftStorage:
     def save_snapshot(
         self, pieces: Sequence[bytes], snapshot_of: Callable[[bytes], Snapshot]
     ) -> asyncio.Future[Snapshot]:
-        """Join the pieces and save them. A separate disk queue keeps log writes from waiting."""
+        """Join the pieces and save them as a snapshot.
+
+        This uses a separate disk queue, so that log writes do not have to wait.
+        """
 
         def save() -> Snapshot:
             size = sum(map(len, pieces))

@@ -13,7 +13,7 @@ VOTE_WAIT_MIN = 0.1
 
 
 class ElectionTimeouts:
-    """Chooses random election deadlines, and extends them after slow leaders or disks."""
+    """Chooses random election deadlines, and extends them if a leader or a disk has been slow."""
 
     def __init__(self, options: RaftOptions, random: Random) -> None:
         self._options, self._random = options, random
@@ -57,7 +57,7 @@ class ElectionTimeouts:
         return self.deadline(term, now) + self.lull(now)
 
     def lull(self, now: float) -> float:
-        """Return the longest recent time, in seconds, that a leader was silent and came back."""
+        """Return the longest recent silence, in seconds, after which a leader came back."""
         return self._lull if now < self._lull_until else 0.0
 
     def on_leader_lost(self, rank: int, now: float) -> float:
@@ -91,7 +91,7 @@ class ElectionTimeouts:
         self._vote_wait = min(max(took, self._vote_wait), self._options.vote_wait_max)
 
     def on_votes_late(self) -> None:
-        """Give voters more time to sync their votes, as an election has ended without a result."""
+        """Give voters more time to sync their votes, because an election ended without a result."""
         longer = max(VOTE_WAIT_MIN, 2 * self._vote_wait)
         self._vote_wait = min(longer, self._options.vote_wait_max)
 

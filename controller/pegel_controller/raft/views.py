@@ -21,7 +21,7 @@ class FollowerView:
     match_index: int
     heard_at: float
     caught_up_at: float
-    # The directory id in the server's last response, or empty if it is unknown.
+    # The directory id in the server's latest response, or empty if it is unknown.
     directory: bytes = b""
     lacks_vote_since: float | None = None
 
@@ -46,7 +46,7 @@ def status(node: RaftNode) -> RaftStatus:
 
 
 def followers(node: RaftNode | None) -> dict[int, FollowerView]:
-    """Return the other servers as ``node`` knows them; empty unless it leads."""
+    """Return what ``node`` knows about the other servers; empty unless ``node`` leads."""
     if node is None or not isinstance(node.state, Leader):
         return {}
     members = node.membership

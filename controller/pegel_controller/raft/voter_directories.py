@@ -55,8 +55,8 @@ def may_follow(before: Membership, after: Membership) -> bool:
 def unknown_voters(membership: Membership, without_ids: Collection[int]) -> list[int]:
     """Return the voters for which the voter set has no directory id yet.
 
-    Such a voter's directory may be new, and then cannot vote until its id is recorded. If every
-    quorum needs one of these voters, no other leader can be elected.
+    Such a voter's directory may be new, in which case the voter cannot vote until the directory's
+    id is recorded. If every quorum needs one of these voters, no other leader can be elected.
 
     Args:
         without_ids: servers whose release does not have directory ids.

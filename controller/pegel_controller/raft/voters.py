@@ -10,8 +10,8 @@ import msgpack
 
 from pegel_controller.raft.errors import RaftError
 
-# A voter with this placeholder as its directory id may vote whatever directory it has. Logs that
-# were written by releases without directory ids have this value.
+# A voter with this placeholder as its directory id may vote regardless of which directory it has.
+# Logs that were written by releases without directory ids have this value.
 ANY_DIRECTORY = b""
 # A voter has this placeholder as its directory id while its directory is being replaced. The old
 # directory may no longer vote, and the new directory may not vote yet.

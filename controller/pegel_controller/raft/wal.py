@@ -58,7 +58,10 @@ class Recovered:
 
 
 class WriteAheadLog:
-    """The files of one Raft node in ``directory``. One writer; not thread-safe."""
+    """The files of one Raft node in ``directory``.
+
+    There must be only one writer, because this class is not thread-safe.
+    """
 
     def __init__(self, disk: Disk, directory: str, segment_bytes: int) -> None:
         self._disk = disk

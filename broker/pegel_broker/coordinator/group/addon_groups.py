@@ -1,8 +1,8 @@
 """The interface through which an add-on adds another kind of group to the group coordinator.
 
-Such groups share names, timers and the log with classic and consumer groups. They have requests of
-their own, commit no offsets, and do not expire. Without the add-on, their records are skipped, and
-stay in the log.
+Such groups share names, timers and the log with classic and consumer groups. An add-on's groups
+have requests of their own, commit no offsets, and do not expire. If the add-on is not installed,
+their records are skipped but stay in the log.
 """
 
 from __future__ import annotations
@@ -33,13 +33,19 @@ class ShardState:
 
 
 class AddOnGroups(Protocol):
-    """Manages the groups of an add-on in one partition. They are instances of ``group_class``."""
+    """Manages an add-on's groups in one partition.
+
+    Each group is an instance of ``group_class``.
+    """
 
     @property
     def group_class(self) -> type[ModernGroup[Any]]: ...
 
     def replay(self, record: Record) -> bool:
-        """Apply the record, or return False if it is of another kind. Raises RecordError."""
+        """Apply the record, or return False if it belongs to another kind of group.
+
+        Raises RecordError.
+        """
         ...
 
     def on_loaded(self, now: Moment, group: Any) -> None:
@@ -51,5 +57,5 @@ class AddOnGroups(Protocol):
         ...
 
     def timing(self, group: Any) -> Mapping[str, tuple[int, int]]:
-        """Session timeout and heartbeat interval in ms, by member id."""
+        """Return each member's session timeout and heartbeat interval in ms, keyed by member id."""
         ...

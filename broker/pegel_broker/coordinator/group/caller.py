@@ -6,7 +6,10 @@ from typing import NamedTuple
 
 
 class Caller(NamedTuple):
-    """The client that sent a request, and the request's version. The response needs both."""
+    """The client that sent a request, and the request's version.
+
+    Both are needed to build the response.
+    """
 
     client_id: str
     host: str

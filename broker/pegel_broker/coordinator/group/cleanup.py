@@ -84,8 +84,9 @@ class Cleanup:
         self._forget_if_vacant = forget_if_vacant
         # This index maps each topic to the groups that may have offsets for the topic.
         self._index: TopicIndex[_Topic, str] = TopicIndex()
-        # This function returns the id of an existing topic by name. It is set only once this broker
-        # is the coordinator, because until then the broker's metadata may be older than the log.
+        # This function takes the name of an existing topic and returns the topic's id. The function
+        # is set only once this broker is the coordinator, because until then the broker's metadata
+        # may be older than the log.
         self._live: Callable[[str], UUID | None] | None = None
         # The groups that the current check for expired offsets has not finished yet. They are taken
         # from the end of the list.
@@ -131,7 +132,7 @@ class Cleanup:
     # -- deleted topics
 
     def is_of_deleted_topic(self, topic: str, offset: CommittedOffset) -> bool:
-        """Whether the offset's topic was deleted, in which case the offset no longer counts."""
+        """Whether the offset's topic was deleted, in which case the offset is no longer valid."""
         index = self._index
         return index.has_leftovers and index.is_deleted(_Topic(topic, offset.topic_id))
 
@@ -172,7 +173,10 @@ class Cleanup:
                 step.is_done_with_some = True
 
     def _remove_leftovers_of(self, group: Group, topic: str, step: CleanupStep) -> bool:
-        """Add tombstones for the group's offsets of a deleted topic; return whether it has any."""
+        """Add tombstones for the group's offsets of a deleted topic.
+
+        Returns whether the group has any such offsets.
+        """
         has_any = False
         for partition in group.offsets.partitions_of(topic):
             step.checks += 1
@@ -227,7 +231,7 @@ class Cleanup:
         return len(step.tombstones) > before
 
     def _expire_group(self, group: Group, step: CleanupStep, effects: Effects) -> bool:
-        """Delete the group if it has neither members nor offsets. Returns whether it did."""
+        """Delete the group if it has neither members nor offsets; return whether it was deleted."""
         if not exists(group) or not is_empty(group) or is_of_addon(group):
             return False
         if len(group.offsets) or group.offsets.has_open:

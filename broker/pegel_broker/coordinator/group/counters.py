@@ -15,7 +15,7 @@ REBALANCE_SECONDS = (0.01, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0
 class GroupCounters:
     """The totals since startup, and the current number of classic groups in each state.
 
-    Can be read at any time. A field made with ``counter`` is a metric.
+    The values can be read at any time. Each field made with ``counter`` is a metric.
     """
 
     # Counts rebalances of classic groups, and new epochs of groups with the protocol of KIP-848.

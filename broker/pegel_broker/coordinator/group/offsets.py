@@ -56,7 +56,7 @@ class _TopicOffsets:
             yield partition, self._read(row, partition)
 
     def _find(self, partition: int) -> tuple[int, bool]:
-        """Return the row at which the partition belongs, and whether that row has the partition."""
+        """Return the row at which the partition belongs, and whether it is already there."""
         row = bisect_left(self.partitions, partition)
         return row, row < len(self.partitions) and self.partitions[row] == partition
 
@@ -113,8 +113,9 @@ class _TopicOffsets:
 class OffsetTable:
     """Offsets by topic and partition.
 
-    Offsets in open transactions are stored separately. The offset that comes later in the log wins.
-    So when a transaction commits, its offset does not replace an offset that was written after it.
+    Offsets in open transactions are stored separately. Of two offsets for a partition, the one that
+    comes later in the log wins. So when a transaction commits, its offset does not replace an
+    offset that was written after it.
     """
 
     __slots__ = ("_by_topic", "_count", "_open", "_written_by")
@@ -122,8 +123,9 @@ class OffsetTable:
     def __init__(self) -> None:
         self._by_topic: dict[str, _TopicOffsets] = {}
         self._count = 0
-        # For each partition, the last offset that each producer has written in an open transaction.
-        # The entries are in log order. An entry is None if a later offset has already taken effect.
+        # For each partition, the latest offset that each producer has written in an open
+        # transaction. The entries are in log order. An entry is None if a later offset has already
+        # taken effect.
         self._open: dict[tuple[str, int], dict[int, CommittedOffset | None]] = {}
         # For each producer, the partitions for which the producer has written offsets in its open
         # transaction. Some of those offsets may have been removed since.
@@ -151,7 +153,10 @@ class OffsetTable:
         return list(self._by_topic.get(topic, ()))
 
     def put(self, topic: str, partition: int, offset: CommittedOffset) -> None:
-        """Store an offset that takes effect at once. It supersedes those in open transactions."""
+        """Store an offset that takes effect at once.
+
+        The offset supersedes the partition's offsets in open transactions.
+        """
         if self._open:
             written = self._open.get((topic, partition), {})
             written.update(dict.fromkeys(written))
@@ -164,7 +169,7 @@ class OffsetTable:
         self._count += of_topic.put(partition, offset)
 
     def remove(self, topic: str, partition: int) -> bool:
-        """Remove the partition's offset; return whether a committed one existed.
+        """Remove the partition's offset; return whether there was a committed offset.
 
         The partition's offsets in open transactions are removed too.
         """

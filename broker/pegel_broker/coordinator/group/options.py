@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-# These limits bound the memory that a broker needs. They are too high for a client to exceed by
-# accident.
+# These limits bound the memory that a broker needs. They are so high that no client will exceed
+# them by accident.
 MAX_MEMBER_METADATA_BYTES = 1 << 20
 MAX_GROUP_METADATA_BYTES = 32 << 20
 # A new member that is still waiting for other members to join is removed after this many seconds,

@@ -182,7 +182,7 @@ def group_id_of(record: Record) -> str | None:
 
 @lru_cache(maxsize=64)
 def _group_and_topic(names: bytes) -> tuple[str, str]:
-    """Decode the group and topic from an offset's key, given without its partition number.
+    """Decode the group and topic from an offset's key. ``names`` lacks the partition number.
 
     The result is cached, because the keys of one commit repeat the same names.
     """
@@ -230,7 +230,10 @@ def _read_offset(data: bytes) -> CommittedOffset:
 
 
 def _tagged_topic_id(data: memoryview, at: int) -> uuid.UUID:
-    """Return the topic id among the tagged fields at ``at``. Raises IndexError, ValueError."""
+    """Return the topic id from the tagged fields that start at position ``at``.
+
+    Raises IndexError or ValueError.
+    """
     topic_id = NULL_UUID
     count, at = read_unsigned_varint(data, at)
     for _ in range(count):

@@ -46,10 +46,10 @@ def is_empty(group: Group) -> bool:
 
 
 class Groups(dict[str, Group]):
-    """The groups by id.
+    """The groups, keyed by id.
 
-    This keeps the counters of classic groups by state up to date. Other kinds of groups are counted
-    on demand.
+    This class also maintains the counters that show how many classic groups are in each state.
+    Other kinds of groups are counted on demand.
     """
 
     def __init__(self, counters: GroupCounters, max_groups: int) -> None:
@@ -82,7 +82,10 @@ class Groups(dict[str, Group]):
         return old
 
     def replay(self, record: Record, kind: type[ModernGroup[Any]], order: CommitOrder) -> bool:
-        """Apply the record, or return False if it is of another kind. Raises RecordError."""
+        """Apply the record, or return False if it belongs to another kind of group.
+
+        Raises RecordError.
+        """
         found = decode_record(record, kind.formats)
         if found is None:
             return False

@@ -7,8 +7,9 @@ from typing import NamedTuple
 
 from pegel.runtime.clock import Clock
 
-# These limits apply to the members that are remembered for one connection, and to the members that
-# are remembered after their connections were lost. The oldest members are forgotten first.
+# The first limit is the number of members that are remembered for one connection. The second is the
+# number of members that are remembered after their connections were lost. The oldest members are
+# forgotten first.
 _OF_PEER_MAX = 1_000
 _LOST_MAX = 10_000
 Owner = tuple[str, str]
@@ -20,8 +21,8 @@ class Session(NamedTuple):
     Attributes:
         silence: the time since the member's last heartbeat.
         left: the time until the group removes the member. It is None while the member waits for a
-            response, as in a rebalance.
-        interval: the time between two heartbeats, or 0 if the member chooses its own.
+            response, for example during a rebalance.
+        interval: the time between two heartbeats, or 0 if the member chooses its own interval.
     """
 
     silence: float
@@ -39,7 +40,7 @@ class Session(NamedTuple):
 
 
 class MemberConnections:
-    """The connection that each member used last.
+    """Tracks the connection that each member used most recently.
 
     When a process is killed, its connections close at once, but its sessions continue until they
     time out. Members are identified by group id and member id.

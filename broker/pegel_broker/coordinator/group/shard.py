@@ -70,7 +70,7 @@ from pegel_broker.coordinator.runtime.effects import (
 from pegel_broker.coordinator.runtime.record_codec import is_too_long
 from pegel_broker.coordinator.runtime.timers import Timers
 
-# The most tombstones in one batch.
+# The maximum number of tombstones in one batch.
 MAX_TOMBSTONES = 1_000
 
 Kind = TypeVar("Kind", bound=AddOnGroups)
@@ -87,7 +87,7 @@ class OffsetToCommit(NamedTuple):
 class _Answer(NamedTuple):
     """The response to send once a write is committed. It serves as the write's context.
 
-    If the write fails, each NONE in the response is replaced by ``error``.
+    If the write fails, each NONE in the response is replaced by the write's error.
     """
 
     handle: Handle
@@ -339,8 +339,8 @@ class GroupShard:
     def _forget_vacant_of(self, now: Moment, write: Write) -> None:
         """Forget the groups that the tombstones in ``write`` have deleted.
 
-        As in Kafka, a group that has only lost its last offset stays until the next check for
-        expiration.
+        As in Kafka, a group that has merely lost its only remaining offset stays until the next
+        check for expiration.
         """
         names = dict.fromkeys(
             found.key.group
@@ -512,7 +512,7 @@ class GroupShard:
         return effects
 
     def sessions(self, now: float, group: Group) -> dict[str, Session]:
-        """Return the members' sessions by member id; ``now`` is in seconds."""
+        """Return the members' sessions, keyed by member id; ``now`` is in seconds."""
         if isinstance(group, ClassicGroup):
             timing = {m.member_id: (m.session_timeout_ms, 0) for m in group.members.values()}
         elif isinstance(group, ConsumerGroup):
@@ -539,8 +539,8 @@ class GroupShard:
     ) -> Effects:
         """Commit offsets; respond with a tuple of one ErrorCode for each of ``offsets``.
 
-        As in Kafka, the group with the empty name can have offsets too, but no members. Groups of
-        add-ons have no offsets.
+        As in Kafka, the group whose id is the empty string can have offsets, although it cannot
+        have members. Groups of add-ons have no offsets.
         """
         group = self.groups.get(request.group_id)
         if is_too_long(request.group_id):
@@ -729,7 +729,7 @@ class GroupShard:
         The offsets are hidden at once. Their tombstones are written later, a few at a time.
 
         Args:
-            live: returns the id of a topic by name, or None if it does not exist.
+            live: takes a topic's name and returns its id, or None if the topic does not exist.
             deleted: the topics that have just been deleted. If this is None, all topics are
                 checked.
         """

@@ -1,8 +1,9 @@
 """The interface between a coordinator's state machine and the runtime: records, writes and replies.
 
 A request produces ``Effects``. Replies are sent immediately. The records of a write are appended to
-the partition's log as one batch. Once the high watermark has passed it, they are replayed and
-``on_committed`` is called with that write, or ``on_failed`` if it fails.
+the partition's log as one batch. Once the high watermark has passed that batch, the records are
+replayed and ``on_committed`` is called with the write. If the write fails, ``on_failed`` is called
+instead.
 """
 
 from __future__ import annotations
@@ -13,10 +14,11 @@ from typing import NamedTuple, Protocol, runtime_checkable
 
 from pegel.protocol.errors import ErrorCode
 
-# The log refuses a write with these errors if it is too large for one batch, even when compressed.
+# The log returns one of these errors if a write is too large for one batch, even when compressed.
 TOO_LARGE = (ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
-# Larger writes are refused even if they would fit into a batch when compressed. A coordinator that
-# loads the log decompresses each batch as a whole, and fails if the batch has more than 100 MiB.
+# Writes above this size are refused even if they would fit into a batch when compressed. The reason
+# is that a coordinator that loads the log decompresses each batch as a whole, and fails if the
+# batch has more than 100 MiB.
 WRITE_MAX_BYTES = 32 * 1024 * 1024
 # A handle identifies the caller that waits for a reply. It is a future in production, and any
 # object in tests.
@@ -52,7 +54,8 @@ class Transaction(NamedTuple):
 class Write(NamedTuple):
     """Records that are committed together or not at all. The state machine defines ``context``.
 
-    Records of a ``transaction`` are written too, but take effect only when it is committed.
+    Records of a ``transaction`` are written too, but take effect only when the transaction is
+    committed.
     """
 
     records: Sequence[Record]
@@ -83,14 +86,14 @@ class StateMachine(Protocol):
     """The coordinator's state and logic for one partition of an internal topic. It does no I/O.
 
     Anything that was promised (assignments, committed offsets) changes only in ``replay``, unless
-    the state machine is ``AheadOfLog``. Temporary state (who is waiting, and until when) may change
-    with a request: a new coordinator starts without it.
+    the state machine is ``AheadOfLog``. A request may directly change temporary state, such as the
+    waiting requests and their deadlines. A new coordinator starts without that temporary state.
     """
 
     def replay(self, record: Record) -> None:
         """Apply a committed record, in log order.
 
-        While a log is loaded, records may be left out if a later one has the same key, as if the
+        While a log is loaded, a record may be skipped if a later record has the same key, as if the
         log were compacted.
 
         Raises:
@@ -128,8 +131,8 @@ class StateMachine(Protocol):
 class AheadOfLog(Protocol):
     """A state machine that applies some records as soon as it writes them, before ``replay``.
 
-    For such a machine, ``on_failed`` always means that the log has refused the write, which has to
-    be undone. Timeouts go to ``on_late`` instead.
+    For such a machine, ``on_failed`` always means that the log has refused the write, so the write
+    has to be undone. Timeouts go to ``on_late`` instead.
     """
 
     def on_late(self, now: Moment, write: Write, error: ErrorCode) -> Effects:
@@ -179,8 +182,8 @@ class InTransactions(Protocol):
 class Cumulative(Protocol):
     """A state machine whose records build on earlier records, so its topic is not compacted.
 
-    ``replay_at`` is called in place of ``replay``, for every record. The runtime deletes what the
-    state machine no longer needs.
+    ``replay_at`` is called in place of ``replay``, for every record. The runtime deletes the
+    records that the state machine no longer needs.
     """
 
     def replay_at(self, offset: int, record: Record) -> None:

@@ -13,8 +13,9 @@ class LoadOrder:
     """A lock that is granted to the waiting coordinator with the fewest records to replay.
 
     Only one coordinator replays at a time, because each replay slows down every iteration of the
-    event loop, and a replicated write needs many iterations. Thanks to the order, a coordinator
-    that is nearly up to date is ready at once, however much the others have left.
+    event loop, and a replicated write needs many iterations. Because the shortest replay goes
+    first, a coordinator that is nearly up to date is ready at once, however many records the other
+    coordinators still have to replay.
     """
 
     def __init__(self) -> None:

@@ -19,8 +19,8 @@ from pegel_broker.coordinator.runtime.effects import Record
 # This value is used in place of a producer id for records that belong to no transaction.
 NO_TRANSACTION = -1
 
-# This maps each key to its newest record, given as the record's position in this part of the log
-# and its value.
+# This maps each key to its newest record. The record is given as a pair of its position in this
+# part of the log and its value.
 _Newest = dict[bytes, tuple[int, bytes | None]]
 
 
@@ -32,8 +32,8 @@ class Stretch:
     Attributes:
         count: number of records added.
         ended: for each producer, whether its first marker in this part is a commit. That marker
-            ends any transaction that was open before this part, whose earlier records are older
-            than all records here.
+            ends any transaction that was open before this part began. The records that such a
+            transaction wrote before this part are older than all records here.
     """
 
     __slots__ = ("_open", "_plain", "_tombstones", "count", "ended")
@@ -43,7 +43,7 @@ class Stretch:
         self.ended: dict[int, bool] = {}
         self._plain: _Newest = {}
         self._open: dict[int, _Newest] = {}
-        self._tombstones: dict[bytes, int] = {}  # the position of each key's last tombstone
+        self._tombstones: dict[bytes, int] = {}  # the position of each key's latest tombstone
 
     def add(
         self,

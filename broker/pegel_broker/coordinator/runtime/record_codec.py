@@ -9,9 +9,9 @@ from pegel.protocol.compiler import struct_codec
 from pegel.protocol.schema import Struct, StructType
 from pegel.protocol.wire import Writer
 
-# The most elements in all arrays of one record together.
+# The maximum total number of array elements in one record.
 MAX_ELEMENTS = 1_000_000
-# Strings in these records have an int16 length. Current request versions allow longer ones.
+# Strings in these records have an int16 length. Current request versions allow longer strings.
 STRING_MAX_BYTES = 32_767
 
 _INT16 = struct.Struct(">h")

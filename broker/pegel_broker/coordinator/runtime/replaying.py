@@ -36,7 +36,7 @@ async def replay_batches(machine: StateMachine, pieces: Sequence[memoryview]) ->
         CorruptBatchError, ValueError: a batch or a record is invalid.
     """
     # Always yield to the event loop once. A chunk of large records may be shorter than one slice,
-    # and reading the chunk may not have yielded either.
+    # and reading the chunk might not have yielded either.
     await _give_way()
     if isinstance(machine, Cumulative):
         return await _replay_all(machine, pieces)
@@ -51,8 +51,8 @@ async def replay_batches(machine: StateMachine, pieces: Sequence[memoryview]) ->
         elif (marker := marker_of(columns)) is not None:
             stretch.end(marker.producer_id, committed=marker.committed)
         elif header.is_transactional and not header.record_count:
-            # This batch held a transaction marker. Compaction has emptied it, because none of the
-            # transaction's records were left. Treat it as an abort.
+            # This batch held a transaction marker. Compaction has emptied the batch, because none
+            # of the transaction's records were left. Treat it as an abort.
             stretch.end(header.producer_id, committed=False)
     if open_to is not None:
         for producer_id, committed in stretch.ended.items():

@@ -16,8 +16,8 @@ from pegel_broker.replication.partition.replica import LocalReplica
 
 # Seconds between attempts to read after a temporary error.
 READ_RETRY = 0.1
-# The active segment is closed early, so that it can be compacted, but not before it has this size.
-# That is about 8,000 commits of a single offset.
+# The active segment is closed early so that it can be compacted. It must first reach this size,
+# which corresponds to about 8,000 commits of a single offset.
 ROLL_BYTES = 1024 * 1024
 
 

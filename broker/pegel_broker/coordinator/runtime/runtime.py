@@ -5,13 +5,14 @@ of coordinator (groups, transactions, share state) has its own topic, and all of
 way:
 
 - *Stand by* on every replica: replay what is committed, in the background (``standby.py``).
-- *Load* on becoming leader: wait until everything in the log is committed, then replay what the
-  standby has not. Until that is done, requests get COORDINATOR_LOAD_IN_PROGRESS.
+- *Load* on becoming leader: wait until everything in the log is committed, then replay the records
+  that the standby has not replayed yet. Until that is done, requests get
+  COORDINATOR_LOAD_IN_PROGRESS.
 - *Serve*: a call returns effects. Replies are sent, and each write is appended as one batch and
   replayed once the high watermark has passed it, strictly in log order. A write that is too large
   for a batch is compressed.
-- *Transactions* of producers may include records here. A transaction coordinator has their markers
-  appended; the runtime is notified of each one and replays it in its place.
+- *Transactions* of producers may include records here. Their markers are appended at the request of
+  a transaction coordinator. The runtime is notified of each marker, and replays it in log order.
 - *Unload* on losing the partition: pending requests get NOT_COORDINATOR, and the state is dropped.
   A new standby replays the log.
 """
@@ -50,17 +51,17 @@ from pegel_broker.coordinator.runtime.standby import Standbys
 
 _log = logging.getLogger("pegel.broker")
 
-# A broker that may have been replaced as coordinator must not expire any member or transaction. It
-# postpones its timers, and checks again after this many seconds.
+# If another broker may have become the coordinator, this broker must not expire any member or
+# transaction. It then postpones its timers, and checks again after this many seconds.
 NO_LEASE_RETRY = 0.1
-# The timers of at most this many state machines run in one iteration of the event loop.
+# The maximum number of state machines whose timers run in one iteration of the event loop.
 TIMERS_AT_ONCE = 4
 # Once this many committed records have been replayed, the remaining writes wait for the next
 # iteration of the event loop.
 REPLAYED_AT_ONCE = 1_000
 # A partition may have at most this many uncommitted writes. Further writes are rejected.
 MAX_PENDING_WRITES = 10_000
-# Records that the state machine no longer needs are deleted once there are this many.
+# Records that the state machine no longer needs are deleted once this many have accumulated.
 DELETE_AT_ONCE = 10_000
 _NO_TRANSACTION = Transaction(-1, -1)
 
@@ -81,20 +82,23 @@ class CoordinatorLog(Protocol):
 
     @property
     def epoch_start_offset(self) -> int:
-        """The log end when this leadership began.
+        """The log end offset at the time when this leadership began.
 
-        A new coordinator has to replay everything before it.
+        A new coordinator has to replay all records below this offset.
         """
         ...
 
     @property
     def may_serve(self) -> bool:
-        """Whether this broker may answer requests, as nothing shows that it was replaced."""
+        """Whether this broker may answer requests.
+
+        It may do so as long as nothing shows that another broker has become the coordinator.
+        """
         ...
 
     @property
     def may_act(self) -> bool:
-        """Whether timers may run. They may only if this broker was recently confirmed as leader."""
+        """Whether timers may run, which requires a recent confirmation that this broker leads."""
         ...
 
     @property
@@ -108,7 +112,10 @@ class CoordinatorLog(Protocol):
         ...
 
     def watch_markers(self, on_marker: OnMarker) -> None:
-        """Call ``on_marker`` for each marker that is appended from now on, before its commit."""
+        """Call ``on_marker`` for each marker that is appended from now on.
+
+        The call is made before the marker is committed.
+        """
         ...
 
     async def read(self, offset: int, max_bytes: int) -> tuple[list[memoryview], int]:
@@ -119,7 +126,7 @@ class CoordinatorLog(Protocol):
         ...
 
     def fail_if_damaged(self, pieces: Sequence[memoryview]) -> bool:
-        """If this replica's copy of the batches is damaged, take it offline and return True."""
+        """Take this replica offline and return True if its copy of the batches is damaged."""
         ...
 
     def watch(self, on_high_watermark: Callable[[], None] | None) -> None:
@@ -172,7 +179,10 @@ class LoadedShard(Generic[S]):
         self.task: asyncio.Task[None] | None = None
 
     def use(self, machine: S) -> None:
-        """Set the state machine, and cache the slow checks of the protocols it implements."""
+        """Set the state machine.
+
+        Checking which protocols the machine implements is slow, so the results are cached.
+        """
         self.machine = machine
         self.cumulative = _cumulative(machine)
         self.in_transactions = _in_transactions(machine)
@@ -369,7 +379,7 @@ class CoordinatorRuntime(Generic[S]):
         operation: Callable[[S, Moment, *Arguments], Effects],
         *arguments: *Arguments,
     ) -> ErrorCode:
-        """Run ``operation`` and apply its effects. Returns an error if it was not run."""
+        """Run ``operation`` and apply its effects, or return the error that prevents this."""
         error = self.check(partition)
         if not error:
             shard, now = self._shards[partition], self._now()
@@ -379,8 +389,8 @@ class CoordinatorRuntime(Generic[S]):
     def notify(self, partition: int, operation: Callable[[S, Moment], Effects]) -> None:
         """Run an operation like ``call``, but for an event that the state machine must not miss.
 
-        If this broker may not serve, the writes are refused. Nothing happens unless the partition
-        is loaded.
+        If this broker is not allowed to serve requests, the operation's writes are refused. Nothing
+        happens unless the partition is loaded.
         """
         shard = self._shards.get(partition)
         if shard is not None and shard.ready:
@@ -484,9 +494,9 @@ class CoordinatorRuntime(Generic[S]):
             now = self._now()
             due = _next_deadline(shard) <= now.seconds
             if due and not shard.log.may_act:
-                # This broker may have been replaced as coordinator, so it must not run timers. The
-                # timers stay due. Check again shortly, when either the leadership is confirmed or
-                # the partition has moved.
+                # Another broker may have become the coordinator, so this broker must not run
+                # timers. The timers stay due. Check again shortly, when either the leadership is
+                # confirmed or the partition has moved.
                 self._arm_at(now.seconds + NO_LEASE_RETRY)
             elif due and ran < TIMERS_AT_ONCE:
                 ran += 1
@@ -562,7 +572,8 @@ def _send_replies(effects: Effects) -> None:
 def coordinator_error(error: ErrorCode) -> ErrorCode:
     """Return the error that a coordinator's client gets after a failed append, as in Kafka.
 
-    Errors for writes that are too large stay as they are: the state machine decides what they mean.
+    Errors for writes that are too large are passed on unchanged, because the state machine decides
+    what they mean.
     """
     match error:
         case (

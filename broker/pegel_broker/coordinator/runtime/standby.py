@@ -1,8 +1,8 @@
 """Keeps a state machine ready on every replica, so that a new coordinator answers at once.
 
 A standby replays what is committed in the local log, about once a second. It takes no requests and
-has no timers. When its broker becomes the leader, only the records since then are left to replay,
-however large the state is.
+has no timers. When its broker becomes the leader, only the records since the latest catch-up are
+left to replay, however large the state is.
 
 A whole log is replayed only when a standby starts or starts over, as after a restart of the broker.
 To keep the logs short, their active segments are rolled early, because the log cleaner compacts
@@ -53,7 +53,10 @@ class LocalLog(Protocol):
         ...
 
     def epoch_at(self, offset: int) -> int | None:
-        """Return the offset's leader epoch; None if the log lacks the offset or is removing it."""
+        """Return the leader epoch of the record at ``offset``.
+
+        Returns None if the offset is not in the log, or is being truncated.
+        """
         ...
 
     def may_have_lost_tombstones(self, offset: int, seconds: float) -> bool:
@@ -73,7 +76,7 @@ class Standby(Generic[S]):
 
     Attributes:
         is_preferred: this broker is the preferred leader of the partition.
-        is_taken: the coordinator has the state machine now.
+        is_taken: the standby has handed its state machine to the coordinator.
         retry_at: the earliest time for the next attempt if replaying has failed, or else None.
     """
 
@@ -90,14 +93,18 @@ class Standby(Generic[S]):
     def _start_over(self) -> None:
         self.machine = self._make()
         self.offset = self.log.start_offset
-        # ``_epoch`` is the leader epoch of the last replayed offset. ``_caught_up_at`` is the last
-        # time at which this standby had replayed all committed records.
+        # ``_epoch`` is the leader epoch of the last replayed offset. ``_caught_up_at`` is the most
+        # recent time at which this standby had replayed all committed records.
         self._epoch: int | None = None
         self._caught_up_at: float | None = None
 
     @property
     def is_loading(self) -> bool:
-        """Whether the standby is still catching up, and is far behind or has failed to replay."""
+        """Whether the standby is still loading.
+
+        That is the case if it has not caught up yet, and either it is far behind or its replay has
+        failed.
+        """
         if self.is_taken or self._caught_up_at is not None:
             return False
         return self.retry_at is not None or self.log.high_watermark - self.offset > FEW_RECORDS
@@ -105,7 +112,7 @@ class Standby(Generic[S]):
     def _is_outdated(self) -> bool:
         """Whether the log no longer matches what this standby has replayed.
 
-        Even committed records are truncated after an unclean election, or when the only in-sync
+        Even committed records can be truncated after an unclean election, or when the only in-sync
         replica has lost its page cache. Comparing leader epochs detects this, as it does between
         replicas (KIP-101).
         """
@@ -177,7 +184,10 @@ class Standby(Generic[S]):
 
 
 class Standbys(Generic[S]):
-    """The standbys of one internal topic, by partition. They pause while ``is_busy()`` is true."""
+    """The standbys of one internal topic, keyed by partition.
+
+    The standbys pause while ``is_busy()`` is true.
+    """
 
     def __init__(
         self, topic: str, clock: Clock, make: Callable[[int], S], is_busy: Callable[[], bool]

@@ -8,8 +8,7 @@ from typing import Generic, TypeVar
 
 K = TypeVar("K", bound=Hashable)
 
-# Obsolete entries are removed from the heap once there are this many more of them than of live
-# entries.
+# Obsolete entries are removed from the heap once they outnumber the live entries by this much.
 _SWEEP_AT = 64
 
 
@@ -41,7 +40,7 @@ class Timers(Generic[K]):
         return len(self._heap)
 
     def set(self, key: K, deadline: float) -> None:
-        """Set the deadline of ``key``, replacing any other."""
+        """Set the deadline of ``key``, replacing its previous deadline."""
         self._deadlines[key] = deadline
         queued = self._queued.get(key)
         if queued is None or deadline < queued:

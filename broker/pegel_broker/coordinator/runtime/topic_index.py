@@ -56,6 +56,6 @@ class TopicIndex(Generic[T, K]):
         return topic in self._deleted
 
     def leftovers(self, most: int) -> list[tuple[T, K]]:
-        """Return up to ``most`` keys that remain of deleted topics, each with its topic."""
+        """Return up to ``most`` keys that still belong to deleted topics, each with its topic."""
         found = ((topic, key) for topic in self._deleted for key in self._keys[topic])
         return list(islice(found, most))

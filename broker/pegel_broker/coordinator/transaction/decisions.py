@@ -43,14 +43,14 @@ def check_producer(known: TransactionMetadata | None, producer: ProducerIdAndEpo
 def may_go_on(known: TransactionMetadata, expected: ProducerIdAndEpoch) -> bool:
     """Whether the request can be from the latest producer of this transactional id.
 
-    The epoch is checked here only if a transaction is open, and otherwise later. Kafka always
-    checks the epoch later, which allows a producer that was fenced long ago to abort its
-    successor's transaction.
+    The epoch is checked here only if a transaction is open, and otherwise in a later step. Kafka
+    always leaves the check to that later step, which allows a producer that was fenced long ago to
+    abort its successor's transaction.
     """
     if expected.producer_id == known.producer_id:
         return known.state is not State.ONGOING or expected.producer_epoch == known.producer_epoch
-    # The producer's epochs were used up, so it was given a new id. It may not have received the
-    # response with that id.
+    # The producer's epochs were used up, so it was given a new id. The producer might not have
+    # received the response with that id.
     return expected.producer_id == known.previous_id and is_used_up(expected.producer_epoch)
 
 
@@ -63,10 +63,11 @@ def next_identity(known: TransactionMetadata, version: int) -> ProducerIdResult:
 def old_end_decision(
     known: TransactionMetadata, producer: ProducerIdAndEpoch, *, commit: bool
 ) -> ErrorCode | None:
-    """Decide how to handle an EndTxn request before transaction version 2.
+    """Decide how to handle an EndTxn request in transaction versions below 2.
 
-    Returns None if the transaction has to be ended now. Returns ``ErrorCode.NONE`` if it has
-    already ended with the requested outcome. Any other result is the error for the producer.
+    Returns None if the transaction has to be ended now. Returns ``ErrorCode.NONE`` if the
+    transaction has already ended with the requested outcome. Any other result is the error for the
+    producer.
     """
     if error := check_producer(known, producer):
         return error

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.features import NOT_OFFERED, SUPPORTED, TRANSACTIONS, level_of
 
-# Whether this release supports transactions. (Tests simulate one that does not.)
+# Whether this release supports transactions. (Tests simulate a release that does not.)
 OFFERED = True
 
 

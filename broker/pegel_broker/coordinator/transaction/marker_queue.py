@@ -1,7 +1,7 @@
 """Transaction markers that have yet to be written, in a queue for each partition leader.
 
-If a partition has no leader or the last attempt failed, it waits for ``sort``, which looks up the
-leader again. Partitions of deleted topics need no marker.
+If a partition has no leader, or if the latest attempt to write its marker failed, the partition
+waits for ``sort``, which looks up the leader again. Partitions of deleted topics need no marker.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from pegel_broker.coordinator.transaction.states import State
 # partition has no leader or was deleted.
 NO_LEADER = -1
 DELETED = -2
-# The most markers in one request.
+# The maximum number of markers in one request.
 MAX_MARKERS = 1_000
 # After these results, the marker need not be sent again. There are three cases: the marker was
 # written, a later transaction has begun in the partition, or the partition cannot contain
@@ -52,8 +52,9 @@ Markers = Mapping[EndedTransaction, Set[TopicPartition]]
 class MarkerQueue:
     """The markers that wait to be sent, with one entry for each partition of a transaction.
 
-    ``leader`` returns a node id, or one of the constants above. Transactions for which
-    ``is_current`` returns False no longer belong to this coordinator, and are dropped.
+    ``leader`` returns the node id of a partition's leader, ``NO_LEADER`` or ``DELETED``.
+    Transactions for which ``is_current`` returns False no longer belong to this coordinator, and
+    are dropped.
     """
 
     def __init__(
@@ -138,7 +139,10 @@ def request_of(markers: Markers) -> WriteTxnMarkersRequest:
 
 
 def done(markers: Markers, response: WriteTxnMarkersResponse) -> Markers:
-    """Return the markers that are written or no longer needed. Queue the other markers again."""
+    """Return the markers that are written or no longer needed.
+
+    The caller has to queue the other markers again.
+    """
     marked = {
         (result.producer_id, topic.name, partition.partition_index)
         for result in response.markers

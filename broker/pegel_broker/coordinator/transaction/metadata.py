@@ -1,7 +1,7 @@
 """The metadata of one transactional id, and every legal change to it.
 
-The rules are those of Apache Kafka's TransactionMetadata (KIP-98, KIP-360, KIP-890). Pure: a change
-returns a new value, which takes effect once its record is committed.
+The rules are those of Apache Kafka's TransactionMetadata (KIP-98, KIP-360, KIP-890). The code is
+pure: each change returns a new value, which takes effect once its record is committed.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ from pegel_broker.coordinator.transaction.states import (
 
 NO_ID = -1
 NO_EPOCH = -1
-# No producer is given the highest epoch. Fencing a producer raises its epoch, so that epoch has to
-# stay available for fencing.
+# No producer is given the highest epoch. That epoch is reserved for fencing, because fencing a
+# producer raises the producer's epoch.
 LAST_EPOCH = 32_767
 # From this transaction version on, each transaction has its own epoch.
 EPOCH_PER_TRANSACTION = 2
@@ -39,9 +39,9 @@ class TransactionMetadata(NamedTuple):
     Times are in ms since the epoch.
 
     Attributes:
-        previous_id: the producer id before the last change.
+        previous_id: the producer id before the latest change.
         next_id: the producer id to be used once the markers are written.
-        version: the ``transaction.version`` of the producer that made the last change.
+        version: the ``transaction.version`` of the producer that made the latest change.
         last_epoch: the previous producer epoch, which is still accepted in a retried request. It is
             not stored in the log.
     """

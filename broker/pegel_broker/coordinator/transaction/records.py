@@ -60,7 +60,7 @@ def key_of(transactional_id: str) -> bytes:
 
 
 def by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:
-    """Group partition numbers by topic, both sorted."""
+    """Group the partition numbers by topic. Both the topics and the numbers are sorted."""
     found: dict[str, list[int]] = {}
     for topic, partition in sorted(partitions):
         found.setdefault(topic, []).append(partition)

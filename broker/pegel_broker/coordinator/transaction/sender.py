@@ -1,8 +1,9 @@
-"""Sends transaction markers to partition leaders until each of them has written them.
+"""Sends transaction markers to partition leaders, and retries until every marker is written.
 
-There is one request per broker at a time; markers that are decided meanwhile are sent with the next
-one. Failed markers are sent again, to whoever leads the partition by then, without a limit. A
-coordinator that loses its partition stops, and the next one continues from the log.
+Only one request per broker is in flight at a time. Markers that become due meanwhile are sent with
+the next request. A failed marker is sent again, to whichever broker leads the partition by then.
+The number of retries is not limited. A coordinator that loses its partition stops, and the next one
+continues from the log.
 """
 
 from __future__ import annotations
@@ -55,8 +56,8 @@ class MarkerSender:
         self._image = image
         self._runtime = runtime
         self._outbox = MarkerQueue(self._leader, self._is_current)
-        # This maps the node id of each broker with a request in flight to the task that sends the
-        # request.
+        # The tasks that are currently sending a request, keyed by the node id of the receiving
+        # broker.
         self._tasks: dict[int, asyncio.Task[None]] = {}
         self._sorting: asyncio.TimerHandle | None = None
         # The time at which the ``_sorting`` timer is due, on the event loop's clock. It is stored
@@ -175,9 +176,9 @@ class MarkerSender:
 class MarkersOfPartition(NamedTuple):
     """Sends markers for the transactions in one partition of ``__transaction_state``.
 
-    The partition is stored here because the transactional id may hash to another one. An earlier
-    release allowed adding partitions to the topic, and transactions that were open at that time
-    still have to be ended in their old partition.
+    The partition is stored here because the transactional id may hash to another partition. That
+    can happen because an earlier release allowed adding partitions to the topic, and transactions
+    that were open at that time still have to be ended in their old partition.
     """
 
     sender: MarkerSender

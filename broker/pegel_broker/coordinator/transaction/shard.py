@@ -425,8 +425,8 @@ class TransactionShard:
 
         known = self.known.get(transactional_id)
         own = () if known is None else (known.producer_id, known.previous_id, known.next_id)
-        # Before transaction version 2, a wrong producer id is rejected at once, because no write in
-        # progress can make that id valid. From version 2 on, the request waits for the write in
+        # In transaction versions below 2, a wrong producer id is rejected at once, because no write
+        # in progress can make that id valid. From version 2 on, the request waits for the write in
         # progress, as in Kafka.
         if version < EPOCH_PER_TRANSACTION and own and producer.producer_id not in own:
             effects = Effects()
@@ -443,7 +443,7 @@ class TransactionShard:
         producer: ProducerIdAndEpoch,
         partitions: Iterable[TopicPartition],
     ) -> Effects:
-        """Note that the marker of ``producer``'s prepared transaction is in these partitions.
+        """Note that these partitions now have the marker of ``producer``'s prepared transaction.
 
         Once all of the transaction's partitions have the marker, the transaction is completed.
         """
@@ -584,7 +584,7 @@ class TransactionShard:
         self._join(now, transactional_id, join, tuple(handles), effects)
 
     def _follow_up(self, now: Moment, transactional_id: str, effects: Effects) -> None:
-        """Update the id's timeout, and continue to end its transaction if that is prepared."""
+        """Update the id's timeout. If its transaction is prepared, continue to end it."""
         known = self.known.get(transactional_id)
         if known is None:
             return

@@ -15,11 +15,11 @@ _NO_PARTITIONS = TransactionMetadata(0).partitions
 
 
 class TransactionTable(MutableMapping[str, TransactionMetadata]):
-    """Metadata by transactional id.
+    """Transaction metadata, keyed by transactional id.
 
-    Ids without a transaction are stored as packed bytes. They are the majority, because an id is
-    kept for a week, and every replica has all of them in memory. As objects they would take three
-    times the space, and the garbage collector would visit each.
+    Ids without a transaction are stored as packed bytes. Most ids are of that kind, because an id
+    is kept for a week. Every replica has all ids in memory. As objects they would take three times
+    the space, and the garbage collector would visit each of them.
     """
 
     __slots__ = ("_all", "_unfinished")

@@ -13,19 +13,20 @@ from typing import TypeAlias
 
 from pegel_broker.coordinator.group.assignors.spec import Numbered, Subscriber
 
-# This maps each topic and partition to the racks that have a replica.
+# This maps each topic and partition to the racks that have a replica of the partition.
 Racks = Mapping[int, Sequence[Sequence[str]]]
-# The most rounds of swapping partitions. Each round takes linear time, and the third round usually
-# finds nothing more to swap.
+# The maximum number of rounds of swapping partitions. Each round takes linear time, and the third
+# round usually finds nothing more to swap.
 MAX_ROUNDS = 16
-# The most candidate partitions that are examined for one swap. A candidate is unsuitable if the
-# swap would give either member a partition of a topic that the member does not subscribe to.
+# The maximum number of candidate partitions that are examined for one swap. A candidate is
+# unsuitable if the swap would give either member a partition of a topic that the member does not
+# subscribe to.
 _MOST_LOOKS = 16
 
 _Place: TypeAlias = tuple[int, int]
-# The partitions that are available for swapping, by a pair of racks. The first rack is the owner's,
-# and the second has a replica of the partition. The second rack is None for the partitions that
-# have no replica in their owner's rack.
+# The partitions that are available for swapping, keyed by a pair of racks. The first rack is that
+# of the partition's owner, and the second rack has a replica of the partition. The second rack is
+# None for the partitions that have no replica in their owner's rack.
 _Offers: TypeAlias = dict[tuple[str | None, str | None], deque[_Place]]
 
 
@@ -46,8 +47,8 @@ def trade_with_spares(
 ) -> dict[str, Numbered]:
     """Trade partitions between members that all subscribe to the same topics.
 
-    If there are more members than partitions, those without a partition take part too. Each gets a
-    placeholder partition to trade with, which is removed afterwards.
+    If there are more members than partitions, the members without a partition take part too. Each
+    of them gets a placeholder partition to trade with, which is removed afterwards.
     """
     sizes = {
         member.member_id: sum(map(len, target[member.member_id].values())) for member in members
@@ -64,7 +65,7 @@ def trade_with_spares(
         if sizes[member.member_id]:
             padded[member.member_id] = target[member.member_id]
         # Each rack gets at most as many placeholder partitions as there are real partitions,
-        # because more could never be traded.
+        # because any further placeholders could never be traded.
         elif spares[member.rack] < places:
             padded[member.member_id] = {topic: frozenset([count + spares.total()])}
             spares[member.rack] += 1

@@ -1,8 +1,9 @@
 """The assignor ``range``: a member gets the same partition numbers in each of its topics.
 
 That lets consumers join the records of several topics. The numbers match only for topics with the
-same subscribers and the same number of partitions, which are divided as if they were one. A new
-group gets consecutive partitions; later, members keep what they have as long as balance allows.
+same subscribers and the same number of partitions, and such topics are divided as if they were one
+topic. In a new group, each member gets consecutive partitions. Later, members keep their partitions
+as long as balance allows.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ class _TopicClass(NamedTuple):
 def assign_range(members: Sequence[Subscriber], counts: Mapping[int, int]) -> dict[str, Numbered]:
     """Assign partitions by range.
 
-    For each topic, the numbers of partitions that its subscribers get differ by at most one.
+    Each topic is divided evenly: its subscribers' shares differ by at most one partition.
     """
     owners: dict[int, list[tuple[int, str]]] = {}
     for member in in_order(members):
@@ -105,7 +106,7 @@ def _alike(members: Sequence[Subscriber], counts: Mapping[int, int]) -> Iterator
 def _divide(
     alike: _TopicClass, owners: Mapping[int, list[tuple[int, str]]]
 ) -> dict[str, list[int]]:
-    """Divide the partition numbers, and return the numbers of each subscriber."""
+    """Divide the partition numbers among the subscribers, and return each subscriber's share."""
     held: dict[str, list[int]] = {member.member_id: [] for member in alike.takers}
     # The topics may have been divided differently until now. So each partition number goes to the
     # member that owns that number in the largest number of topics.
@@ -133,10 +134,11 @@ def _divide(
 
 
 def _nearest_racks(near: Counter[str], read_in: set[str | None]) -> list[str]:
-    """Return the racks that have a replica of this partition number in the most topics.
+    """Return the racks that are best placed to read one partition number across several topics.
 
-    ``near`` has the number of such topics for each rack. If a consumer runs in any of those racks
-    (``read_in``), racks without a consumer are ignored.
+    For each rack, ``near`` counts the topics whose partition with that number has a replica in the
+    rack. The racks with the highest count are returned. ``read_in`` holds the racks in which
+    consumers run. If any of these is in ``near``, racks without a consumer are ignored.
     """
     where = {rack: count for rack, count in near.items() if rack in read_in} or near
     most = max(where.values(), default=0)

@@ -41,7 +41,9 @@ Assignor = Callable[[Sequence[Subscriber], Mapping[int, int]], dict[str, Numbere
 
 
 def in_order(members: Sequence[Subscriber]) -> list[Subscriber]:
-    """Sort the members as Kafka does: static ones by instance id, then others by member id.
+    """Sort the members as Kafka does.
+
+    Static members come first, sorted by instance id. The other members follow, sorted by member id.
 
     A static member gets a new member id when it restarts, but must keep its place in the order.
     """

@@ -12,14 +12,15 @@ from heapq import heapify, heappop, heappush, heapreplace
 
 from pegel_broker.coordinator.group.assignors.spec import Numbered, Subscriber, in_order
 
-# The most balancing rounds over all topics. Two are usually enough, and each takes linear time.
+# The maximum number of balancing rounds. Each round covers all topics and takes linear time. Two
+# rounds are usually enough.
 MAX_ROUNDS = 16
 
 _Held = dict[int, set[int]]
 
 
 def assign_uniform(members: Sequence[Subscriber], counts: Mapping[int, int]) -> dict[str, Numbered]:
-    """Spread the partitions evenly over the members, moving as few as possible."""
+    """Spread the partitions evenly over the members, moving as few partitions as possible."""
     if not members:
         return {}
     ordered = in_order(members)
@@ -41,7 +42,7 @@ def assign_uniform(members: Sequence[Subscriber], counts: Mapping[int, int]) -> 
 def _keep(
     members: Sequence[Subscriber], counts: Mapping[int, int]
 ) -> tuple[dict[str, _Held], dict[int, list[int]]]:
-    """Return the partitions that each member can keep, and the unassigned ones in order."""
+    """Return the partitions that each member can keep, and the sorted unassigned partitions."""
     held: dict[str, _Held] = {}
     read = frozenset[int]().union(*(member.topics for member in members))
     taken: _Held = {topic: set() for topic in read}
@@ -101,8 +102,8 @@ def _give_up(held: _Held, count: int) -> Iterator[tuple[int, int]]:
 class _Topic:
     """The state of one topic during an assignment.
 
-    Members are identified by their index in the list of members. ``holders`` has the topic's
-    partitions that each member holds.
+    Members are identified by their index in the list of members. ``holders`` maps each member to
+    the partitions of this topic that the member holds.
     """
 
     __slots__ = ("free", "holders", "subscribers")

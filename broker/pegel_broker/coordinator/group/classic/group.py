@@ -4,8 +4,8 @@ It implements KIP-134 (initial delay), KIP-345 (static members), KIP-394 (member
 and KIP-814 (a static leader that returns). Cooperative rebalancing (KIP-429) is up to the clients.
 
 A generation's assignment takes effect only once its record is committed: the leader's assignment
-becomes a ``GroupAssignment`` write, and members get their parts in ``on_assignment_committed``. Who
-is waiting, and until when, is only kept in memory.
+becomes a ``GroupAssignment`` write, and members get their parts in ``on_assignment_committed``. The
+waiting requests and their deadlines are kept only in memory.
 """
 
 from __future__ import annotations
@@ -66,7 +66,8 @@ class ClassicGroup:
         # Members of this generation that have not requested their assignment yet.
         self.pending_sync: set[str] = set()
         self.offsets = OffsetTable()
-        # The group's last committed record, or None if there is none or it is a tombstone.
+        # The group's latest committed record. This is None if the group has no such record, or if
+        # the record is a tombstone.
         self.persisted: GroupMetadataValue | None = None
         self._joining = 0
         # Whether the group was empty when the rebalance began. If so, the rebalance waits for more
@@ -81,8 +82,8 @@ class ClassicGroup:
         self._newcomer = False
         # The generation whose assignment is being written.
         self._assigning: int | None = None
-        # The number of this group's uncommitted writes. The group must still exist when they are
-        # committed.
+        # The number of this group's uncommitted writes. The group must not be forgotten until these
+        # writes are committed.
         self._writing = 0
 
     # -- queries
@@ -211,7 +212,10 @@ class ClassicGroup:
         effects.reply(waiting.handle, response)
 
     def join_response(self, member: Member) -> JoinGroupResponse:
-        """Build this generation's JoinGroup response. Only the leader's lists the members."""
+        """Build a member's JoinGroup response for this generation.
+
+        Only the response to the leader lists the members.
+        """
         leads = member.member_id == self.leader_id
         return JoinGroupResponse(
             generation_id=self.generation,
@@ -267,7 +271,10 @@ class ClassicGroup:
             self.timers.cancel(TimerKey(kind, self.group_id))
 
     def rebalance_or_complete(self, now: Moment, effects: Effects) -> None:
-        """After a membership change, start a rebalance, or complete it if all have rejoined."""
+        """Start a rebalance after a membership change.
+
+        If a rebalance is already under way, complete its join phase if all members have rejoined.
+        """
         if self.state is State.PREPARING_REBALANCE:
             self._try_complete(now, effects)
         elif self.state is not State.DEAD:
@@ -380,7 +387,7 @@ class ClassicGroup:
         effects.write([record], GroupAssignment(self.group_id, self.generation))
 
     def assign(self, effects: Effects, assignments: dict[str, bytes]) -> None:
-        """Write the leader's assignment, unless this generation's is already being written."""
+        """Write the leader's assignment, unless this generation's write has already begun."""
         if self._assigning != self.generation:
             self._assigning = self.generation
             self._write(effects, assignments)

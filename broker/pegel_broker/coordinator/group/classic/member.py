@@ -42,7 +42,7 @@ class Member:
 
     @property
     def is_waiting(self) -> bool:
-        """Whether the member waits for a response, as during a rebalance."""
+        """Whether the member is waiting for a response, for example during a rebalance."""
         return self.joining is not None or self.syncing is not None
 
     def metadata(self, protocol: str | None) -> bytes:

@@ -1,7 +1,7 @@
 """Members' requests to a classic group: JoinGroup, SyncGroup, Heartbeat, LeaveGroup, commits.
 
-Each function decides one request to a ``ClassicGroup``. Responses are added to ``effects``. If a
-request has to wait, its handle is stored with the member.
+Each function handles one type of request to a ``ClassicGroup``. Responses are added to ``effects``.
+If a request has to wait, its handle is stored with the member.
 """
 
 from __future__ import annotations
@@ -262,8 +262,8 @@ def static_rejoin_committed(
 ) -> None:
     """Answer a static member's JoinGroup request, now that its new member id is committed.
 
-    Does nothing if the member was replaced meanwhile, or if a new rebalance has begun, which will
-    answer the request.
+    Does nothing if another client has taken over the member's instance id meanwhile. It also does
+    nothing if a new rebalance has begun, because that rebalance will answer the request.
     """
     member = group.members.get(context.member_id)
     if member is None or member.joining is None or group.state is not State.STABLE:
@@ -416,8 +416,8 @@ def may_commit_in_transaction(group: ClassicGroup, request: TxnOffsetCommitReque
     """Check that offsets may be committed in a transaction (KIP-447); return NONE or the error.
 
     A member may commit as long as its generation lasts, even during a rebalance. That is safe
-    because the partition's next owner waits until the transaction has ended. Before version 3, a
-    request has no member id.
+    because the partition's next owner waits until the transaction has ended. In versions below 3,
+    the request has no member id.
     """
     generation, member_id = request.generation_id, request.member_id
     if group.state is State.DEAD:

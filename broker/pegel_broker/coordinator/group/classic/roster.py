@@ -13,10 +13,10 @@ from pegel_broker.coordinator.group.classic.member import (
 
 
 class Roster:
-    """The members of a group by id, in the order in which they joined.
+    """The members of a group, keyed by id, in the order in which they joined.
 
-    Invariants: ``static_ids`` has the one member that uses each instance id (KIP-345), and all
-    members have at least one protocol in common.
+    Invariants: ``static_ids`` maps each instance id to the only member that uses that id (KIP-345),
+    and all members have at least one protocol in common.
     """
 
     __slots__ = ("_votes", "members", "metadata_bytes", "protocol_type", "static_ids")
@@ -72,7 +72,7 @@ class Roster:
 
     @property
     def rebalance_timeout(self) -> float:
-        """The longest timeout of any member, in seconds."""
+        """The longest rebalance timeout of any member, in seconds."""
         return max((m.rebalance_timeout_ms for m in self.members.values()), default=0) / 1000
 
     def check(self, member_id: str, instance_id: str | None) -> ErrorCode:
@@ -97,7 +97,7 @@ class Roster:
         return protocol_type == self.protocol_type and any(self._votes[n] == size for n in names)
 
     def select_protocol(self) -> str:
-        """Among the protocols that all members support, return the one that most prefer."""
+        """Among the protocols that all members support, return the one with the most votes."""
         size = len(self.members)
         common = {name for name, votes in self._votes.items() if votes == size}
         assert common, "members without a common protocol"

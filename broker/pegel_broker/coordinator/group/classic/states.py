@@ -30,7 +30,7 @@ LEGAL_TRANSITIONS = {
 
 @dataclass(frozen=True, slots=True)
 class GroupAssignment:
-    """The context of a write that stores a generation's assignment, or an empty group."""
+    """The context of a write that stores a generation's assignment or marks the group as empty."""
 
     group_id: str
     generation: int
@@ -38,7 +38,7 @@ class GroupAssignment:
 
 @dataclass(frozen=True, slots=True)
 class StaticRejoin:
-    """Context of the write that replaces a static member's id after it has rejoined."""
+    """The context of the write that stores the new id of a static member that has rejoined."""
 
     group_id: str
     generation: int
@@ -47,7 +47,7 @@ class StaticRejoin:
 
 
 def join_refused(error: ErrorCode, member_id: str, version: int) -> JoinGroupResponse:
-    """Return a JoinGroup error response. Before version 7, the protocol name cannot be null."""
+    """Return a JoinGroup error response. In versions below 7, the protocol name cannot be null."""
     return JoinGroupResponse(
         error_code=error, member_id=member_id, protocol_name=None if version >= 7 else ""
     )

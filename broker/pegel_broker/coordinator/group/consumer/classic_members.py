@@ -79,7 +79,7 @@ def check_join(
 def joining_member(
     work: GroupOperation, group: ConsumerGroup, request: JoinGroupRequest
 ) -> tuple[ConsumerMember, ConsumerMember]:
-    """Return the member as it was, and as the request changes it. Raises GroupRequestError."""
+    """Return the member's state before and after the request. Raises GroupRequestError."""
     assert work.caller is not None
     subscription = subscription_of(request.protocols[0].metadata)
     known = _known(work, group, request)
@@ -233,9 +233,9 @@ def sync(
 def heartbeat(work: GroupOperation, group: ConsumerGroup, request: HeartbeatRequest) -> ErrorCode:
     """Handle a heartbeat; return REBALANCE_IN_PROGRESS if the member has to join again.
 
-    A member joins again to give up partitions or to get some. This function also computes a new
-    target assignment if one is due, because the group may have no other member whose request would
-    do so.
+    A member has to join again in order to give up partitions or to receive new ones. This function
+    also computes a new target assignment if one is due, because the group might have no other
+    member whose request would trigger that computation.
     """
     member, classic = _classic_member(
         group, request.member_id, request.group_instance_id, request.generation_id

@@ -35,8 +35,9 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
     """A consumer group. It has the following attributes besides those of ``ModernGroup``.
 
     Attributes:
-        static_ids: the member that has each instance id.
-        owners: the member that may be reading each partition. Nobody else gets that partition.
+        static_ids: maps each instance id to the member that has it.
+        owners: maps each partition to the member that may be reading it. No other member gets that
+            partition.
         patterns: how many members subscribe by each regular expression.
         resolved: the topics that each regular expression matches.
         classic_members, classic_protocols: how many members use the classic protocol, and how many

@@ -59,7 +59,8 @@ from pegel_broker.coordinator.runtime.effects import Effects, Handle, Moment, Re
 from pegel_broker.coordinator.runtime.record_codec import is_too_long
 from pegel_broker.coordinator.runtime.timers import Timers
 
-# The most members that are removed in one batch. The log refuses a batch that is too large.
+# The maximum number of members that are removed in one batch. The limit is needed because the log
+# refuses a batch that is too large.
 MAX_REMOVED = 1_000
 
 
@@ -102,7 +103,10 @@ class ConsumerGroups:
     # -- the log
 
     def replay(self, record: Record) -> bool:
-        """Apply the record if it is of a consumer group, else return False. Raises RecordError."""
+        """Apply the record if it belongs to a consumer group, or else return False.
+
+        Raises RecordError.
+        """
         return self._groups.replay(record, ConsumerGroup, self._order)
 
     def on_loaded(self, now: Moment, group: ConsumerGroup) -> None:
@@ -116,7 +120,7 @@ class ConsumerGroups:
                 work.set_timer(TimerKind.REVOCATION, group.group_id, member_id, timeout_ms)
 
     def timing(self, group: ConsumerGroup) -> dict[str, tuple[int, int]]:
-        """Return each member's session timeout and heartbeat interval in ms, by member id.
+        """Return each member's session timeout and heartbeat interval in ms, keyed by member id.
 
         A member with the classic protocol chooses both values itself. It does not report its
         heartbeat interval, so 0 is returned for that.
@@ -277,8 +281,8 @@ class ConsumerGroups:
         known, updated = classic_members.joining_member(work, group, request)
         response = classic_members.join(work, group, request, known, updated)
         if may_downgrade(work, group, ()):
-            # This classic member has replaced the last member that used the consumer protocol. So
-            # the group now becomes a classic group.
+            # This classic member has taken the place of the only remaining member that used the
+            # consumer protocol. So the group now becomes a classic group.
             rebalances = group.assignment_epoch < group.epoch
             new = self._downgrade(work, group, [], effects)
             if rebalances:
@@ -358,7 +362,7 @@ class ConsumerGroups:
     def on_due(
         self, now: Moment, group_id: str, due: list[tuple[TimerKind, str]], effects: Effects
     ) -> None:
-        """Handle the group's expired timers; ``due`` has the kind and member id of each."""
+        """Handle the group's expired timers. ``due`` lists each timer's kind and member id."""
         group = self.get(group_id)
         if group is None:
             return

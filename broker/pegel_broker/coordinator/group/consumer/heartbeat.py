@@ -144,7 +144,10 @@ def _interval_ms(work: GroupOperation, group: ConsumerGroup, member: ConsumerMem
 def _with_request(
     member: ConsumerMember, request: ConsumerGroupHeartbeatRequest, client_id: str, host: str
 ) -> ConsumerMember:
-    """Return the member, updated from the request. Fields that it omits stay as they are."""
+    """Return the member, updated from the request.
+
+    Fields that the request omits keep their values.
+    """
     names, timeout_ms = request.subscribed_topic_names, request.rebalance_timeout_ms
     regex, assignor = request.subscribed_topic_regex, request.server_assignor
     said: dict[str, Any] = {

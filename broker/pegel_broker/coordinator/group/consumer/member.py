@@ -71,7 +71,7 @@ class ConsumerMember(ModernMember):
         )
 
     def with_assignment(self, value: CurrentAssignmentValue | None) -> ConsumerMember:
-        """Return the member with this assignment. With None, the member has no partitions."""
+        """Return a copy of the member with this assignment. None means no partitions."""
         if value is None:
             return replace(
                 self, epoch=NO_EPOCH, previous_epoch=NO_EPOCH, assigned=NOTHING, revoking=NOTHING
@@ -105,7 +105,7 @@ class ConsumerMember(ModernMember):
                     yield topic_id, partition
 
     def epoch_of(self, topic_id: UUID, partition: int) -> int | None:
-        """Return the epoch in which the member got the partition; None if the member lacks it."""
+        """Return the epoch in which the member got the partition; None if it is not the owner."""
         epoch = self.assigned.get(topic_id, {}).get(partition)
         return self.revoking.get(topic_id, {}).get(partition) if epoch is None else epoch
 

@@ -25,7 +25,7 @@ def may_commit(
     """Return NONE if the member may commit offsets for these partitions, or else the error.
 
     A commit with an earlier epoch is accepted if the member has owned the partitions since that
-    epoch. So a rebalance does not interfere with commits of partitions that stay where they are.
+    epoch. So a rebalance does not interfere with commits for partitions that keep their owner.
     """
     if epoch < 0 and not group.members:
         return ErrorCode.NONE
@@ -76,7 +76,7 @@ def _outdated(member: ConsumerMember) -> ErrorCode:
 
 
 def may_fetch(group: ConsumerGroup, member_id: str | None, epoch: int) -> ErrorCode:
-    """Check the member and epoch of an OffsetFetch. Admin clients may leave both out."""
+    """Check the member and epoch of an OffsetFetch. Admin clients may omit both."""
     if member_id is None and epoch < 0:
         return ErrorCode.NONE
     member = group.members.get(member_id or "")

@@ -1,4 +1,4 @@
-"""Settings of consumer groups with the protocol of KIP-848. A group can have its own."""
+"""Settings of consumer groups with the protocol of KIP-848. Each group can override them."""
 
 from __future__ import annotations
 

@@ -20,7 +20,10 @@ from pegel_broker.coordinator.group.modern.group import MemberState
 
 
 class ReportedPartitions(NamedTuple):
-    """The partitions that a member says it owns. ``partitions`` is None if it sent no list."""
+    """The partitions that a member says it owns.
+
+    ``partitions`` is None if the member sent no list.
+    """
 
     partitions: Partitions | None
 
@@ -47,8 +50,9 @@ class MemberTarget(NamedTuple):
     Attributes:
         epoch: the epoch of the target assignment.
         partitions: the member's partitions in the target assignment.
-        topic_ids: the topics that the member subscribes to now. The target may be older.
-        is_free: whether no other member may be reading a partition.
+        topic_ids: the topics that the member subscribes to now. The target may have been computed
+            for an earlier subscription.
+        is_free: returns True for a partition that no other member can still be reading.
     """
 
     epoch: int
@@ -60,7 +64,7 @@ class MemberTarget(NamedTuple):
 def reconcile(
     member: ConsumerMember, aim: MemberTarget, reported: ReportedPartitions, *, resubscribed: bool
 ) -> ConsumerMember:
-    """Return the member after its next step towards the target assignment, if it has one.
+    """Return the member after its next step towards the target assignment, if a step is left.
 
     ``resubscribed`` is true if the member's subscription has just changed.
 
@@ -105,7 +109,10 @@ def _joined(one: Owned, other: Owned) -> Owned:
 def _unsubscribe(
     member: ConsumerMember, aim: MemberTarget, reported: ReportedPartitions
 ) -> ConsumerMember:
-    """Revoke the partitions of topics that the member has left, before any new assignment."""
+    """Revoke the partitions of topics that the member no longer subscribes to.
+
+    This does not wait for a new target assignment.
+    """
     kept, lost = _split(member.assigned, lambda topic_id, _: topic_id in aim.topic_ids)
     if not lost:
         return member

@@ -80,8 +80,8 @@ class TargetMetadataValue(Struct):
 class OwnedPartitions(Struct):
     """A member's partitions of one topic.
 
-    ``assignment_epochs`` has the epoch in which the member got each partition. Kafka before 4.3
-    omits this field.
+    ``assignment_epochs`` has the epoch in which the member got each partition. Kafka releases older
+    than 4.3 omit this field.
     """
 
     topic_id: uuid.UUID = uuid_("0+")

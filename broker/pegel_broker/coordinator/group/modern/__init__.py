@@ -1,1 +1,1 @@
-"""What groups whose coordinator assigns partitions have in common: consumer and share groups."""
+"""Common code of consumer and share groups, in which the coordinator assigns the partitions."""

@@ -1,8 +1,9 @@
 """The changes of one request, for groups whose records take effect before they are committed.
 
-A group's records take effect when they are decided, and the next request builds on them. If the log
-refuses them, they are undone. Nobody is told about them before they are committed: ``CommitOrder``
-holds back the responses, including those to requests that changed nothing but saw the changes.
+A group's records take effect as soon as the coordinator creates them, and the next request builds
+on them. If the log refuses the records, their changes are undone. No client learns of a change
+before it is committed, because ``CommitOrder`` holds back the responses. That includes the
+responses to requests that only saw the change, and changed nothing themselves.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from pegel_broker.coordinator.runtime.effects import Effects, Handle, Record
 
 
 class Changes:
-    """The records that one request has produced, in order. They are applied in memory already.
+    """The records that one request has produced, in order. They are already applied in memory.
 
     Used as a context manager, this undoes the changes if the block raises any exception.
     """
@@ -39,7 +40,7 @@ class Changes:
             self.undo()
 
     def write(self, group: ModernGroup[Any], kind: int, value: object, part: str = "") -> None:
-        """Write a record of the group; None is a tombstone."""
+        """Write a record for the group. A ``value`` of None writes a tombstone."""
         record = ModernRecord(kind, group.group_id, part, value)
         self.ahead += 1
         self.add(encode_record(record, group.formats), group.undo(record))
@@ -114,7 +115,10 @@ class CommitOrder:
     def finish(
         self, effects: Effects, group_id: str, changes: Changes, reply: Reply | None = None
     ) -> None:
-        """Write the changes, and respond once they and the group's earlier writes are committed."""
+        """Write the changes, and respond once they are committed.
+
+        The response also waits until the group's earlier writes are committed.
+        """
         replies = [] if reply is None else [reply]
         if changes.records:
             write = GroupWrite(group_id, changes, changes.ahead, replies)
@@ -160,7 +164,7 @@ class CommitOrder:
         self.delayed(effects, write, error)
 
     def delayed(self, effects: Effects, write: GroupWrite, error: ErrorCode) -> None:
-        """Fail the requests that wait for a late write. The write may still be committed."""
+        """Fail the requests that wait for a write that timed out. The write may still commit."""
         write.late = True
         for handle, _, failed in write.replies:
             effects.reply(handle, failed(error))

@@ -4,7 +4,7 @@ Each change of subscriptions or topics starts a new *group epoch*. For each epoc
 computes a *target assignment*, and then each member moves towards its part at its own pace.
 
 Records take effect when the coordinator writes them, before they are committed, so that it can
-decide the next request at once (``changes.py``). Responses wait until they are committed.
+decide the next request at once (``changes.py``). Responses wait until the records are committed.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ class ModernMember(ABC):
 
     @abstractmethod
     def with_assignment(self, value: Any) -> Self:
-        """Return the member with this assignment. With None, the member has no partitions."""
+        """Return a copy of the member with this assignment. None means no partitions."""
 
 
 M = TypeVar("M", bound=ModernMember)
@@ -86,11 +86,13 @@ class ModernGroup(ABC, Generic[M]):
     The state changes only through ``apply`` and the functions that ``undo`` returns.
 
     Attributes:
-        epoch, metadata_hash: the group epoch, and a hash of the subscribed topics when it began.
-        assignment_epoch, assignment_time_ms: the group epoch for which the target was computed,
-            and when.
-        target: the partitions of each member id. In a consumer group, no two members share one.
-        subscribed: how many members subscribe to each topic by its name.
+        epoch, metadata_hash: the group epoch, and a hash of the subscribed topics at the start of
+            that epoch.
+        assignment_epoch, assignment_time_ms: the group epoch for which the target was computed, and
+            the time of that computation.
+        target: the partitions of each member, keyed by member id. In a consumer group, no two
+            members share a partition.
+        subscribed: for each topic, the number of members that subscribe to it by name.
         empty_since_ms: when this coordinator first found the group empty; -1 if it has members. The
             time is not stored in the log, so a new coordinator measures it anew.
         checked_at: the ``TopicIndex.index`` at which ``metadata_hash`` was last checked, or -1.
@@ -149,7 +151,7 @@ class ModernGroup(ABC, Generic[M]):
             self._apply_own(record)
 
     def undo(self, record: ModernRecord) -> Undo:
-        """Return a function that restores the state that applying this record would change."""
+        """Return a function that will undo this record. Call this before applying the record."""
         kind, part = record.kind, record.part
         if kind in (self.kinds.member, self.kinds.current_assignment):
             return partial(self._put_member, part, self.members.get(part))
@@ -207,7 +209,7 @@ class ModernGroup(ABC, Generic[M]):
     @property
     @abstractmethod
     def topic_names(self) -> Collection[str]:
-        """All topics that some member subscribes to. Some may not exist."""
+        """All topics that at least one member subscribes to, including any that do not exist."""
 
     @property
     def generation(self) -> int:

@@ -60,7 +60,7 @@ class RecordFormat(NamedTuple):
 
 
 class RecordTypes(NamedTuple):
-    """The type numbers that one kind of group uses for the records that all kinds have."""
+    """The record types that every kind of group has, as numbered by one particular kind."""
 
     group: int
     member: int

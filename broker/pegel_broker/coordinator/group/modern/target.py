@@ -62,7 +62,7 @@ def next_target(
 def changed_parts(
     group: ModernGroup[Any], target: Mapping[str, Partitions]
 ) -> dict[str, Partitions]:
-    """Return the members' new target assignments that have to be written, by member id.
+    """Return the members' new target assignments that have to be written, keyed by member id.
 
     An assignment has to be written if it has changed. A member's first assignment is always
     written, even if it is empty.

@@ -26,12 +26,12 @@ class _Hash(NamedTuple):
 
 
 class TopicIndex:
-    """The cluster's topics, shared by all groups of a broker. ``follow`` keeps them up to date.
+    """The cluster's topics, shared by all groups of a broker. ``follow`` updates the topics.
 
     Attributes:
         index: the position of the current metadata in the metadata log. Anything derived at an
             earlier index may be outdated.
-        created_at: the index of the last metadata with a new topic.
+        created_at: the index of the latest metadata change that created a topic.
     """
 
     def __init__(
@@ -98,8 +98,9 @@ class TopicIndex:
     def hash_of(self, names: Iterable[str]) -> int:
         """Return a hash of the ids, partitions and racks of these topics.
 
-        Topics that do not exist are ignored. All Pegel brokers compute the same hash. It differs
-        from Kafka's, which does no harm because a group only compares it with its previous hash.
+        Topics that do not exist are ignored. All Pegel brokers compute the same hash. The hash
+        differs from the one that Kafka computes. That does no harm, because a group compares the
+        hash only with its own previous hash.
         """
         found = [topic for name in sorted(names) if (topic := self.named(name)) is not None]
         return _hash(list(map(self._topic_hash, found))) if found else 0
@@ -117,7 +118,8 @@ class TopicIndex:
         racks = {node_id: broker.rack for node_id, broker in brokers.items()}
         hosts = [sorted(filter(None, map(racks.get, p.replicas))) for p in topic.partitions]
         if known is not None and (known.topic.topic_id, known.racks) == (topic.topic_id, hosts):
-            # The hash stays valid, because it does not cover what has changed, such as a leader.
+            # The hash stays valid, because the change affects only data that is not hashed, such as
+            # a partition's leader.
             value = known.value
         else:
             value = _hash([topic.topic_id.hex, hosts])
