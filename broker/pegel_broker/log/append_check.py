@@ -31,6 +31,6 @@ class AppendCheck(Protocol[Found]):
     def decide(self, found: Found, config: LogConfig) -> None:
         """Accept the batch by returning, or refuse it by raising LogError.
 
-        This is not called for the retry of a stored batch.
+        This is not called when a producer retries a batch that is already stored.
         """
         ...

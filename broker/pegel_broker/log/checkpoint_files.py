@@ -26,8 +26,8 @@ PARTITION_METADATA_FILE = "partition.metadata"
 # Only Pegel has this file. It marks a log that is or was compacted. Recovery needs this file
 # because the topic's cleanup policy is not known yet at startup.
 COMPACTED_FILE = "compaction"
-# Only Pegel has this file. It records up to which offset each log was written by an earlier
-# release, which did not verify the headers of clients' batches.
+# Only Pegel has this file. For each log, it records the offset up to which an earlier release wrote
+# the log. Earlier releases did not verify the headers of clients' batches.
 UNCHECKED_FILE = "unchecked-headers-checkpoint"
 LOG_SUFFIX = ".log"
 OFFSET_INDEX_SUFFIX = ".index"
@@ -52,7 +52,10 @@ class CheckpointError(ValueError):
 
 
 def encode_offsets(offsets: Iterable[tuple[str, int, int]]) -> bytes:
-    """Encode (topic, partition, offset) entries: the version, the count, then a line each."""
+    """Encode (topic, partition, offset) entries as a checkpoint file.
+
+    The file has the version, then the number of entries, and then one line for each entry.
+    """
     lines = [f"{topic} {partition} {offset}" for topic, partition, offset in offsets]
     return "\n".join((_VERSION, str(len(lines)), *lines, "")).encode()
 
@@ -168,7 +171,7 @@ def encode_clean_shutdown(broker_epoch: int, offline: Iterable[tuple[str, int]] 
 
 
 def decode_clean_shutdown(data: bytes) -> tuple[int, frozenset[tuple[str, int]]]:
-    """Return the last run's broker epoch (-1 if unknown) and that run's offline logs."""
+    """Return the previous run's broker epoch (-1 if unknown) and that run's offline logs."""
     try:
         content = json.loads(data)
     except ValueError:
@@ -189,15 +192,16 @@ def directory_name(topic: str, partition: int) -> str:
 
 
 def parse_directory_name(name: str) -> tuple[str, int] | None:
-    """Topic and partition of a log's directory, or None for any other name."""
+    """Return the topic and partition in a log directory's name, or None for any other name."""
     match = _DIRECTORY.match(name)
     return (match.group(1), int(match.group(2))) if match else None
 
 
 def renamed_directory_name(topic: str, partition: int, unique: str, ending: str) -> str:
-    """Return the directory name ``topic-partition.unique-delete``, or one with ``ending``.
+    """Return the directory name ``topic-partition.unique``, followed by ``ending``.
 
-    As in Kafka, the topic is shortened if the name would be too long for a directory.
+    ``ending`` is a suffix such as ``-delete``. As in Kafka, the topic is shortened if the name
+    would be too long for a directory.
     """
     suffix = f"-{partition}.{unique}{ending}"
     return topic[: _MAX_DIRECTORY_NAME - len(suffix)] + suffix
@@ -208,6 +212,6 @@ def segment_name(base_offset: int, suffix: str = LOG_SUFFIX) -> str:
 
 
 def parse_segment_name(name: str) -> tuple[int, str] | None:
-    """Base offset and suffix of a file in a log's directory, or None for any other name."""
+    """Return the base offset and suffix in a segment file's name, or None for any other name."""
     match = _SEGMENT.match(name)
     return (int(match.group(1)), match.group(2)) if match else None

@@ -51,5 +51,8 @@ def positions_after(values: Sequence[int], holds: Callable[[int, int], bool]) ->
 
 
 def ordered_prefix(values: Sequence[int], is_wrong: Callable[[int, int], bool]) -> int:
-    """Count the leading values before the first neighbours for which ``is_wrong`` is true."""
+    """Return how many values at the start of ``values`` are in order.
+
+    The first value for which ``is_wrong(previous, value)`` is true ends the count.
+    """
     return next(positions_after(values, is_wrong), len(values))

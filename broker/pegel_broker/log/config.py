@@ -58,7 +58,10 @@ class LogConfig:
 
     @classmethod
     def from_values(cls, values: Mapping[str, Value] | None = None) -> LogConfig:
-        """Build from parsed values, by Kafka's key names. Missing keys have their defaults."""
+        """Build a config from parsed values, which are keyed by Kafka's config names.
+
+        A setting that is missing from ``values`` gets its default.
+        """
         given = {} if values is None else values
 
         def number(key: str) -> int:

@@ -35,7 +35,7 @@ class RejectedRecordsError(LogError):
 
 
 class MissingKeyError(RejectedRecordsError):
-    """Records without a key, in a compacted topic."""
+    """A batch for a compacted topic has records without a key."""
 
 
 class NoRoomError(LogError):
@@ -57,7 +57,7 @@ class CorruptLogError(LogError):
 
 
 class LogDirectoryError(LogError):
-    """A log directory cannot be used because it is locked, foreign or has failed.
+    """A log directory cannot be used because it is locked, is foreign, or has failed.
 
     A directory is foreign if it belongs to another cluster or node.
     """

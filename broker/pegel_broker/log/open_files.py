@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 _log = logging.getLogger("pegel.node")
 
-# The node keeps half of the open-file limit for its own files, but no more than this many files.
+# The node reserves half of the open-file limit for its own files, up to this maximum.
 OWN_FILES_MAX = 20_000
 # A quarter of the node's own files is set aside for files that are open only briefly, such as
 # indexes, checkpoints and connections to other nodes.
@@ -21,7 +21,7 @@ OPEN_MAX_OF_MACOS = 10_240
 
 @dataclass(frozen=True, slots=True)
 class OpenFiles:
-    """How the process's limit on open files, ``limit``, is divided among their uses.
+    """How the process's limit on open files, ``limit``, is divided among different uses.
 
     Attributes:
         connections: client connections.

@@ -65,17 +65,17 @@ _AT_ONCE_BYTES = 64 << 10
 
 
 class PartitionLog:
-    """One partition's log, which combines the other parts. Use it only on the event loop.
+    """One partition's log, built from this package's components. Use it only on the event loop.
 
     Invariants: ``log_start_offset`` <= ``high_watermark`` <= ``log_end_offset`` (the offset of the
     next record), and ``stable_offset`` <= ``log_end_offset``. Everything below ``stable_offset`` is
     written, and synced if ``flush.messages`` requires that, so it may be acknowledged.
 
-    ``on_stable(log)`` is called whenever ``stable_offset`` has advanced, ``on_log_start()``
-    whenever ``log_start_offset`` has. ``on_offline(log, reason)`` is called once if the log fails;
-    from then on appends and reads raise KAFKA_STORAGE_ERROR and ``stable_offset`` no longer
-    advances. ``on_deleted(log, done)`` is called when the log is deleted; its directory can be
-    reused once ``done`` completes.
+    ``on_stable(log)`` is called whenever ``stable_offset`` has advanced, and ``on_log_start()`` is
+    called whenever ``log_start_offset`` has advanced. ``on_offline(log, reason)`` is called once if
+    the log fails; from then on appends and reads raise KAFKA_STORAGE_ERROR and ``stable_offset`` no
+    longer advances. ``on_deleted(log, done)`` is called when the log is deleted; its directory can
+    be reused once ``done`` completes.
     """
 
     __slots__ = (
@@ -186,8 +186,8 @@ class PartitionLog:
     def last_stable_offset(self, high_watermark: int) -> int:
         """Return Kafka's last stable offset, up to which ``read_committed`` consumers may read.
 
-        It is at most ``high_watermark``. All transactions with records below it have a committed
-        marker.
+        It is at most ``high_watermark``. Every transaction with records below this offset has a
+        marker that is below the high watermark.
         """
         first = self.state.producers.unstable.first_offset
         if first is None or first >= high_watermark:
@@ -196,7 +196,7 @@ class PartitionLog:
 
     @property
     def topic_id(self) -> uuid.UUID:
-        """The topic's id; 0 if its file was torn or missing."""
+        """The topic's id; 0 if the ``partition.metadata`` file was torn or missing."""
         return self.state.topic_id
 
     @property
@@ -232,7 +232,7 @@ class PartitionLog:
 
     @property
     def latest_epoch(self) -> int:
-        """The leader epoch of the last batch, or the last epoch assigned; -1 if there is none."""
+        """The leader epoch of the last batch, or the latest assigned epoch; -1 if there is none."""
         return self.state.epochs.latest
 
     @property
@@ -273,7 +273,8 @@ class PartitionLog:
         """Append a client's batch. The offsets and the leader epoch are written into its buffer.
 
         Args:
-            records: the batch, or the result of ``check_client_batch`` if that was done elsewhere.
+            records: the batch, or the result of ``check_client_batch`` if the batch was already
+                checked.
             check: an add-on's rule that covers this topic.
 
         Raises:
@@ -314,7 +315,7 @@ class PartitionLog:
         Such a batch has no sequence numbers.
 
         Raises:
-            LogError: as ``append_as_leader``.
+            LogError: in the same cases as ``append_as_leader``.
         """
         self._check_writable(len(batch), own=True)
         check_size(len(batch), self.state.config)
@@ -325,7 +326,7 @@ class PartitionLog:
     def append_marker(
         self, marker: EndMarker, leader_epoch: int, now_ms: int, transaction_version: int = 0
     ) -> AppendResult:
-        """End a producer's transaction, whether or not it has written to this partition.
+        """End a producer's transaction, even if the producer has not written to this partition.
 
         A repeated marker is appended again but has no effect.
 
@@ -372,9 +373,9 @@ class PartitionLog:
         """Append batches from a backup at the log end, keeping their offsets and timestamps.
 
         Raises:
-            LogError: OFFSET_OUT_OF_RANGE if they do not follow the log end and each other;
-                CORRUPT_MESSAGE, INVALID_RECORD, KAFKA_STORAGE_ERROR, REQUEST_TIMED_OUT. Nothing was
-                changed.
+            LogError: OFFSET_OUT_OF_RANGE unless the batches start at the log end and have no gaps
+                between them; CORRUPT_MESSAGE, INVALID_RECORD, KAFKA_STORAGE_ERROR,
+                REQUEST_TIMED_OUT. Nothing was changed.
         """
         self._check_writable(len(records), own=False)
         state = self.state
@@ -403,8 +404,8 @@ class PartitionLog:
         """Append batches fetched from the leader, keeping their offsets and epochs.
 
         Args:
-            most: the maximum number of batches. The rest is left out, as ``AppendResult.bytes``
-                shows.
+            most: the maximum number of batches. Further batches are left out;
+                ``AppendResult.bytes`` says how much was appended.
 
         The first batch of an empty log may start before the log start, as on the leader. An
         incomplete batch at the end is ignored, because a fetch may cut one off. Offsets may be
@@ -480,7 +481,8 @@ class PartitionLog:
         size = len(batch)
         last_offset = base_offset + header.last_offset_delta
         timestamp = header.max_timestamp
-        # A leader of an earlier release may not have verified the header's largest timestamp.
+        # A leader that runs an earlier release might not have verified the header's largest
+        # timestamp.
         if timestamp < header.base_timestamp:
             timestamp = header.newest_ms
         segment = self._segments.all[-1]
@@ -574,10 +576,11 @@ class PartitionLog:
     ) -> ReadResult | asyncio.Future[ReadResult]:
         """Read whole batches, from the one that contains or follows ``offset`` to ``limit_offset``.
 
-        They total at most ``max_bytes``, but with ``min_one`` there is at least one batch of any
-        size. The result is returned directly if the data is in memory or in the page cache. If it
-        has to be read from the device, a future is returned, which raises LogError in the same
-        cases. A read from a file ends with that file, even if more batches would fit.
+        The batches total at most ``max_bytes``. If ``min_one`` is true, the first batch is returned
+        whatever its size. The result is returned directly if the data is in memory or in the page
+        cache. If the data has to be read from the device, a future is returned, which raises
+        LogError in the cases listed below. A read from a file stops at the end of that file, even
+        if more batches would fit.
 
         Args:
             memory_bytes: a limit for callers that only pass the batches on. If the result may be
@@ -728,7 +731,10 @@ class PartitionLog:
         return self._log_start.apply_retention(now_ms)
 
     def may_have_forgotten(self, now_ms: int) -> bool:
-        """Whether this log may have forgotten producers that expired or lost their records."""
+        """Whether this log may have forgotten a producer.
+
+        That happens when the producer expires, or when its records are deleted.
+        """
         state, oldest = self.state, self._segments.all[0].first_timestamp
         if state.log_start_offset > 0:
             return True

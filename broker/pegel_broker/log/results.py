@@ -17,8 +17,8 @@ class AppendResult:
 
     ``log_append_time`` is in ms since the Unix epoch, or -1 for a topic with CreateTime.
     ``duplicate`` means that an idempotent producer has retried: the offsets are those of the first
-    append, and nothing was appended. ``bytes`` and ``count`` (of records) say how much was
-    appended.
+    append, and nothing was appended. ``bytes`` and ``count`` are the numbers of bytes and of
+    records that were appended.
     """
 
     first_offset: int
@@ -42,8 +42,9 @@ class ReadResult(NamedTuple):
     then.
 
     ``first_offset`` is the base offset of the first batch, which may be below the requested offset,
-    and ``next_offset`` the offset after the last one. Without any batch, both are the offset at
-    which to continue: the requested one, or the end of the gap in which it lies.
+    and ``next_offset`` is the offset after the last batch. If there is no batch, both are the
+    offset at which to continue. That is the requested offset or, if that offset lies in a gap, the
+    end of the gap.
     """
 
     records: list[Buffer]

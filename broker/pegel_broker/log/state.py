@@ -40,7 +40,7 @@ class LogState:
     ``recovery_point`` <= ``written_offset`` <= ``log_end_offset``.
 
     Attributes:
-        ready: whether its directory exists; until then nothing is written to it.
+        ready: whether the log's directory exists. Until it does, nothing is written.
         offline: why the log has failed.
         truncation: while it is set, nothing is appended, deleted or compacted, and no file is read.
         cuts: number of completed truncations; see ``is_cut_since``.

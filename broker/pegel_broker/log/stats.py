@@ -2,7 +2,8 @@
 
 A field made with ``counter`` is a metric, which needs no other declaration.
 
-Readers on other threads see each number consistently, but two of them may be one request apart.
+Readers on other threads see each number consistently, but one counter may already include a request
+that another counter does not include yet.
 """
 
 from __future__ import annotations
@@ -41,7 +42,7 @@ class ApiStats:
     throttle: float = 0.0
     send: float = 0.0
     duration: Histogram = field(default_factory=lambda: Histogram(SECONDS))
-    errors: dict[int, int] = field(default_factory=dict)  # The number of errors, by error code.
+    errors: dict[int, int] = field(default_factory=dict)  # The count of each error code.
     # A function that says whether a response of this API contains an error. It is set with the
     # first response.
     has_errors: Callable[[Message], bool] | None = None
@@ -134,7 +135,8 @@ class ReplicationStats:
     def on_isr(self, before: PartitionState, now: PartitionState) -> None:
         """Count a change in the ISR of a partition that this broker leads.
 
-        The change may come from this broker, or from the fencing of another broker.
+        This broker may have requested the change, or the fencing of another broker may have caused
+        it.
 
         A replica that a reassignment removes does not count as having left the ISR.
         """

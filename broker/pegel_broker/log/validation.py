@@ -119,8 +119,8 @@ def check_client_batch(
 ) -> CheckedBatch:
     """Validate the one batch in ``records``, and recompress it if the topic requires that.
 
-    ``check`` reads the batch, but does not decide yet. Only ``check_if_quick`` passes
-    ``most_decompressed``.
+    This function calls ``check.read``, but not ``check.decide``, which accepts or refuses the batch
+    when it is appended. Only ``check_if_quick`` passes ``most_decompressed``.
 
     Raises:
         LogError: CORRUPT_MESSAGE, INVALID_RECORD, MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE.
@@ -183,9 +183,9 @@ def check_size(size: int, config: LogConfig) -> None:
 def check_restored_batches(records: Buffer, next_offset: int) -> list[tuple[int, BatchHeader]]:
     """Check batches from a backup, and return the position and header of each.
 
-    The first batch must start at ``next_offset``. The batches may lack records, as after
-    compaction, but there must be no gap between two batches. The records themselves are checked by
-    ``check_restored_records``, which takes too long for the event loop.
+    The first batch must start at ``next_offset``. Records may be missing within a batch, for
+    example after compaction, but there must be no gap between two batches. The records themselves
+    are checked by ``check_restored_records``, which takes too long for the event loop.
 
     Raises:
         LogError: OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, INVALID_RECORD.
@@ -216,7 +216,7 @@ def check_restored_records(records: Buffer) -> None:
     """Check every record of the batches from a backup.
 
     Raises:
-        LogError: CORRUPT_MESSAGE if a batch was damaged on its way, INVALID_RECORD if consumers
+        LogError: CORRUPT_MESSAGE if a batch was damaged in transit, INVALID_RECORD if consumers
             could not read it.
     """
     try:

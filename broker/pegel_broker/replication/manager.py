@@ -155,7 +155,7 @@ class ReplicaManager:
             clock, metadata, partitions, isr, self._record_deletion, self.leader_limit, self.sending
         )
         self.follower_fetches = FollowerFetches(self._source, purgatory, self.stats)
-        # These components serve followers, and apply metadata updates.
+        # These components serve this broker's follower replicas, and apply metadata updates.
         fetchers = self._fetchers = ReplicaFetchers(
             world=world,
             options=options,
@@ -293,8 +293,9 @@ class ReplicaManager:
     def may_act(self, replica: LocalReplica) -> bool:
         """Whether this leader may act without a request, for example to expire a member.
 
-        Acting takes a valid lease or a recent confirmation by the in-sync replicas. Either one
-        shows that the replica still leads, and that this process has not been paused for long.
+        Such an action requires a valid lease or a recent confirmation by the in-sync replicas.
+        Either one shows that the replica still leads, and that this process has not been paused for
+        long.
         """
         now = self.clock.monotonic()
         has_lease = self._lease.may_write(replica.core.state, now)
@@ -304,14 +305,14 @@ class ReplicaManager:
         """Ask other brokers to confirm that this broker was still leader at the time of the call.
 
         Returns a future with the outcome, or None if the lease is valid or this broker already
-        knows that it may not continue to lead.
+        knows that it must stop leading.
         """
         if self._lease.holds(self.clock.monotonic()):
             return None
         return self._without_lease.confirmation()
 
     def unanswered(self, now: float) -> set[int]:
-        """Leaders that this broker follows and that do not respond."""
+        """Return the leaders that do not respond to this broker's fetches."""
         return self._fetchers.unanswered(now)
 
     def lease_lapsed_for(self, now: float) -> float:

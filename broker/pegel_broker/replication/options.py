@@ -26,6 +26,6 @@ class ReplicationOptions:
     fetch_wait_max_ms: int = 2000
     fetch_max_bytes: int = 4 * 1024 * 1024
     fetch_response_max_bytes: int = 10 * 1024 * 1024
-    # The most bytes in one fetch response of this broker.
+    # The maximum number of bytes in one fetch response that this broker sends.
     answer_max_bytes: int = 55 * 1024 * 1024
     static_configs: Mapping[str, str] = field(default_factory=dict)

@@ -24,7 +24,8 @@ class PartitionProduceResult:
 
     ``leader_id`` and ``leader_epoch`` tell a client with stale metadata who leads now (KIP-951).
 
-    ``record_errors`` has the batch index and error message of each rejected record (KIP-467).
+    ``record_errors`` has, for each rejected record, its index in the batch and an error message
+    (KIP-467).
     """
 
     error: ErrorCode = ErrorCode.NONE

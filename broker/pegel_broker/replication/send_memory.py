@@ -11,23 +11,23 @@ followers, which always get the newest batches from memory.
 
 from __future__ import annotations
 
-# The most bytes that one response may take from the log's cached batches. Once half of
+# The maximum number of bytes that one response may take from the log's cached batches. Once half of
 # ``MAX_NODE_MEMORY_BYTES`` is in use, responses take nothing from the cache.
 MAX_ANSWER_MEMORY_BYTES = 4 << 20
 # Each connection reads this many bytes from a file at a time. With this size, a fetch costs no more
-# CPU than reading and writing everything at once. Half the size would cost an eighth more. sendfile
-# would halve the cost, but it blocks the event loop, and so all other clients, whenever the data is
-# not in the page cache.
+# CPU than reading and writing everything at once. With half this size, a fetch would cost an eighth
+# more CPU. Using sendfile would halve the cost, but it blocks the event loop, and so all other
+# clients, whenever the data is not in the page cache.
 PIECE_BYTES = 512 << 10
 # The bytes that a connection reads at a time once ``MAX_NODE_MEMORY_BYTES`` is reached.
 LEAST_PIECE_BYTES = 16 << 10
-# The limit for all connections of a node together. Once it is reached, every connection reads
-# pieces of ``LEAST_PIECE_BYTES``.
+# The memory limit for the responses on all connections of a node together. Once it is reached,
+# every connection reads pieces of ``LEAST_PIECE_BYTES``.
 MAX_NODE_MEMORY_BYTES = 32 << 20
 
 
 class SendMemory:
-    """Counts response bytes in memory that the kernel has not accepted yet."""
+    """Counts the response bytes that wait in memory until the kernel accepts them."""
 
     __slots__ = ("_spare", "bytes")
 

@@ -35,7 +35,7 @@ T = TypeVar("T")
 
 # An eighth of the memory for keys is reserved for compacting small logs.
 RESERVED_SHARE = 8
-# A log counts as small if it is at most this many times as large as the memory for keys. Such a log
+# A log counts as small only if its size is below this multiple of the memory for keys. Such a log
 # needs few passes, even if all its keys differ.
 SMALL_MULTIPLE = 2
 # Seconds until a log is tried again after an unexpected error.
@@ -43,7 +43,7 @@ RETRY_AFTER = 600.0
 # Compaction counts as behind once it has used this many seconds of processor time without running
 # out of work.
 BEHIND_AFTER = 1.0
-# Seconds between two checks whether compaction still has to wait for other work.
+# While compaction waits for other work, it checks this often (in seconds) whether it may continue.
 WAIT_CHECK = 0.25
 
 
@@ -55,7 +55,7 @@ class Cleaner:
     """Compacts logs with the policy ``compact``.
 
     ``all_in_sync(topic, partition)`` returns whether every replica is in the ISR. ``table_bytes``
-    returns the current limit of the memory for keys, ``bytes_per_second`` returns the limit for
+    returns the current limit on the memory for keys, ``bytes_per_second`` returns the limit for
     reading and writing, and ``interval`` returns the seconds between two checks for work.
     ``topic_stats`` has the counters of each topic; topics without an entry are not counted.
 
@@ -89,14 +89,14 @@ class Cleaner:
         # In each round, every log that needs compaction gets one pass. These logs have not had
         # their pass in the current round yet.
         self._round: deque[PartitionLog] = deque()
-        # A long pass pauses for the small logs once the cleaner's interval has passed since this
-        # time. The time is set when a round begins, and after each such pause.
+        # One interval after this time, a long pass is interrupted so that smaller logs can be
+        # compacted. The time is set when a round begins, and after each such interruption.
         self._turn_at = 0.0
         # This maps each log whose compaction failed unexpectedly to the time of the failure.
         self._failed_at: dict[PartitionLog, float] = {}
         # Processor time that compaction has used since it last had nothing to do.
         self._used = 0.0
-        # The processor time that the event loop's thread had used when the last step ended.
+        # The processor time that the event loop's thread had used when the previous step ended.
         self._loop_time = 0.0
 
     async def run(self) -> None:
@@ -128,8 +128,8 @@ class Cleaner:
     def roll_overdue(self) -> None:
         """Close active segments whose first record is older than ``max.compaction.lag.ms``.
 
-        Apache Kafka does this with the next append. If nothing is appended, records that should be
-        gone by then would stay forever.
+        Apache Kafka closes such a segment only at the next append. Under that rule, a log without
+        appends would forever keep records that compaction should have removed.
         """
         now_ms = self._world.clock.wall_ms()
         for log in filter(_may_compact, self._logs.logs()):
@@ -156,7 +156,7 @@ class Cleaner:
         """Compact the dirtiest log that has not had a pass in this round.
 
         Returns False if no log needs compaction, or if the pass lacked disk space, memory or file
-        descriptors. The next interval then continues with the next log.
+        descriptors. After its interval, the cleaner then continues with the next log.
         """
         while self._round and self._dirty_ratio_if_due(self._round[0]) is None:
             self._round.popleft()
@@ -168,7 +168,7 @@ class Cleaner:
     async def clean(self, log: PartitionLog) -> bool:
         """Run one pass over this log, even if none is due.
 
-        Returns False if resources were lacking.
+        Returns False if the pass lacked disk space, memory or file descriptors.
         """
         table_bytes = self._table_bytes()
         reserved = table_bytes // RESERVED_SHARE
@@ -223,7 +223,7 @@ class Cleaner:
         return decisions.dirty_ratio(spans, log.cleaned_offset) if is_due else None
 
     async def _run_pass(self, log: PartitionLog, table_bytes: int, step: Step) -> bool:
-        """Collect as many keys as fit in memory, then compact the log up to the last of them.
+        """Collect as many keys as fit in memory, then compact the log as far as it was read.
 
         Returns False if there is not enough disk space for the new segments, which are written next
         to the old ones, or if the process lacks memory or file descriptors.
@@ -308,8 +308,8 @@ def pause_after(used: float, loop_used: float, *, is_behind: bool) -> float:
 
     Compaction shares the interpreter with the event loop, so it takes no more than half of the
     time. If compaction is behind, the pause depends on the time that the event loop has used since
-    the step before (``loop_used``). Compaction then gets nearly a whole core on an idle broker, and
-    falls back to half a core once the event loop is busy for a sixteenth of the time. That
+    the previous step (``loop_used``). Compaction then gets nearly a whole core on an idle broker,
+    and falls back to half a core once the event loop is busy for a sixteenth of the time. That
     threshold is low because the event loop waits for the interpreter after every system call while
     a step runs.
 

@@ -28,16 +28,17 @@ T = TypeVar("T")
 
 
 class Step(Protocol):
-    """A function that runs a call off the event loop, then pauses to leave the loop time.
+    """A function that runs a call off the event loop, then pauses so that the loop can work.
 
-    ``size`` is the number of bytes that were read for the call, plus the most that it writes.
+    ``size`` is the number of bytes that were read for the call, plus the maximum number that the
+    call writes.
     """
 
     def __call__(self, call: Callable[[], T], size: int = 0) -> Awaitable[T]: ...
 
 
 class GivenUpError(Exception):
-    """The log was truncated, deleted or failed during its compaction."""
+    """The log was truncated or deleted, or has failed, during its compaction."""
 
 
 class CompactionPass:
@@ -73,8 +74,8 @@ class CompactionPass:
         """Run the pass, and return the offset up to which the log is clean afterwards.
 
         Raises:
-            GivenUpError: the log was truncated, deleted or failed. Segments that were already
-                rewritten stay valid, but the log's cleaned offset does not advance.
+            GivenUpError: the log was truncated or deleted, or has failed. Segments that were
+                already rewritten stay valid, but the log's cleaned offset does not advance.
             CorruptLogError: a batch is damaged.
             OSError: the disk failed.
         """

@@ -37,10 +37,11 @@ _LATEST_MS = 2**63 - 1
 
 
 class Transactions:
-    """The outcomes of a log's transactions. None is open in the part that is compacted.
+    """The outcomes of a log's transactions. The part being compacted has no open transaction.
 
     Args:
-        aborted: entries of ``aborted_transactions.py``, from the start of the dirty part.
+        aborted: the aborted transactions from the start of the dirty part on, encoded as in
+            ``aborted_transactions.py``.
         known_from: below this offset, an earlier release may have written the log without recording
             which transactions were aborted. Transactional records there do not supersede others,
             and their markers are kept.
@@ -90,7 +91,7 @@ class Transactions:
 
 
 class KeyMap:
-    """Maps each key to its last offset in the part of the dirty log that was read so far.
+    """Maps each key to its latest offset among the dirty records that were read so far.
 
     The map covers the offsets from ``start_offset`` to before ``end_offset``. Records beyond that
     range have not been read, so they cannot be compacted yet.
@@ -177,13 +178,13 @@ class Rules(NamedTuple):
     """The facts that a compaction pass needs in addition to the key map.
 
     Attributes:
-        producer_ends: the last offset of each producer's last batch, by producer id. Like
+        producer_ends: the last offset of each producer's latest batch, keyed by producer id. Like
             ``marked_epochs``, it only has to cover the producers of the batches at hand.
         marked_epochs: the epoch of each producer that has written no batch since its last
             transaction marker.
         epoch_starts: start offsets of the leader epochs.
-        all_in_sync: whether every replica is in the ISR. A replica outside it may still have a
-            value, and not yet have fetched the tombstone that deletes it.
+        all_in_sync: whether every replica is in the ISR. A replica outside the ISR might still have
+            a key's old value, and lack the tombstone that deletes that value.
     """
 
     now_ms: int
@@ -321,8 +322,8 @@ def _compact_marker(
 ) -> Buffer | None:
     """Return what remains of a transaction marker after compaction.
 
-    A marker is removed only some time after the last record of its transaction, because a consumer
-    that has read one of the records must be able to learn the outcome.
+    A marker is kept for some time after the last record of its transaction has been removed,
+    because a consumer that has read one of the records must be able to learn the outcome.
     """
     whole = memoryview(chunk)[position : position + header.size]
     is_dirty = header.last_offset >= keys.start_offset
@@ -364,10 +365,10 @@ class SegmentSpan(NamedTuple):
 
 
 def written_between(first_ms: int, newest_ms: int, sealed_ms: int) -> tuple[int, int]:
-    """Return when a segment's first and last records were written, by their timestamps.
+    """Estimate from their timestamps when a segment's first and last records were written.
 
-    A client's clock may be ahead, and a timestamp may be missing (-1), but nothing was written
-    after the segment was closed.
+    A client's clock may be ahead, and a timestamp may be missing (-1). Neither result is later than
+    ``sealed_ms``, because nothing was written after the segment was closed.
     """
     oldest = min(first_ms, sealed_ms) if first_ms >= 0 else sealed_ms
     return oldest, min(newest_ms, sealed_ms)

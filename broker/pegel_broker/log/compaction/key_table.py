@@ -1,10 +1,10 @@
 """A hash table from keys to offsets that is packed into a fixed number of bytes.
 
-A ``dict`` takes about 180 bytes for a short key; this takes the key's length and about 11 bytes.
-Keys are stored and compared whole. Apache Kafka stores their MD5 digests, so it removes a record if
-another key has the same digest; here, equal hashes only cost time.
+A ``dict`` takes about 180 bytes for a short key; this table takes the key's length plus about 11
+bytes. Keys are stored and compared whole. Apache Kafka stores their MD5 digests, so it removes a
+record if another key has the same digest; here, equal hashes only cost time.
 
-Compaction calls it for every record, so it is one of the modules that mypyc compiles.
+Compaction uses the table for every record, so this is one of the modules that mypyc compiles.
 """
 
 from __future__ import annotations
@@ -42,16 +42,17 @@ _HUGE_PAGES: Final[int] = getattr(mmap, "MADV_HUGEPAGE", 0)
 class KeyTable:
     """A hash table with open addressing. A slot holds an entry's position, or 0 if it is free.
 
-    The bits of a slot that the position does not need hold a part of the key's hash. So a search
-    rarely has to read the entries of other keys, each of which would be a cache miss.
+    The position does not need all bits of a slot, and the spare bits hold a part of the key's hash.
+    So a search rarely has to read the entries of other keys, each of which would be a cache miss.
 
     An entry is an offset (relative to ``base_offset``), the length of the key, and the key. The
     memory comes from ``mmap``, so only the pages in use take up RAM, and they are returned to the
     system when the table is freed.
 
     Args:
-        size: at most this many bytes are used; at least ``size_for(0, 0)``.
-        keys_max: the most keys that will be added. A low value makes the table smaller.
+        size: the maximum number of bytes to use. It must be at least ``size_for(0, 0)``.
+        keys_max: the maximum number of keys that will be added. A low value makes the table
+            smaller.
 
     Raises:
         OSError: there is not enough memory.

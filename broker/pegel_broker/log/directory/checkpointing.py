@@ -69,8 +69,8 @@ class DirectoryCheckpoints:
         self.set_aside = SetAsideFolders(directory)
         self._random = random
         self.logs: dict[tuple[str, int], LogState] = {}
-        # The checkpoint entries of logs that could not be loaded, by checkpoint file. Each new
-        # checkpoint repeats these entries unchanged.
+        # This maps each log that could not be loaded to its offset in each checkpoint file. Each
+        # new checkpoint repeats these offsets unchanged.
         self.refused: dict[tuple[str, int], Mapping[str, int]] = {}
         self._dirty_files: dict[str, None] = {}
         # Deleted logs that may still be listed in the checkpoint files.
@@ -191,7 +191,7 @@ class DirectoryCheckpoints:
         self._schedule_files()
 
     def write_epochs(self, log: LogState) -> None:
-        """Queue the log's ``leader-epoch-checkpoint`` now, if it has changed."""
+        """Queue a write of the log's ``leader-epoch-checkpoint`` now, if the epochs changed."""
         if log.ready and log.epochs.dirty:
             self._queue_files([(log, self._take_epochs(log))], None)
 
@@ -287,8 +287,8 @@ class DirectoryCheckpoints:
     def rename_away(self, folder: str, target: str, done: Callable[[bool], None]) -> None:
         """Rename a log's directory. All renames in one event loop turn share one sync.
 
-        Once the rename is synced, ``done`` is called with whether ``target`` exists. If the rename
-        fails, ``done`` is not called.
+        Once the rename is synced, ``done`` is called with an argument that says whether ``target``
+        exists. If the rename fails, ``done`` is not called.
         """
         self._renames.append((folder, target, done))
         if len(self._renames) == 1:

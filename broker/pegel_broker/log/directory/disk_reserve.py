@@ -41,7 +41,7 @@ class DiskReserve:
     """Estimates the free disk space: the last measurement, minus the bytes accepted since.
 
     Attributes:
-        reserve: bytes that clients' records may not use.
+        reserve: the number of bytes that clients' records are not allowed to use.
         free: the free space in bytes.
         spare: batches up to this size are accepted from everybody without calling ``admits``. If
             it is negative, every batch needs that call.
@@ -84,8 +84,8 @@ class DiskReserve:
         """Whether a write of ``size`` more bytes can be accepted.
 
         Args:
-            own: the bytes may use the reserve. This is true for replicated records, which another
-                broker has already accepted, and for committed offsets of consumer groups.
+            own: whether the write may use the reserve. This is true for replicated records, which
+                another broker has already accepted, and for committed offsets of consumer groups.
         """
         gate = self._own if own else self._clients
         admitted = gate.admits(self.free, size) and not self._exhausted

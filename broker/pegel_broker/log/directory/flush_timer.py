@@ -9,7 +9,8 @@ from collections.abc import Callable
 class FlushTimer:
     """Calls each log's ``sync`` function when a sync of that log is due.
 
-    The function identifies the log, so a log must always pass the same function.
+    The timer tells logs apart by their ``sync`` functions, so a log must always pass the same
+    function.
     """
 
     def __init__(self) -> None:

@@ -31,8 +31,9 @@ _log = logging.getLogger("pegel.broker")
 
 T = TypeVar("T")
 
-# The most bytes that may be appended but not yet written, for all logs of the directory. Beyond
-# this, appends are rejected with a retriable error until the disk has caught up.
+# The maximum number of bytes that may be appended but not yet written, for all logs of the
+# directory together. Beyond this limit, appends are rejected with a retriable error until the disk
+# has caught up.
 MAX_UNWRITTEN_BYTES = 64 << 20
 # With more unwritten bytes than this, the broker stops reading from producers' connections. Nothing
 # else slows down a client that uses acks=0.
@@ -44,20 +45,20 @@ TAIL_CACHE_BYTES = 8 << 20
 # This many bytes are added to the size of each cached batch, to account for its Python objects. In
 # memory, a small batch takes several times its encoded size.
 CACHED_BATCH_BYTES = 512
-# The event loop itself does a write within these limits, if no sync is needed and the write queue
-# is idle. Writing to the page cache takes a few microseconds, whereas handing the write to a thread
-# and back takes a hundred. After a slow write on the event loop, all writes go to the queue for a
-# fixed multiple of that write's duration, so a slow disk blocks the event loop for at most a
-# fiftieth of the time. A disk that hangs can block the event loop once. This broker then falls
-# silent, which the other nodes notice.
+# If a write is within these limits, needs no sync and finds the write queue idle, the event loop
+# does the write itself. Writing to the page cache takes a few microseconds, whereas handing the
+# write to a thread and back takes a hundred microseconds. After a slow write on the event loop, all
+# writes go to the queue for a fixed multiple of that write's duration, so a slow disk blocks the
+# event loop for at most a fiftieth of the time. A disk that hangs can block the event loop once.
+# This broker then falls silent, which the other nodes notice.
 AT_ONCE_BYTES, AT_ONCE_PIECES = 64 << 10, 32
 LONG_WRITE, LONG_WRITE_PAUSES = 0.002, 50
 # At most this many files are kept open for responses that are being sent from them, even if their
 # segments are gone. Beyond this limit, a response contains only as many bytes as it may hold in
 # memory.
 MAX_SENDING_FILES = 256
-# Seconds between checks of the free space. The checks run during writes, and while the disk is
-# full.
+# Seconds between checks of the free space. The first interval applies while logs are being written,
+# and the second while the disk is full.
 LOOK_INTERVAL = 1.0
 LOOK_INTERVAL_FULL = 0.5
 
@@ -87,7 +88,7 @@ class WritableLog(Protocol):
     def deleted(self) -> bool:
         """Whether the log was deleted, in which case nothing more may be written to it.
 
-        The write queue reads this too.
+        The write queue also reads this property.
         """
         ...
 
@@ -115,7 +116,7 @@ _TIDY_AT = 100
 
 
 class Writers:
-    """The segments that are open for appends, up to a limit. Only the write queue uses this."""
+    """Keeps a limited number of segments open for appends. Only the write queue uses this class."""
 
     def __init__(self, disk: Disk, most: int) -> None:
         self.disk = disk
@@ -176,7 +177,10 @@ def write_all(
 
 
 def write_at_once(batches: list[WriteBatch]) -> bool:
-    """Try to write the batches on the event loop; return False if ``write_all`` must go on."""
+    """Try to write the batches on the event loop.
+
+    Returns False if ``write_all`` has to do the write, or the rest of it.
+    """
     size = pieces = 0
     for batch in batches:
         size += batch.size
@@ -196,13 +200,14 @@ def write_at_once(batches: list[WriteBatch]) -> bool:
 class LogDirectory:
     """The disk queues and the write pipeline of the directory at ``path``.
 
-    ``offline`` is the reason once a write, sync or other file operation has failed. From then on
-    nothing is written or acknowledged, and every log in the directory is offline. Operations that
-    fail because the disk is full or the process has too many open files are retried; see
+    Once a write, sync or other file operation has failed, ``offline`` holds the reason. From then
+    on nothing is written or acknowledged, and every log in the directory is offline. Operations
+    that fail because the disk is full or the process has too many open files are retried; see
     ``RetryingDiskQueue``.
 
     Args:
-        reserve: disk space in bytes that clients' records may not use; see ``DiskReserve``.
+        reserve: disk space in bytes that clients' records are not allowed to use; see
+            ``DiskReserve``.
     """
 
     def __init__(
@@ -246,8 +251,8 @@ class LogDirectory:
         # queue.
         self._at_once_from = 0.0
         self._reading = 0  # The number of unfinished reads.
-        # The start of the current wait for the disk: the time when the last read finished, or when
-        # a read was requested while no other read was pending.
+        # The start of the current wait for the disk: the time when the latest read finished, or
+        # when a read was requested while no other read was pending.
         self._reading_since = 0.0
         self._closed = False
         self._scheduled = False
@@ -402,7 +407,7 @@ class LogDirectory:
             self._submit()
 
     def give_back(self, size: int) -> None:
-        """Stop counting ``size`` bytes as waiting for the disk, as they will not be written."""
+        """Stop counting ``size`` bytes as waiting for the disk, because they were discarded."""
         self.unwritten_bytes -= size
         if self._awaiting_room and self.unwritten_bytes <= CROWDED_BYTES // 2:
             self._make_room()
@@ -421,7 +426,7 @@ class LogDirectory:
         self._dirty.pop(log, None)
 
     def stalled_seconds(self) -> float:
-        """Return how long the disk has not answered any write or read; 0 if none is waiting.
+        """Return for how long the disk has not responded; 0 if no write or read is waiting.
 
         Reads count too: a leader that cannot read is of no use, even if nobody writes. Background
         work does not count, because it may legitimately take long.
@@ -544,12 +549,13 @@ class LogDirectory:
     ) -> None:
         """Run ``call`` in the "write" or "background" queue, then call ``done`` on the event loop.
 
-        A CorruptLogError takes ``log`` offline. If disk space or file handles are lacking, ``call``
-        is repeated, so it must be repeatable. Any other error takes the whole directory offline.
-        After ``close`` nothing is run; unfinished deletions are completed at the next start.
+        A CorruptLogError takes ``log`` offline. If ``call`` fails for lack of disk space or file
+        handles, it is run again, so it must be safe to repeat. Any other error takes the whole
+        directory offline. After ``close`` nothing is run; unfinished deletions are completed at the
+        next start.
 
         Args:
-            makes_room: do not queue this behind operations that wait for disk space.
+            makes_room: if true, ``call`` is not queued behind operations that wait for disk space.
         """
         if self.offline is not None or self._closed:
             return

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from pegel_broker.log.directory.log_directory import LogDirectory
 
-# Seconds between checks whether the operator has removed the folders that were set aside.
+# The broker checks this often (in seconds) whether the operator has removed the folders that were
+# set aside.
 CHECK_INTERVAL = 1.0
 
 

@@ -6,8 +6,9 @@ followers that their logs diverge where they do not, and they would truncate com
 (KIP-101). Each entry refers to a batch, and each batch contains its epoch, so the two can be
 compared.
 
-A long list gets a checksum in a file of its own. If that matches, only the newest entries can be
-wrong: logs that agree on a batch and its epoch agree on everything before it.
+A long list of epochs gets a checksum, which is stored in a separate file. If the checksum matches,
+only the newest entries can be wrong: logs that agree on a batch and its epoch agree on everything
+before it.
 """
 
 from __future__ import annotations
@@ -41,11 +42,11 @@ def epochs_are_of_log(
 
     ``entries`` are (epoch, start offset) pairs, all below the log end. If ``gaps`` is true,
     compaction may have removed the batch in which an epoch started. If ``intact`` is true, a
-    checksum has confirmed the entries, so only the newest are compared. Each comparison takes two
-    lookups.
+    checksum has confirmed the entries, so only the newest entries are compared. Each comparison
+    takes two lookups.
 
     Raises:
-        CorruptLogError: the log is damaged there.
+        CorruptLogError: a lookup has found damage in the log.
         OSError: the disk failed.
     """
     if log_end_offset <= log_start_offset:
@@ -78,7 +79,7 @@ def epochs_are_of_log(
 
 
 def epochs_of_log(disk: Disk, segments: Sequence[Segment], progress: LoadProgress) -> LeaderEpochs:
-    """Return the leader epochs that the headers of all batches show.
+    """Rebuild the leader epochs from the headers of all batches.
 
     Raises:
         CorruptLogError: an epoch decreases, or a batch is invalid.

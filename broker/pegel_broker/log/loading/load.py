@@ -92,7 +92,8 @@ class LoadOptions(NamedTuple):
 class Contents:
     """The contents of a log's files. ``segments`` is never empty, and the last one is active.
 
-    ``snapshots`` are the offsets of the producer snapshot files. The rest is as in ``LogState``.
+    ``snapshots`` are the offsets of the producer snapshot files. The other attributes are as in
+    ``LogState``.
     """
 
     segments: list[Segment]
@@ -121,7 +122,7 @@ def load_log(disk: Disk, folder: str, options: LoadOptions, progress: LoadProgre
     """Load the log in ``folder``.
 
     Raises:
-        CorruptLogError: damage that cannot be a torn write; no file was changed.
+        CorruptLogError: the log has damage that cannot be a torn write. No file was changed.
         OSError: the disk failed.
     """
     mark = read_if_there(disk, f"{folder}/{COMPACTED_FILE}")
@@ -175,7 +176,7 @@ def finish_swaps(disk: Disk, folder: str) -> None:
     removed.
 
     Raises:
-        CorruptLogError: a swap file with invalid batches.
+        CorruptLogError: a swap file has invalid batches.
     """
     names = disk.list_directory(folder)
     swaps = {name.removesuffix(SWAP_SUFFIX) for name in names if name.endswith(SWAP_SUFFIX)}
@@ -282,7 +283,7 @@ class _Loader:
     # --- the directory ---
 
     def _tidy_directory(self) -> defaultdict[str, list[int]]:
-        """Remove leftover files. Return the offsets in the remaining file names, by suffix."""
+        """Remove leftover files. Return the offsets in the other file names, keyed by suffix."""
         files = defaultdict[str, list[int]](list)
         finish_swaps(self._disk, self._folder)
         for name in self._disk.list_directory(self._folder):
@@ -352,7 +353,7 @@ class _Loader:
                 kept = entries_below(intact, min(replay.start, end))
             again = entries_between(replay.aborted, base, end)
             # ``again`` has the entries that the replay found. Write them even if the file already
-            # has them, because the file may not be synced.
+            # has them, because the file might not be synced.
             if again or kept != data:
                 write_tail(self._disk, path, len(kept), again, sync=True)
             pieces += kept, again
@@ -393,7 +394,7 @@ class _Loader:
     # --- the segments ---
 
     def _check_start(self) -> None:
-        """Reject an impossible log start offset, as the checkpoint file has no checksum.
+        """Reject an impossible log start offset, because the checkpoint file has no checksum.
 
         After a clean shutdown, the log start cannot be above the high watermark: only committed
         records are deleted, and all checkpoints are from the same moment. After the process was
@@ -520,7 +521,7 @@ class _Loader:
         if following is None or cut:
             return False
         index.add_time_entry()
-        # If the process was killed, this segment may not be synced, and no later write will sync
+        # If the process was killed, this segment might not be synced, and no later write will sync
         # it. Sync it now, because the next sync of the active segment moves the recovery point past
         # this segment.
         file.sync()
@@ -538,7 +539,7 @@ class _Loader:
     ) -> bool:
         """Truncate a torn end and remove later segments; return whether that was necessary.
 
-        Raises CorruptLogError for damage.
+        Raises CorruptLogError if the end is damaged rather than torn.
         """
         options = self._options
         problem = end.problem

@@ -28,7 +28,7 @@ async def close_directory(
 ) -> None:
     """Sync ``logs``, which are all of the directory's logs, then write the clean-shutdown file.
 
-    If the disk has no space for that file, the next start has to read more of the logs.
+    If the disk has no space for that file, the next start has to read a larger part of each log.
     """
     checkpoints.saves.stop()
     await checkpoints.directory.stop_retrying()

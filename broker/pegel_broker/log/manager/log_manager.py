@@ -38,8 +38,8 @@ ADOPTED_AT_ONCE = 100
 class LogManager:
     """Owns the log directories of a broker and their logs.
 
-    ``on_directory_offline(path, reason)`` is called once if a directory fails, after ``on_offline``
-    of each of its logs.
+    ``on_directory_offline(path, reason)`` is called once if a directory fails. By then,
+    ``on_offline`` has been called for each log in that directory.
     """
 
     def __init__(
@@ -59,7 +59,7 @@ class LogManager:
 
         Args:
             files: how many files may be open.
-            reserve: disk space in bytes that clients' records may not use.
+            reserve: disk space in bytes that clients' records are not allowed to use.
         """
         assert directories, "a broker needs a log directory"
         self.config = LogConfig.from_values() if config is None else config
@@ -84,7 +84,7 @@ class LogManager:
     ) -> None:
         """Lock and check every directory, then load and recover its logs.
 
-        ``page_cache_lost`` is true if the host crashed or was restarted since the last run. The
+        ``page_cache_lost`` is true if the host crashed or was restarted since the previous run. The
         unsynced end of a log may then be missing or torn, even below the checkpointed high
         watermark.
 
@@ -218,12 +218,12 @@ class LogManager:
 
     @property
     def directory_ids(self) -> dict[str, uuid.UUID]:
-        """The id in each directory's ``meta.properties``, by path."""
+        """The id in each directory's ``meta.properties``, keyed by the directory's path."""
         return {opened.path: opened.directory_id for opened in self._opened}
 
     @property
     def was_clean(self) -> bool:
-        """Whether every directory was shut down cleanly in the last run."""
+        """Whether every directory was shut down cleanly in the previous run."""
         return all(opened.clean for opened in self._opened)
 
     @property
@@ -319,7 +319,7 @@ class LogManager:
     def delete(
         self, topic: str, partition: int, *, keeps_files: bool = False
     ) -> asyncio.Future[None]:
-        """Delete the log. A new one with the same name may be created immediately.
+        """Delete the log. A new log with the same name may be created immediately.
 
         For ``keeps_files``, see ``PartitionLog.delete``.
         """
@@ -359,11 +359,12 @@ class LogManager:
     async def close(self, *, broker_epoch: int = -1) -> None:
         """Write, sync and checkpoint everything, and mark the directories as cleanly shut down.
 
-        Directories that are offline or fail now are not marked. ``broker_epoch`` is that of the
-        current registration, or -1 if no controller has registered this broker. An unregistered
-        broker has written nothing, so it keeps the previous run's epoch if that run ended cleanly.
-        Otherwise the clean-shutdown file gets no epoch. The controller compares broker epochs
-        (KIP-966), so it still learns that the previous run may have lost data.
+        A directory is not marked if it is offline, or if it fails during this call.
+        ``broker_epoch`` is the epoch of the current registration, or -1 if no controller has
+        registered this broker. An unregistered broker has written nothing, so it keeps the previous
+        run's epoch if that run ended cleanly. Otherwise the clean-shutdown file gets no epoch. The
+        controller compares broker epochs (KIP-966), so it still learns that the previous run may
+        have lost data.
         """
         if self._closed:
             return

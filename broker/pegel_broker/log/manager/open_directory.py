@@ -67,8 +67,8 @@ class OpenOptions:
 class DamagedLog:
     """What is known about a damaged log, whose segments could not be loaded.
 
-    ``topic_id`` is 0 if its file is torn or missing. ``checkpointed`` has the offsets of this log
-    in the directory's checkpoint files, by file.
+    ``topic_id`` is 0 if the ``partition.metadata`` file is torn or missing. ``checkpointed`` maps
+    the name of each checkpoint file to this log's offset in that file.
     """
 
     problem: CorruptLogError
@@ -106,10 +106,11 @@ class OpenedDirectory:
 
 
 def open_directory(disk: Disk, path: str, options: OpenOptions) -> OpenedDirectory:
-    """Lock the directory and load its logs; blocking.
+    """Lock the directory and load its logs. This function blocks.
 
     Raises:
-        LogDirectoryError: used by another process, of another cluster or node, or unreadable.
+        LogDirectoryError: the directory is used by another process, belongs to another cluster or
+            node, or is unreadable.
     """
     try:
         disk.make_directories(path)
@@ -172,7 +173,7 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
             recovery_point=named.get(RECOVERY_POINT_FILE, 0),
             high_watermark=named.get(HIGH_WATERMARK_FILE, 0),
             cleaned_offset=named.get(CLEANER_FILE, 0),
-            # After a clean shutdown, the cluster relies on this broker having all its records. So
+            # After a clean shutdown, the cluster assumes that this broker has lost no records. So
             # missing records count as damage, even if the host has restarted since.
             page_cache_lost=options.page_cache_lost and not opened.clean,
             gaps=options.gaps,
@@ -248,9 +249,9 @@ def _lower_high_watermarks(
 ) -> None:
     """Lower the checkpointed high watermarks of logs that lost records in a host crash.
 
-    This has to happen before any log grows. Otherwise the next restart without another host crash
-    would find records missing below the high watermark, and treat the torn end of a later write as
-    damage.
+    This has to happen before any log grows. Otherwise, after a later crash of only the process,
+    recovery would find records missing below the high watermark, and treat the torn end of a later
+    write as damage.
     """
     rows = dict(checkpointed)
     for log in logs:

@@ -42,7 +42,7 @@ class AbortedTransaction(NamedTuple):
 
 
 def intact_entries(data: bytes, base_offset: int) -> bytes:
-    """Return the content of a ``.txnindex`` file, without an end that a power failure has torn."""
+    """Return the content of a ``.txnindex`` file, up to any end torn by a power failure."""
     markers = column(data, _MARKER_AT, _ENTRY.size, len(data) // _ENTRY.size, "q")
     if markers and markers[0] < max(base_offset, 1):
         return b""
@@ -64,7 +64,7 @@ def entries_between(entries: Entries, start: int, end: int) -> bytes:
 
 
 def entries_from(entries: Entries, start_offset: int) -> bytes:
-    """Entries with markers at or after ``start_offset``."""
+    """Return the entries whose markers are at or after ``start_offset``."""
     return bytes(entries[_ENTRY.size * _count_below(entries, start_offset) :])
 
 
@@ -105,7 +105,7 @@ def aborted_within(entries: Entries, start: int, end: int) -> list[tuple[int, in
 
 
 def _count_below(entries: Entries, offset: int) -> int:
-    """Number of entries with a marker below ``offset``."""
+    """Count the entries whose markers are below ``offset``."""
 
     def marker_at(index: int) -> int:
         return int(_ENTRY.unpack_from(entries, index * _ENTRY.size)[3])

@@ -27,9 +27,9 @@ class OpenTransactions:
         """Start with ``begun``, which maps each open transaction's first offset to its producer."""
         self._open = OrderedDict(sorted(begun.items()))  # The transactions that have no marker yet.
         # These two arrays are parallel. One has the offset of each uncommitted marker. The other
-        # has the offset at which the oldest open transaction began, just before that marker was
-        # appended. Arrays save memory, because a replica that does not know the high watermark yet
-        # may have very many uncommitted markers.
+        # has the first offset of the oldest transaction that had no marker just before that marker
+        # was appended. Arrays save memory, because a replica that does not know the high watermark
+        # yet may have very many uncommitted markers.
         self._markers, self._oldest_before = array("q"), array("q")
         self.first_offset = self.first_open_offset
 
@@ -38,7 +38,7 @@ class OpenTransactions:
 
     @property
     def first_open_offset(self) -> int | None:
-        """First offset of the oldest transaction without a marker."""
+        """The first offset of the oldest transaction that has no marker yet."""
         return next(iter(self._open), None)
 
     @property

@@ -24,7 +24,7 @@ class ProducedBatch(NamedTuple):
 class Producer:
     """One producer's epoch and last ``KEPT_BATCHES`` batches, oldest first.
 
-    ``transaction_first_offset`` is -1 if it has no open transaction in this log.
+    ``transaction_first_offset`` is -1 if the producer has no open transaction in this log.
     """
 
     epoch: int

@@ -2,8 +2,8 @@
 
 The rules are Apache Kafka's (KIP-98, KIP-360, KIP-890). The last five batches of each producer are
 remembered: a batch equal to one of them is a duplicate, and any other must continue the sequence of
-its epoch. The first batch of a transaction must have been verified by its coordinator; see
-``verification.py``.
+its epoch. The first batch of a transaction must have been verified by the transaction's
+coordinator; see ``verification.py``.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ class ProducerTable:
     __hash__ = None  # type: ignore[assignment]
 
     def describe(self) -> dict[int, tuple[int, tuple[ProducedBatch, ...], int]]:
-        """Return the epoch, the batches and the open transaction of each producer, by id.
+        """Map each producer id to that producer's epoch, batches and open transaction.
 
         A transaction is given by its first offset, which is -1 if none is open.
         """
@@ -69,7 +69,7 @@ class ProducerTable:
         }
 
     def last_offsets(self, end_offset: int, producer_ids: Iterable[int]) -> dict[int, int]:
-        """Return the last offset of each producer's last batch below ``end_offset``, by id.
+        """Map each producer id to the last offset of its latest batch below ``end_offset``.
 
         Only the batches that this table remembers are considered.
         """
@@ -92,7 +92,7 @@ class ProducerTable:
         }
 
     def oldest_open_ms(self) -> int | None:
-        """Return when the producer that holds back the last stable offset last wrote.
+        """Return the latest write time of the producer that holds back the last stable offset.
 
         Safe to call from another thread.
         """
@@ -105,7 +105,7 @@ class ProducerTable:
     def check(self, header: BatchHeader) -> ProducedBatch | None:
         """Check that this client batch may be appended.
 
-        Returns the earlier batch if it is a retry.
+        If the batch is a retry, returns the batch that was appended earlier.
 
         The order of the checks is Kafka's. It decides which error is returned if several apply.
 
@@ -186,7 +186,7 @@ class ProducerTable:
     def begin_verification(
         self, producer_id: int, epoch: int, sequence: int, now_ms: int, *, has_own_epoch: bool
     ) -> VerificationState | None:
-        """Start the verification of a transaction, which must precede its first batch here.
+        """Start verifying a transaction, as required before its first batch is appended here.
 
         Returns None if the transaction is already open in this log, and so needs no verification.
 
@@ -250,7 +250,7 @@ class ProducerTable:
     # --- what was appended ---
 
     def update(self, header: BatchHeader, first_offset: int) -> None:
-        """Add a batch that was appended at ``first_offset`` (validated or replicated)."""
+        """Record a validated or replicated batch that was appended at ``first_offset``."""
         producer = self._take_epoch(header)
         if header.is_transactional:
             self._verification.pop(header.producer_id, None)

@@ -100,7 +100,7 @@ class ProducerReplay:
         All earlier batches must have been applied. A batch that was already applied is ignored.
 
         Raises:
-            CorruptLogError: it is an unreadable marker, which must not be skipped.
+            CorruptLogError: the batch is an unreadable marker, which must not be skipped.
         """
         offset = header.base_offset
         if offset < self._next_offset:
@@ -130,7 +130,8 @@ class ProducerReplay:
         """Read and apply the batches below ``end_offset`` that have not been applied yet.
 
         Raises:
-            CorruptLogError: one of them is damaged; the state without it would be wrong.
+            CorruptLogError: one of the batches is damaged. Skipping it would make the producer
+                state wrong.
         """
         start, segments = self._next_offset, self._segments
         if start >= end_offset:

@@ -1,11 +1,12 @@
 """Producer snapshots: Kafka's ``.snapshot`` file, which also serves as a table in memory.
 
-A producer gets a new id each time it starts, so a log may know millions. As objects they would take
-ten times the memory, and seconds to load or save. The entries of a snapshot are sorted by id
-instead, and searched in their encoded form.
+A producer gets a new id each time it starts, so a log may know millions of producers. As Python
+objects, they would take ten times the memory, and seconds to load or save. The entries of a
+snapshot are sorted by id instead, and searched in their encoded form.
 
 In memory, the entries are in parts, and a changed snapshot shares the parts that did not change.
-Ids grow with time, so new producers change only the last part, and expired ones mostly the first.
+Ids grow with time, so new producers change only the last part, and expired producers mostly change
+the first part.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ class SnapshotError(ValueError):
 
 
 class Snapshot:
-    """The state of all producers, by id. A snapshot never changes, so any thread may read it."""
+    """The state of all producers, keyed by id. It never changes, so any thread may read it."""
 
     __slots__ = ("_entries", "_last_ids", "_parts", "_producers")
 
@@ -53,7 +54,7 @@ class Snapshot:
         """Parse and validate a snapshot file that Pegel or Kafka has written.
 
         Raises:
-            SnapshotError: incomplete, of an unknown version, or with a wrong checksum.
+            SnapshotError: the file is incomplete, or has an unknown version or a wrong checksum.
         """
         if len(data) < _HEAD.size:
             raise SnapshotError("shorter than its header")
@@ -109,11 +110,11 @@ class Snapshot:
         return self._parts[bisect_left(self._last_ids, producer_id)].get(producer_id)
 
     def open_transactions(self) -> dict[int, int]:
-        """Return the producer id of each open transaction, by the transaction's first offset."""
+        """Map the first offset of each open transaction to its producer id."""
         return dict(chain.from_iterable(part.open_transactions().items() for part in self._parts))
 
     def silent_since(self, time_ms: int) -> Iterator[int]:
-        """Return the producers without an open transaction that wrote nothing after ``time_ms``."""
+        """Return the producers that wrote nothing after ``time_ms`` and are in no transaction."""
         return chain.from_iterable(part.silent_since(time_ms) for part in self._parts)
 
     def updated(self, producers: Mapping[int, Producer]) -> Snapshot:

@@ -1,9 +1,9 @@
 """A part of a producer snapshot: the entries of some neighbouring producer ids.
 
-Kafka writes one entry for each producer, with its last batch. Pegel writes one for each of its kept
-batches, oldest first, so that all retries are recognized after a restart or a truncation. A reader
-that expects one entry per producer ends up with the producer's last entry, which is the one that
-Kafka would have written.
+Kafka writes one entry for each producer, with its last batch. Pegel writes an entry for each batch
+that it keeps of a producer, oldest first, so that all retries are recognized after a restart or a
+truncation. A reader that expects one entry per producer ends up with the producer's last entry,
+which is the one that Kafka would have written.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from pegel_broker.log.producers.producer import (
 # An entry has the producer id, the epoch, the last sequence number, the last offset, the offset
 # delta, the timestamp, the coordinator epoch, and the first offset of the open transaction.
 ENTRY = struct.Struct(">qhiqiqiq")
-# The number of entries in a part, which makes a part about 1.5 MB. A part may have a few more
+# The number of entries in a part. This many entries take about 1.5 MB. A part may have a few more
 # entries, because one producer's entries are never split.
 PART_ENTRIES = 1 << 15
 _TIMESTAMP_AT, _TRANSACTION_AT = 26, 38
@@ -36,7 +36,7 @@ _NO_BATCH = ProducedBatch(NO_SEQUENCE, NO_SEQUENCE, -1, -1, -1)
 
 
 class SnapshotPart:
-    """Snapshot entries, sorted by producer id. A part has all entries of each of its producers.
+    """Snapshot entries, sorted by producer id. One producer's entries are never split up.
 
     Attributes:
         ids: the producer id of each entry.
@@ -60,7 +60,7 @@ class SnapshotPart:
         return _decode_producer(self.entries[start * ENTRY.size : end * ENTRY.size])
 
     def open_transactions(self) -> dict[int, int]:
-        """Return the producer id of each open transaction, by the transaction's first offset."""
+        """Map the first offset of each open transaction to its producer id."""
         # An entry's transaction offset is -1 if no transaction is open. So the sign bit in the
         # first byte of that offset is enough to find the open transactions.
         first_bytes = self.entries[_TRANSACTION_AT :: ENTRY.size]
@@ -69,7 +69,7 @@ class SnapshotPart:
         return {first_offset: producer_id for producer_id, *_, first_offset in found}
 
     def silent_since(self, time_ms: int) -> Iterator[int]:
-        """Yield the producers without an open transaction that wrote nothing after ``time_ms``."""
+        """Yield the producers that wrote nothing after ``time_ms`` and have no open transaction."""
         ids = self.ids
         timestamps = column(self.entries, _TIMESTAMP_AT, ENTRY.size, len(ids), "q")
         in_transaction = set(self.open_transactions().values())

@@ -1,7 +1,7 @@
 """Stores the producers of a log as a snapshot, plus the producers that have changed since.
 
 The event loop never walks all producers. It freezes the store, which takes constant time. Another
-thread packs the frozen store into a new snapshot, and the event loop then adopts that.
+thread packs the frozen store into a new snapshot, and the event loop then adopts that snapshot.
 """
 
 from __future__ import annotations
@@ -20,7 +20,8 @@ class FrozenProducers:
     """The state of the producers at one moment. It never changes, so any thread may read it.
 
     Attributes:
-        changes: the producers that changed between one freeze and the next, oldest first.
+        changes: one mapping for each freeze, oldest first. Each has the producers that had changed
+            since the freeze before.
         version: the number of freezes that found changes, up to this one.
     """
 
@@ -57,7 +58,10 @@ class FrozenProducers:
 
 
 class ProducerStore:
-    """Stores producers by id. Any thread may call ``get``, but only the owner may call the rest."""
+    """Stores producers by id.
+
+    Any thread may call ``get``, but only the thread that owns the store may call the other methods.
+    """
 
     __slots__ = ("_changed", "_count", "_frozen")
 
@@ -71,7 +75,7 @@ class ProducerStore:
 
     @property
     def snapshot_bytes(self) -> int:
-        """The size of the last snapshot."""
+        """The size of the latest snapshot, in bytes."""
         return self._frozen.snapshot.size
 
     def get(self, producer_id: int) -> Producer | None:

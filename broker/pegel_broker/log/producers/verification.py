@@ -1,17 +1,18 @@
 """Verification of a transaction by its coordinator before its first batch is appended (KIP-890).
 
 Without it, a delayed batch could open a transaction that no coordinator knows. Nobody would ever
-end it, and ``read_committed`` consumers would be stuck before it forever.
+end it, and ``read_committed`` consumers could never read past its start.
 """
 
 from __future__ import annotations
 
 
 class VerificationState:
-    """The verification of one producer's transaction in one partition, requested or confirmed.
+    """A requested or confirmed verification of one producer's transaction in one partition.
 
-    The log discards this state when the transaction's first batch is appended. It also does so for
-    any marker, because the confirmation may have been for the transaction that the marker ended.
+    The log discards this state when the transaction's first batch is appended. It also discards the
+    state when a marker is appended, because the confirmation may have been for the transaction that
+    the marker ended. For the exception, see ``outlives``.
 
     A batch with a higher epoch updates ``epoch`` and ``lowest_sequence`` immediately. But the
     producer with the current epoch keeps its confirmation, because the coordinator may yet reject
@@ -19,8 +20,9 @@ class VerificationState:
 
     Attributes:
         epoch: the highest epoch of any waiting batch.
-        lowest_sequence: the lowest sequence number of the batches with that epoch that wait for
-            verification. Later batches must not overtake it, or it could never be appended.
+        lowest_sequence: the lowest sequence number among the waiting batches of that epoch. Later
+            batches must not overtake the batch with this number, or that batch could never be
+            appended.
         has_own_epoch: whether each transaction has an epoch of its own (version 2).
         asked_ms: when verification was first requested.
     """

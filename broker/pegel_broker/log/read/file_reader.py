@@ -74,7 +74,7 @@ class FileReader:
 
         Args:
             to_send: whether the caller only passes the batches on. If so, they stay in the file and
-                are returned as ``ReadResult.stored``, unless they are few.
+                are returned as ``ReadResult.stored``, unless they are small.
             read_from: repeats the read at a later offset. It is called if the file has no batch
                 from ``offset`` on: the next batch is in another file, or only in memory.
 
@@ -83,7 +83,7 @@ class FileReader:
         """
         segments = self._state.segments
         number = segments.number_of(offset)
-        # A segment may be empty, and the file of a new one may not exist yet.
+        # A segment may be empty, and the file of a new segment might not exist yet.
         while not segments.all[number].size and number + 1 < len(segments.all):
             number += 1
         segment = segments.all[number]
@@ -164,9 +164,10 @@ class FileReader:
         return following[0].base_offset if following else self._state.log_end_offset
 
     def _start(self, segment: Segment, offset: int) -> tuple[int, int]:
-        """Return where to start searching for ``offset``: the position of that or an earlier batch.
+        """Return the byte position at which to start searching for the batch with ``offset``.
 
-        The second value estimates the most bytes between that position and the wanted batch.
+        That is the position of the wanted batch or of an earlier one. The second value is an
+        estimate of the maximum number of bytes between that position and the wanted batch.
         """
         hint = self._next_read
         if (

@@ -20,7 +20,7 @@ class FileSlice:
 
     The file stays open while a slice refers to it. So retention, compaction and topic deletion,
     which remove or replace files, do not affect a response that is being sent. A truncation, which
-    changes the file itself, invalidates slices that extend beyond it.
+    changes the file itself, invalidates slices that extend beyond the truncation offset.
     """
 
     __slots__ = (
@@ -76,7 +76,7 @@ class FileSlice:
     def read(self, start: int, size: int, done: Callable[[Buffer | SliceLostError], None]) -> None:
         """Read ``size`` bytes in the read queue; ``done`` gets them, or the error.
 
-        An error takes the directory offline, unless it is temporary.
+        Any error that is not temporary takes the directory offline.
         """
 
         def on_read(outcome: DiskResult[bytes]) -> None:

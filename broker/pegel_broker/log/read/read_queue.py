@@ -35,8 +35,9 @@ class ReadQueue:
     def run(self, call: Callable[[], T], finish: Callable[[T], R]) -> asyncio.Future[R]:
         """Run ``call`` in the read queue, then ``finish`` with its result on the event loop.
 
-        The future raises LogError: OFFSET_OUT_OF_RANGE if the file was removed, otherwise
-        KAFKA_STORAGE_ERROR, also if the log was truncated meanwhile.
+        On failure, the future raises LogError. The code is OFFSET_OUT_OF_RANGE if the file was
+        removed. Otherwise it is KAFKA_STORAGE_ERROR, which includes the case that the log was
+        truncated during the read.
         """
         done: asyncio.Future[R] = asyncio.get_running_loop().create_future()
         state, cuts = self._state, self._state.cuts

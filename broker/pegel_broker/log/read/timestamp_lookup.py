@@ -45,7 +45,7 @@ async def find_time(
     not in the files yet are searched in memory.
 
     Raises:
-        LogError: as ``ReadQueue.run``.
+        LogError: in the same cases as ``ReadQueue.run``.
     """
     found: TimestampOffset | int | None = 0
     while isinstance(found, int):

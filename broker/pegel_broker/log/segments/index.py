@@ -39,7 +39,7 @@ def last_at_most(count: int, key: Callable[[int], int], target: int) -> int:
 def find_position(entries: Buffer, relative_offset: int) -> int:
     """Byte position of the last indexed batch whose last offset is <= ``relative_offset``, or 0.
 
-    The batch that contains the offset is this one or a later one.
+    The batch that contains the offset is the indexed batch or a later one.
     """
     unpack = OFFSET_ENTRY.unpack_from
     found = last_at_most(
@@ -76,7 +76,7 @@ def find_time(entries: Buffer, timestamp: int) -> int:
 
 
 def last_time_entry(entries: Buffer) -> tuple[int, int]:
-    """Timestamp and relative offset of the last entry, ``(-1, 0)`` if there is none."""
+    """Return the timestamp and relative offset of the last entry, or ``(-1, 0)`` if none exists."""
     if len(entries) < TIME_ENTRY_SIZE:
         return -1, 0
     timestamp, offset = TIME_ENTRY.unpack_from(entries, len(entries) - TIME_ENTRY_SIZE)
@@ -129,9 +129,9 @@ def time_entries_below(entries: Buffer, relative_offset: int) -> int:
 class SegmentIndex:
     """The offset index and the time index of the active segment, in memory.
 
-    ``max_timestamp`` is the largest timestamp in the segment (-1: none). The first batch to reach
-    it has the relative last offset ``max_timestamp_offset``. ``saved_offsets`` and ``saved_times``
-    are the sizes in bytes of what is already in the files.
+    ``max_timestamp`` is the largest timestamp in the segment (-1 if there is none).
+    ``max_timestamp_offset`` is the relative last offset of the first batch with that timestamp.
+    ``saved_offsets`` and ``saved_times`` say how many bytes of each index are already in its file.
     """
 
     __slots__ = (
@@ -189,7 +189,7 @@ class SegmentIndex:
         self.bytes_since_entry += size
 
     def add_time_entry(self) -> None:
-        """Add a time index entry for the largest timestamp so far, unless it has one already.
+        """Add a time index entry for the largest timestamp so far, unless that entry exists.
 
         This is also called whenever the index is saved to its files.
         """

@@ -65,7 +65,7 @@ def index_rest(
     gaps: bool,
     checksums: bool,
 ) -> recovery.ScanEnd:
-    """Scan the segment from ``resumed`` on. Index each valid batch, and pass it to the caller."""
+    """Scan the segment from ``resumed`` on. Index each valid batch, and pass it to ``on_batch``."""
     index, base = segment.index, segment.base_offset
     assert index is not None
 

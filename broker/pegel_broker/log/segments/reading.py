@@ -217,7 +217,7 @@ def find_timestamp(
 ) -> TimestampOffset | int | None:
     """Find the first record from ``start_offset`` on whose timestamp is >= ``timestamp``.
 
-    If ``most_bytes`` were searched without finding one, returns the offset at which to continue.
+    If no such record is found within ``most_bytes`` bytes, returns the offset at which to continue.
     """
     chunk: Buffer = b""
     chunk_at = position
@@ -331,7 +331,7 @@ def newest_in(batches: Sequence[Buffer], start_offset: int) -> int:
 def find_batch_end(read: Reader, position: int, end: int, offset: int) -> tuple[int, int]:
     """Return the position and base offset of the first batch that reaches ``offset``.
 
-    Returns ``(end, offset)`` if all batches before ``end`` are below ``offset``.
+    Returns ``(end, offset)`` if all batches before byte ``end`` are below ``offset``.
     """
     while end - position >= HEADER_SIZE:
         base, next_offset, size = _place(_read_header_at(read, position), 0, position)

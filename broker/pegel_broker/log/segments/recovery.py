@@ -180,9 +180,9 @@ def is_damage(
     Everything below the recovery point was synced, so an invalid batch there is always damage.
 
     A batch was written completely if it is below the high watermark, or if a valid batch follows
-    it. It was then at least in the page cache, so it survives a crash of the process. It may not
-    survive a crash of the host (``page_cache_lost``), but after such a crash the broker may not
-    lead until it has caught up.
+    it. It was then at least in the page cache, so it survives a crash of the process. It might not
+    survive a crash of the host (``page_cache_lost``), but after such a crash the broker is not
+    allowed to lead until it has caught up.
 
     If only the process crashes, its last write may be incomplete (``cut_short``), but the bytes
     that were written are correct. A batch that is complete but invalid was changed by something

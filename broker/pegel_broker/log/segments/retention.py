@@ -28,9 +28,9 @@ def expired_segments(
 ) -> int:
     """Return how many of the oldest ``segments`` to remove, up to the high watermark.
 
-    A segment is removed if its newest record is older than ``retention_ms``, if the log has at
-    least ``retention_bytes`` without it, or if it is below the log start offset. A limit of -1
-    means none.
+    A segment is removed if its newest record is older than ``retention_ms``, if the log would still
+    have at least ``retention_bytes`` without the segment, or if the segment is below the log start
+    offset. A value of -1 means that there is no limit.
     """
     excess = sum(s.size for s in segments) - retention_bytes if retention_bytes >= 0 else -1
     count = 0

@@ -55,7 +55,7 @@ class SegmentReader:
         self._from_offset = from_offset
         self._end = segment.size if end is None else end
         self._position = 0
-        self.chunk_position = 0  # the position of the last chunk
+        self.chunk_position = 0  # the position of the most recently read chunk
         self._file: File | None = None
 
     @property
@@ -186,7 +186,7 @@ class SegmentWriter:
     def swap(self, stale_snapshots: Sequence[int], is_deleted: Callable[[], bool]) -> None:
         """Replace the old files with the finished ones; runs in the read queue.
 
-        If it fails, a second call continues where the first one stopped.
+        If this method fails, a second call continues where the first one stopped.
 
         ``stale_snapshots`` are the offsets of the replaced segments' producer snapshots, which are
         removed too.

@@ -179,7 +179,7 @@ def open_batches(disk: Disk, segment: Segment) -> Iterator[File]:
     """Open the file of the segment to read batches from it.
 
     Raises:
-        FileNotFoundError: it no longer exists.
+        FileNotFoundError: the file no longer exists.
         CorruptLogError: the caller found invalid data.
     """
     file = disk.open(segment.path())
@@ -213,8 +213,9 @@ def take_unsaved(index: SegmentIndex) -> Unsaved:
 def save_unsaved(disk: Disk, segment: Segment, unsaved: Unsaved) -> None:
     """Write and sync the entries that ``take_unsaved`` has returned. Call this in a disk queue.
 
-    The time index must never be behind the offset index. Recovery continues at the last offset
-    entry, and takes the largest timestamp up to there from the time index.
+    The time index must never be behind the offset index. The reason is that recovery continues at
+    the last entry of the offset index, and takes the largest timestamp up to there from the time
+    index.
     """
     saved_offsets, offsets, saved_times, times = unsaved
     cut_file(disk, segment.path(OFFSET_INDEX_SUFFIX), saved_offsets)
@@ -223,7 +224,7 @@ def save_unsaved(disk: Disk, segment: Segment, unsaved: Unsaved) -> None:
 
 
 def save_aborted(disk: Disk, segment: Segment, entries: bytes) -> None:
-    """Add the segment's aborted transactions that the ``.txnindex`` file lacks, and sync it."""
+    """Add any missing aborted transactions to the segment's ``.txnindex`` file, and sync it."""
     if not entries:
         return
     file = disk.open(segment.path(TRANSACTION_INDEX_SUFFIX), create=True)
@@ -267,17 +268,17 @@ class IndexFile:
         self._path = path
 
     def find_position(self, relative_offset: int) -> int:
-        """As ``index.find_position``."""
+        """Like ``index.find_position``, but searches the file."""
         entry = self._find(OFFSET_ENTRY, 0, relative_offset)
         return entry[1] if entry else 0
 
     def find_indexed_byte(self, position: int) -> int:
-        """As ``index.find_indexed_byte``."""
+        """Like ``index.find_indexed_byte``, but searches the file."""
         entry = self._find(OFFSET_ENTRY, 1, position)
         return entry[1] if entry else 0
 
     def find_time(self, timestamp: int) -> int:
-        """As ``index.find_time``."""
+        """Like ``index.find_time``, but searches the file."""
         entry = self._find(TIME_ENTRY, 0, timestamp - 1)
         return entry[1] if entry else 0
 

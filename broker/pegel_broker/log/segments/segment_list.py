@@ -16,8 +16,8 @@ class SegmentList:
     """The segments of one log, oldest first. The last one is active and is appended to.
 
     Attributes:
-        all: never empty. A truncation replaces all ``Segment`` objects, so a segment that is still
-            in the list has not been truncated.
+        all: the list of segments, which is never empty. A truncation replaces all ``Segment``
+            objects, so a segment that is still in the list has not been truncated.
         snapshots: offsets of the producer snapshot files, in ascending order.
     """
 
@@ -86,13 +86,13 @@ class SegmentList:
         return gone, self._take_snapshots(0, self.first_offset)
 
     def replace(self, old: Sequence[Segment], new: Segment) -> list[int]:
-        """Replace the neighbouring segments ``old``.
+        """Replace the neighbouring segments ``old`` with the segment ``new``.
 
         Returns the snapshots that are no longer needed.
         """
         at = self.all.index(old[0])
         self.all[at : at + len(old)] = [new]
-        # Always keep the newest snapshot, because it may be the only record of a producer.
+        # Always keep the newest snapshot, because it may be the only trace of a producer.
         end = min(self.all[at + 1].base_offset, max(self.snapshots, default=0))
         return self._take_snapshots(new.base_offset + 1, end)
 

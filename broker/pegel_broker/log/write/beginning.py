@@ -21,10 +21,11 @@ def begin_at(
     """Start an empty log at ``base_offset``, which is below the log start offset.
 
     A leader keeps the whole batch that contains its log start offset, and a new replica gets that
-    batch first. New appends are written once the files have been replaced.
+    batch first. This function replaces the log's empty segment with one that starts at
+    ``base_offset``. New appends are written once the segment's files have been replaced.
 
     The log start checkpoint is written before the files are replaced. If a crash then loses the
-    only batch, the checkpoint tells recovery that no records are missing.
+    log's only batch, the checkpoint tells recovery that no records are missing.
     """
     (replaced,) = state.segments.all
     assert replaced.size == 0

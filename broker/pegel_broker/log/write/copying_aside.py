@@ -25,8 +25,8 @@ def copy_aside(
     """Copy the batches that reach ``offset`` or beyond into the new folder ``target``, durably.
 
     Args:
-        segments: from the one that contains ``offset`` to the end of the log.
-        partial: the folder's path until it is complete.
+        segments: the segment that contains ``offset``, and all later segments.
+        partial: the path that the new folder has until the copy is complete.
     """
     if not disk.exists(target):
         disk.make_directories(partial)

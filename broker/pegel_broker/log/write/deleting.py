@@ -51,8 +51,8 @@ def remove_directory(
             done.set_result(None)
 
     if directory.offline is not None:
-        # The directory is offline, so nothing can be renamed now. If the directory works again, the
-        # next start removes the log.
+        # The directory is offline, so nothing can be renamed now. If the directory works again at
+        # the next start, the log is removed then.
         done.set_result(None)
     else:
         directory.run("write", release, released, makes_room=True)

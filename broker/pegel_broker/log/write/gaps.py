@@ -15,8 +15,8 @@ from pegel_broker.log.state import LogState
 def note_gaps(state: LogState, directory: LogDirectory) -> None:
     """Before a log gets its first gap in the offsets, write the file that says it may have gaps.
 
-    This is done in the write queue, so later appends are written after it. A damaged log is left
-    unchanged: it may be missing offsets that it should have.
+    The file is written in the write queue, so it is written before any later append. A damaged log
+    is left unchanged: it may be missing offsets that it should have.
     """
     if not state.has_gaps or not state.ready or state.offline is not None:
         return

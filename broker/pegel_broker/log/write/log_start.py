@@ -28,7 +28,7 @@ _LOOKED_AT_ONCE = 10_000
 class LogStart:
     """Raises a log's start offset, and removes the segments below that offset.
 
-    ``on_log_start()`` is called whenever it has moved.
+    ``on_log_start()`` is called whenever the start offset has moved.
     """
 
     __slots__ = ("_checkpoints", "_directory", "_on_log_start", "_state", "_writer")

@@ -1,9 +1,9 @@
 """Saves what recovery would otherwise have to rebuild by reading the log.
 
 A save syncs the active segment, and writes its indexes, its aborted transactions and a producer
-snapshot. Then the recovery point moves there. Recovery and truncation read only the *tail*: what
-was appended since. A log saves when it rolls a segment, when it is closed, and whenever its tail
-has grown long.
+snapshot. The recovery point then advances to the offset of the save. Recovery and truncation read
+only the *tail*, which is what was appended since the latest save. A log is saved when it rolls a
+segment, when it is closed, and whenever its tail has grown long.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ class SavePoint:
     Attributes:
         unsaved: what the segment's index files lack.
         aborted: the aborted transactions whose markers are in the segment.
-        closes: the segment is full, and nothing more is appended to it.
+        closes: whether the segment is full, so that nothing more is appended to it.
     """
 
     segment: Segment
@@ -78,13 +78,15 @@ class SavePoint:
         )
 
     def write(self, disk: Disk) -> FrozenProducers | None:
-        """Write the files of this save point. Call this in a disk queue, after the batches.
+        """Write the files of this save point.
+
+        Call this in a disk queue, once the batches below ``offset`` are written.
 
         Returns the packed producers.
 
         Each file is synced before the next is written, because recovery relies on this order: an
-        index entry implies that its batch is synced, and the snapshot implies the same for the
-        aborted transactions below its offset.
+        index entry implies that its batch is synced, and the snapshot implies that the aborted
+        transactions below its offset are synced.
 
         Returns None if the segment is still active and has no file. For a closed segment the
         snapshot is written even without a file: retention may have removed the segment while the

@@ -25,7 +25,10 @@ from pegel_broker.log.write.writing import LogWriter
 
 
 class LogTruncation:
-    """Carries out ``truncation``. ``state`` refers to it until it is done or the log has failed."""
+    """Carries out ``truncation``.
+
+    ``state.truncation`` stays set until the truncation is done or the log has failed.
+    """
 
     def __init__(
         self,
@@ -89,8 +92,8 @@ class LogTruncation:
         if state.truncation is not truncation:  # The log was deleted or has failed in the meantime.
             return
         segments = state.segments
-        # The new log end is not known yet, because the offset may be within a batch. ``floor`` and
-        # ``saved`` are chosen so that they cannot be above the new log end.
+        # The new log end is not known yet, because the truncation offset may be within a batch.
+        # ``floor`` and ``saved`` are chosen so that they cannot be above the new log end.
         floor = saved = 0
         if not truncation.fully and truncation.offset > segments.first_offset:
             floor = segments.all[segments.number_of(truncation.offset)].base_offset

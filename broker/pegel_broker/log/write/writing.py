@@ -24,8 +24,8 @@ from pegel_broker.log.write.saving import LogSaver, SavePoint
 class LogWriter:
     """Writes a log's batches, and advances its written offset and recovery point.
 
-    ``on_stable`` is called when ``stable_offset`` has advanced, ``on_offline(reason)`` once if the
-    log fails.
+    ``on_stable`` is called when ``stable_offset`` has advanced. ``on_offline(reason)`` is called
+    once if the log fails.
 
     Attributes:
         tail: the newest batches, including all that are not in the files yet.

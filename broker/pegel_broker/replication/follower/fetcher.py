@@ -82,15 +82,15 @@ THROTTLED_REQUEST_TIMEOUT = 2.0
 # reassignment takes effect within this time.
 REST_MAX = 1.0
 REST_MIN = 0.001
-# The most batches of a response that are appended in one turn of the event loop. This takes about 5
-# ms if the batches are small.
+# The maximum number of batches from a response that are appended in one turn of the event loop.
+# Appending this many small batches takes about 5 ms.
 TAKEN_AT_ONCE = 200
 # A throttled fetcher appends fewer batches per turn of the event loop, because no producer is
 # waiting for those batches.
 THROTTLED_AT_ONCE = 50
-# The most partitions that are processed in one turn of the event loop. This limit matters when each
-# partition has only a batch or two, because switching to another log takes longer than appending
-# further batches to the same log.
+# The maximum number of partitions that are processed in one turn of the event loop. This limit
+# matters when each partition has only a batch or two, because switching to another log takes longer
+# than appending further batches to the same log.
 PARTITIONS_AT_ONCE = 20
 
 
@@ -120,10 +120,10 @@ class ThrottledFetchers:
 class ReplicaFetcher:
     """Replicates partitions led by ``leader_id`` until ``close``.
 
-    ``throttled`` is None for a regular fetcher. It is set for a fetcher of throttled replicas:
-    those that a reassignment adds, and those under a replication quota (KIP-73). ``has_room``
-    returns whether this broker's disk can take more records. While the disk is full, the fetcher
-    reports that by asking for ``NO_ROOM_BYTES``.
+    ``throttled`` is None for a regular fetcher. It is set if the fetcher copies throttled replicas,
+    which are those that a reassignment adds and those under a replication quota (KIP-73).
+    ``has_room`` returns whether this broker's disk can take more records. While the disk is full,
+    the fetcher reports that by asking for ``NO_ROOM_BYTES``.
     """
 
     def __init__(
@@ -146,12 +146,12 @@ class ReplicaFetcher:
         self._stats = stats
         self._throttled = throttled
         self._has_room = has_room
-        self._reported_no_room = False  # whether the last request said that the disk is full
+        self._reported_no_room = False  # whether the latest request said that the disk is full
         self._delays = ResponseDelays()
         self._answer_timeout = AnswerTimeout(ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX)
         self._loop = asyncio.get_running_loop()
         self._followed = FetcherSession(options.fetch_max_bytes)
-        # Partitions with appended records that may not be written yet.
+        # Partitions with appended records that might not be written yet.
         self._appended: dict[Key, FetchedPartition] = {}
         self._connection: Connection | None = None
         self._secret = b""  # the secret with which the connection was authenticated
@@ -275,8 +275,8 @@ class ReplicaFetcher:
                     back_off = BACK_OFF_MIN
                     continue
                 if await self._connect():
-                    # Check again before fetching, because a partition may have been added while
-                    # connecting.
+                    # Check the partitions again before fetching, because one may have been added
+                    # while the fetcher was connecting.
                     continue
             except (PegelError, OSError) as error:
                 _log.debug("fetching from broker %d: %s", self.leader_id, in_words(error))
@@ -322,7 +322,8 @@ class ReplicaFetcher:
             request = self._request(FINAL_EPOCH, 0)
             request.session_id = NO_SESSION
             connection.send_to(lambda _answer: None, request)
-            # Wake the fetch loop, so that it checks again and schedules the next keep-alive.
+            # Wake the fetch loop, so that it checks the partitions again and schedules the next
+            # keep-alive.
             self._changed.set()
 
     def _unwritten(self) -> list[Key]:
@@ -544,8 +545,8 @@ class ReplicaFetcher:
         """Process one partition of a response. Return True if records remain for another call.
 
         Args:
-            end: the log end offset when the request was sent, or after the part that was already
-                processed.
+            end: the expected log end offset. This is the log end at the time of the request or, if
+                a part of the records was already processed, the log end after that part.
         """
         replica = following.replica
         state = replica.core.state
@@ -584,7 +585,11 @@ class ReplicaFetcher:
     def _on_records_refused(
         self, key: Key, following: FetchedPartition, data: PartitionData
     ) -> None:
-        """Discard the records because the disk is full. Until it has room, fetch only offsets."""
+        """Discard the records, because the disk is full.
+
+        Until the disk has room, fetches for this partition ask for the leader's offsets, but not
+        for records.
+        """
         self._take_offsets(key, following, data)
         self._delay(key, following, NO_ROOM_BACK_OFF)
         self.on_no_room()

@@ -22,7 +22,8 @@ if TYPE_CHECKING:
 # A key is a topic id and a partition. The id is stored as an integer, which is quicker to hash than
 # a UUID.
 Key = tuple[int, int]
-# The most partitions in one request. The leader reads all of them in one turn of its event loop.
+# The maximum number of partitions in one request. The leader reads all of them in one turn of its
+# event loop.
 NAMED_MAX = 500
 FORGOTTEN_MAX = FORGOTTEN_AT_ONCE
 _LAST_EPOCH = 0x7FFFFFFF
@@ -31,13 +32,13 @@ _MAY_FETCH = attrgetter("may_fetch")
 
 @dataclass(slots=True)
 class FetchedPartition:
-    """One partition that is being fetched, and the values of the last request for it.
+    """One partition that is being fetched, and the values of the latest request for it.
 
     Attributes:
-        asked: the values last sent: fetch offset, leader epoch, epoch of the last batch, log start
-            offset, maximum bytes.
-        lacks_room: the replica's disk is full. The partition is still fetched, without records,
-            because a higher log start offset from the leader may free disk space.
+        asked: the values that were sent most recently. They are the fetch offset, the leader epoch,
+            the epoch of the last batch, the log start offset, and the maximum number of bytes.
+        lacks_room: whether the replica's disk is full. The partition is then still fetched, without
+            records, because a higher log start offset from the leader may free disk space.
     """
 
     replica: LocalReplica
@@ -135,7 +136,7 @@ class FetcherSession:
         self.session_id = self.session_epoch = 0
 
     def on_answered(self, session_id: int) -> None:
-        """Note that the leader has accepted the last request."""
+        """Note that the leader has accepted the latest request."""
         self._refused = session_id == 0
         if session_id and not self.session_id:
             self.session_id = session_id
@@ -145,9 +146,10 @@ class FetcherSession:
     def next_request(self) -> tuple[list[FetchTopic], list[ForgottenTopic]]:
         """Return the partitions that the next request includes, and those that it removes.
 
-        A new session includes all partitions, later requests only what changed. If there are more
-        than ``NAMED_MAX`` partitions, they are spread over several requests. If the leader does not
-        create a session, each request includes the next group of partitions in rotation.
+        The first request of a session includes all partitions, and later requests include only
+        those that changed. If there are more than ``NAMED_MAX`` partitions, they are spread over
+        several requests. If the leader does not create a session, each request includes the next
+        group of partitions in rotation.
         """
         if self.session_id == 0:
             self.session_epoch = 0

@@ -93,7 +93,7 @@ class ReplicaFetchers:
             self.follow(replica)
 
     def _on_caught_up(self, replica: LocalReplica) -> None:
-        """Move a replica that has caught up to the regular fetcher."""
+        """Move a replica to the regular fetcher, because the replica has caught up."""
         replica.caught_up = True
         self.change_throttling(replica)
 

@@ -30,7 +30,7 @@ from pegel_broker.replication.results import ACKS_ALL, ACKS_LEADER, PartitionPro
 
 
 class Appender:
-    """Appends batches if this broker may, and notifies the followers and the ISR manager."""
+    """Appends batches if this broker is allowed to, and notifies followers and the ISR manager."""
 
     def __init__(
         self,
@@ -61,18 +61,18 @@ class Appender:
         return self._refusal(replica, ACKS_LEADER, now) is None
 
     def acks_instead_of_one(self, now: float) -> int:
-        """Return the acks that a write with acks=1 needs: acks=all if there is no lease.
+        """Return the acks to apply to a write with acks=1: 1 with a lease, and all without one.
 
-        With acks=all, a leader that has been replaced cannot acknowledge anything. That leader
-        would have to wait for all in-sync replicas, but one of them is the new leader and has
-        stopped fetching.
+        With acks=all, a former leader cannot acknowledge anything once another broker has taken
+        over. The former leader would have to wait for all in-sync replicas, but one of them is the
+        new leader and has stopped fetching.
         """
         return ACKS_LEADER if self._lease.holds(now) else ACKS_ALL
 
     def append(
         self, replica: LocalReplica, records: memoryview | CheckedBatch, acks: int, now: float
     ) -> AppendResult | PartitionProduceResult:
-        """Append the batch if this broker may, or else return the error.
+        """Append the batch if this broker is allowed to, or else return the error.
 
         The checks and the append happen without an ``await`` in between. The caller must not
         ``await`` between reading ``now`` and this call either.
@@ -119,8 +119,8 @@ class Appender:
 
         The coordinator waits for the high watermark itself.
 
-        Batches that a coordinator writes for a transactional producer have no sequence numbers, and
-        need the transaction to be verified.
+        Batches that a coordinator writes for a transactional producer have no sequence numbers.
+        Their transaction must have been verified.
 
         Returns the offset after the batch, or an error.
         """
@@ -172,7 +172,7 @@ class Appender:
     def _refusal(
         self, replica: LocalReplica, acks: int, now: float
     ) -> PartitionProduceResult | None:
-        """Return an error if this broker may not append now, else None."""
+        """Return an error if this broker is not allowed to append now, or else None."""
         state = replica.core.state
         if not self._lease.may_write(state, now) and not self._may_append_without_lease(replica):
             leader_id, leader_epoch = replica.leader_hint

@@ -36,15 +36,15 @@ from pegel_broker.replication.results import (
 
 _log = logging.getLogger("pegel.broker")
 
-# The most bytes that may be queued for all partitions together. Beyond this limit, producers get a
-# retriable error, as they do when the disk falls behind.
+# The maximum number of bytes that may be queued for all partitions together. Beyond this limit,
+# producers get a retriable error, as they do when the disk falls behind.
 WAITING_BYTES_MAX = 64 << 20
 # When this many bytes are queued, the broker stops reading from producers until the queue has
 # shrunk by half. Rejecting batches would not slow down producers with acks=0, which never see the
 # error.
 CROWDED_BYTES = 16 << 20
-# The most batches of one connection that are submitted to the thread at a time. If the limit were
-# one, the thread would have to wait for the event loop after each batch.
+# The maximum number of batches from one connection that are submitted to the thread at a time. If
+# the limit were one, the thread would have to wait for the event loop after each batch.
 BATCHES_PER_TURN = 4
 _NOT_APPENDED = 2**63 - 1
 
@@ -69,8 +69,8 @@ class CompressionQueue:
     """Checks batches on a thread, and appends them in order.
 
     Attributes:
-        lines: the queue of each partition that has one; empty unless an expensive batch is being
-            checked.
+        lines: the queued batches, keyed by replica. This is empty unless an expensive batch is
+            being checked.
     """
 
     def __init__(
@@ -251,6 +251,6 @@ def _is_idempotent(records: memoryview) -> bool:
 
 
 def _internal_error(replica: LocalReplica, error: BaseException) -> PartitionProduceResult:
-    """Report an internal error to the client, so that the later batches in the queue go on."""
+    """Report an internal error to the client, so that the queue can go on to later batches."""
     _log.error("processing a batch for %s failed", replica.name, exc_info=error)
     return PartitionProduceResult(ErrorCode.UNKNOWN_SERVER_ERROR, message=str(error))

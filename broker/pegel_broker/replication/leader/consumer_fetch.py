@@ -69,7 +69,7 @@ async def _fetch_counted(
     respond: Callable[[Results], T],
     held: list[LocalReplica],
 ) -> T:
-    """Wait briefly until followers have the records that the leader delayed, then fetch."""
+    """Wait briefly until followers have the records that the leader held back, then fetch."""
     deadline = source.clock.monotonic() + COUNTED_WITHIN
     await followed_up_to([(replica, replica.alone_until) for replica in held], deadline)
     response = fetch(source, purgatory, plan, respond, is_first=False)

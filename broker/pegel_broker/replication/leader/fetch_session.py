@@ -1,7 +1,7 @@
 """Incremental fetch sessions (KIP-227): the leader remembers what each fetcher asked for.
 
-This module is pure. A session has each partition's last request and response. Later requests
-contain only what changed, and so do responses.
+This module is pure. A session stores the latest request and response for each partition. Later
+requests and responses contain only what changed.
 """
 
 from __future__ import annotations
@@ -38,10 +38,10 @@ class SessionError(Exception):
 
 @dataclass(slots=True)
 class SessionPartition:
-    """The last request for one partition of a session, and the last response about it.
+    """The latest request for one partition of a session, and the latest response about it.
 
     ``number`` stays the same while the partition is in the session. An offset of -2 means that no
-    response has said anything yet.
+    response has reported that offset yet.
     """
 
     number: int
@@ -72,7 +72,7 @@ class SessionPartition:
 class FetchSession:
     """The partitions that one client or follower fetches.
 
-    ``epoch`` is the one expected in the next request.
+    ``epoch`` is the session epoch that the next request is expected to have.
     """
 
     session_id: int
@@ -103,8 +103,8 @@ class FetchSession:
                 item.fetch_offset <= known.item.fetch_offset
                 or item.current_leader_epoch != known.item.current_leader_epoch
             ):
-                # The follower may have discarded the last response, so send the partition's high
-                # watermark and other offsets again.
+                # The follower may have discarded the previous response, so send the partition's
+                # high watermark and other offsets again.
                 known.high_watermark = -2
             known.item = item
             named.append(known.number)

@@ -51,11 +51,11 @@ FULL_ROUND_SECONDS = 20.0
 # The longest time for which a fetch is held if the previous response was not empty. The value is
 # the default of Kafka's replica.fetch.wait.max.ms.
 NEWS_WAIT_SECONDS = 0.5
-# The most sessions that a follower can have. Each of its fetchers needs one, and may have left
-# another behind when it reconnected.
+# The maximum number of sessions that a follower can have. Each of its fetchers needs one, and may
+# have left another behind when it reconnected.
 MAX_PER_FOLLOWER = 4
-# The most partitions that are read in one turn of the event loop. Reading this many takes about ten
-# milliseconds.
+# The maximum number of partitions that are read in one turn of the event loop. Reading this many
+# takes about ten milliseconds.
 READ_AT_ONCE = 1_000
 
 T = TypeVar("T")
@@ -205,20 +205,20 @@ class FollowerFetch(FetchWaiter):
         # follower has not reported yet. With thousands of partitions, the follower needs several
         # requests to report them all.
         self._sent: dict[int, None] = {}
-        # The results without records that were read since the last response.
+        # The results that were read since the previous response and contain no records.
         self._results: dict[int, PartitionFetchResult] = {}
         self._wait: _Wait | None = None
         # The response to the waiting request. It is sent the moment it is complete, so that this
         # follower can process it while the leader is still reading for other followers.
         self._response: PromptFuture | None = None
-        # The time of the last response, or infinity while a request waits.
+        # The time of the latest response, or infinity while a request waits.
         self.heard_at = float("-inf")
         # The shortest time so far from a response to the follower's next fetch, in seconds.
         self.round_trip = float("inf")
         self._scheduled = False
         self._at_once = False
         self._woken = False  # whether something changed while no request was waiting
-        self._quiet = False  # whether the last response was empty
+        self._quiet = False  # whether the latest response was empty
         self._batching = FetchBatching(source.clock, purgatory.loop)
         self._full_round_at = source.clock.monotonic() + FULL_ROUND_SECONDS
 
@@ -277,7 +277,7 @@ class FollowerFetch(FetchWaiter):
             self._end_wait([])  # a session has one request at a time
         now = self._source.clock.monotonic()
         # Measure the round trip only with requests that may wait. Other requests may have been sent
-        # before the last response reached the follower.
+        # before the previous response reached the follower.
         if plan.max_wait_ms > 0 and 0 <= now - self.heard_at < self.round_trip:
             self.round_trip = now - self.heard_at
         self.heard_at = float("inf")
@@ -359,7 +359,7 @@ class FollowerFetch(FetchWaiter):
                 continue
             replica = self._replicas.get(number)
             if replica is None or not isinstance(replica.core.state, Leader):
-                replica = self._watch(number, known.item)  # the replica may have been replaced
+                replica = self._watch(number, known.item)  # it may be a new replica object now
             if number in self._unmarked:
                 result = self._read_unmarked(reader, known, replica)
             else:
@@ -415,8 +415,8 @@ class FollowerFetch(FetchWaiter):
     def _hold(self, size: int, results: dict[int, PartitionFetchResult]) -> bool:
         """Try to delay these records, to send them with later ones; return True if delayed.
 
-        Records are delayed only if they are small, reach the log end, and nobody is waiting for
-        them.
+        Records are delayed only if they are small, if they reach the log end, and if nobody is
+        waiting for them.
         """
         return (
             size < ENOUGH_BYTES

@@ -28,7 +28,7 @@ _ALL = 2**31
 # While a consumer waits at the log end, the leader sends each record to the followers at once. One
 # fetch has that effect for at most this many seconds, even if it asks to wait longer.
 LONGEST_LOOK = 60.0
-# This maps the index of a result to its read from disk that is still in progress.
+# The reads from disk that are still in progress, keyed by the index of their result.
 Pending = dict[int, asyncio.Future[ReadResult]]
 Numbered = TypeVar("Numbered", list[PartitionFetchResult], dict[int, PartitionFetchResult])
 
@@ -144,7 +144,8 @@ class FetchReader:
             result.find_aborted = log.aborted_from(item.fetch_offset)
         if isinstance(read, asyncio.Future):
             self.pending[number] = read
-            # Reserve space in the response for the most bytes that this read may return.
+            # Reserve space in the response for the maximum number of bytes that this read may
+            # return.
             self.size += max(room, 1)
             return
         result.take(read)
@@ -310,7 +311,7 @@ async def collect(results: Numbered, pending: Pending) -> Numbered:
 def _preferred_replica(
     metadata: MetadataCache, replica: LocalReplica, rack: str, fetch_offset: int
 ) -> int:
-    """Return an in-sync follower in the client's rack that has the offset, or -1 (KIP-392)."""
+    """Return an in-sync follower in ``rack`` that has ``fetch_offset``, or -1 (KIP-392)."""
     state, brokers = replica.core.state, metadata.image.brokers
     own = brokers.get(metadata.node_id)
     if not isinstance(state, Leader) or (own is not None and own.rack == rack):

@@ -32,8 +32,8 @@ from pegel_broker.replication.results import PartitionProduceResult
 # have at most five batches in flight, so if more arrive, the gap in sequence numbers has another
 # cause.
 BEHIND_MAX = 4
-# The most rejected batches that are remembered for all partitions together. The oldest is forgotten
-# first, because producers that moved to another leader do not come back.
+# The maximum number of rejected batches that are remembered for all partitions together. The oldest
+# is forgotten first, because producers that moved to another leader do not come back.
 REMEMBERED_MAX = 10_000
 
 Place = tuple[str, int]  # topic and partition
@@ -58,7 +58,7 @@ class _RejectedBatch:
 
 
 class RetriedBatches:
-    """Rejected batches by partition and producer id. An empty instance is falsy."""
+    """Rejected batches, keyed by partition and producer id. An empty instance is falsy."""
 
     __slots__ = ("_first",)
 

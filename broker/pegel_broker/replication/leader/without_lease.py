@@ -1,10 +1,10 @@
 """Lets leaders keep serving after their lease expires, while their in-sync replicas follow them.
 
-Without a lease, a leader cannot know whether it has been replaced. It then treats every write as
-acks=all, so a leader that has been replaced can acknowledge nothing. It also asks the other brokers
-whether their metadata still lists it as live (``Witnesses``). The answers tell the leader when to
-turn its clients away. They also confirm its leadership for coordinator responses that involve no
-write. ARCHITECTURE.md has the whole argument.
+Without a lease, a leader cannot know whether another broker has taken over. The leader then treats
+every write as acks=all, so it can acknowledge nothing after a takeover. It also asks the other
+brokers whether their metadata still lists it as live (``Witnesses``). The answers tell the leader
+when to turn its clients away. They also confirm its leadership for coordinator responses that
+involve no write. ARCHITECTURE.md has the whole argument.
 """
 
 from __future__ import annotations
@@ -117,8 +117,8 @@ class WithoutLease:
     def confirmation(self) -> asyncio.Future[bool] | None:
         """Ask other brokers to confirm that this broker was still leader at the time of the call.
 
-        Returns a future with the outcome, or None if this broker already knows that it may not
-        continue to lead.
+        Returns a future with the outcome, or None if this broker already knows that it must stop
+        leading.
         """
         if self._is_replaced() or self._witnesses.objecting:
             return None

@@ -76,9 +76,9 @@ class MetadataApplier:
     def apply(self, delta: MetadataDelta) -> None:
         """Apply a metadata delta to the replicas here; ``MetadataCache`` already has the new image.
 
-        A few changes are applied at once. So are all changes to internal topics, because the
-        coordinators look up those replicas. A large number of changes is spread over several turns
-        of the event loop.
+        If there are only a few changes, they are applied immediately. Changes to internal topics
+        are always applied immediately, because the coordinators look up those replicas. A large
+        number of changes is spread over several turns of the event loop.
 
         If configs change too, existing replicas are updated at once. Otherwise a lower
         ``min.insync.replicas`` could be combined with an older ISR, and the high watermark could

@@ -35,7 +35,8 @@ RETRY_DELAY = 0.050
 # Seconds to pause after an unexpected error, meaning one that does not come from the controller or
 # the network.
 FAILURE_DELAY = 1.0
-# The most partitions that are checked in one turn of the event loop and sent in one request.
+# The maximum number of partitions that are checked in one turn of the event loop and sent in one
+# request.
 CONSIDERED_AT_ONCE = 500
 # At most this many ISR changes of one request are logged individually.
 TOLD_MAX = 50
@@ -87,9 +88,9 @@ class AlterPartitionManager:
         # The partitions with a follower that is behind. Only these are checked for lag.
         self._lagging: dict[LocalReplica, None] = {}
         self._timer: asyncio.TimerHandle | None = None
-        # The partitions with a live follower that may not rejoin the ISR yet, because it is silent,
-        # is slow, or has only just reconnected. A timer checks these partitions, because an idle
-        # partition has no fetch that would trigger a check.
+        # The partitions with a live follower that is not allowed to rejoin the ISR yet, because it
+        # is silent, is slow, or has only just reconnected. A timer checks these partitions, because
+        # an idle partition has no fetch that would trigger a check.
         self._unsteady: dict[LocalReplica, None] = {}
         self._rejoin_timer: asyncio.TimerHandle | None = None
         self._failed = False  # Whether an error has occurred in the current round of checks.
@@ -336,7 +337,8 @@ class AlterPartitionManager:
             )
         )
         core.on_isr_refused(core.state.epoch, definite=result.error in _DEFINITE)
-        # The rejected replica no longer holds back the high watermark, which may advance now.
+        # If the proposal was dropped, the replica that it would have added no longer holds back the
+        # high watermark, which may advance now.
         replica.advance()
 
 

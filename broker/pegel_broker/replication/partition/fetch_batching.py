@@ -13,8 +13,8 @@ from collections.abc import Callable
 from pegel.runtime import Clock
 
 BATCHING_SECONDS = 0.010
-# Records of at least this many bytes are sent at once, because holding them back to form a larger
-# response would save nothing.
+# Records that total at least this many bytes are sent at once, because holding them back to form a
+# larger response would save nothing.
 ENOUGH_BYTES = 64 * 1024
 
 

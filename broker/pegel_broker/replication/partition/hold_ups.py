@@ -16,7 +16,8 @@ from statistics import median_high
 
 from pegel.runtime.plurals import counted
 
-# Seconds for which hold-ups (overlong waits of producers for one replica) are remembered.
+# Hold-ups are remembered for this many seconds. A hold-up occurs when producers have to wait too
+# long for one replica.
 WINDOW = 30.0
 # A broker counts as slow only if it has caused at least this many hold-ups, spread over at least
 # this many seconds.
@@ -45,7 +46,8 @@ FORGIVEN_AFTER = 600.0
 class _HoldUp:
     """A wait for one replica that lasted longer than the threshold.
 
-    ``busy_before`` is the total time with writes (see ``on_busy``) when the wait began.
+    ``busy_before`` is the total time during which there had been writes before the wait began (see
+    ``on_busy``).
     """
 
     began: float
@@ -67,8 +69,8 @@ class _Record:
 class HoldUps:
     """The hold-ups that one leader has seen, for each broker.
 
-    A hold-up is an overlong wait of producers for one replica. The leader's own hold-ups are the
-    waits for its disk, and the times in which its process was stopped.
+    A hold-up occurs when producers have to wait too long for one replica. The leader's own hold-ups
+    are the waits for its disk, and the times in which its process was stopped.
     """
 
     def __init__(self, node_id: int) -> None:

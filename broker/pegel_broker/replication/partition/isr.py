@@ -15,8 +15,9 @@ UNKNOWN_EPOCH = -1
 class ReplicaProgress:
     """One follower as the leader sees it. Times are in seconds of the leader's monotonic clock.
 
-    ``log_end_offset`` is the follower's last fetch offset: a follower fetches only past what it has
-    written. ``caught_up_at`` is when it last had everything that the leader had.
+    ``log_end_offset`` is the follower's latest fetch offset, because a follower fetches from an
+    offset only once it has written everything below that offset. ``caught_up_at`` is when the
+    follower last had everything that the leader had.
     """
 
     caught_up_at: float
@@ -29,7 +30,7 @@ class ReplicaProgress:
     def on_fetch(
         self, now: float, offset: int, log_start_offset: int, broker_epoch: int, leader_end: int
     ) -> None:
-        """Update from a fetch at ``offset``.
+        """Update the follower's progress after its fetch at ``offset``.
 
         Suppose that ``offset`` has reached the log end that the leader had at the follower's
         previous fetch. The follower then counts as caught up at the time of that previous fetch,

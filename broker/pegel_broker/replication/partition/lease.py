@@ -15,9 +15,9 @@ class Lease:
     leader may still accept writes.
 
     Invariant: while ``may_write`` returns True, no other broker has been elected leader of the
-    partition. The controller elects another one only after the lease has expired, or once this
-    broker has promised to accept no more writes: with ``retire`` for all partitions, with
-    ``hand_over`` for some.
+    partition. The controller elects another leader only after the lease has expired, or once this
+    broker has promised to accept no more writes. ``retire`` makes that promise for all partitions,
+    and ``hand_over`` makes it for one.
     """
 
     __slots__ = ("_handed_over", "_retired", "_until")
@@ -25,8 +25,8 @@ class Lease:
     def __init__(self) -> None:
         self._until = float("-inf")
         self._retired = False
-        # This maps each partition that was handed over to the leader epoch that was given up. The
-        # key is the topic id and the partition number.
+        # The partitions that were handed over, each with the leader epoch that this broker gave up.
+        # The key is the topic id and the partition number.
         self._handed_over: dict[tuple[UUID, int], tuple[Partition, int]] = {}
 
     def renew(self, valid_until: float) -> None:
@@ -57,7 +57,7 @@ class Lease:
         return self._until == float("-inf")
 
     def lapsed_for(self, now: float) -> float:
-        """Seconds since the last lease expired.
+        """Seconds since the latest lease expired.
 
         Returns 0 if the lease is still valid, or if this broker has given it up and therefore knows
         that other brokers lead.

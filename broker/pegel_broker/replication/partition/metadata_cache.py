@@ -36,7 +36,11 @@ class MetadataCache:
         self._found: dict[frozenset[tuple[str, str]], tuple[Mapping[str, Value], LogConfig]] = {}
 
     def topic_config(self, topic: str) -> tuple[Mapping[str, Value], LogConfig]:
-        """Return the topic's effective config twice: by Kafka's names, and as a ``LogConfig``."""
+        """Return the topic's effective config in two forms.
+
+        The first is a mapping that is keyed by Kafka's config names, and the second is a
+        ``LogConfig``.
+        """
         image = self.image
         if image.configs is not self._known:  # images share this dict until a config changes
             self._known = image.configs

@@ -22,9 +22,9 @@ from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 
 THRESHOLD_KEY = "replica.slow.threshold.ms"
-# The fewest seconds between two samples. The usual interval is half the threshold.
+# The minimum number of seconds between two samples. The usual interval is half the threshold.
 INTERVAL_MIN = 0.010
-# The most partitions that are examined for one sample.
+# The maximum number of partitions that are examined for one sample.
 SAMPLED_MAX = 100
 
 
@@ -99,8 +99,8 @@ class ReplicaPace:
     def on_reported(self, slow: dict[int, str]) -> None:
         """Record the brokers that any leader has found slow, as reported by the controller.
 
-        A broker that replaces a slow leader then knows that the old leader is slow, without having
-        to measure it first.
+        A broker that takes over from a slow leader then knows that the old leader is slow, without
+        having to measure it first.
         """
         self._reported_by_others = slow
         self._update()
@@ -142,7 +142,7 @@ class ReplicaPace:
             self._hold_ups.on_busy(now - began)
         late = now - began - interval
         if late > threshold:
-            # Discard the samples. Followers may have sent fetches during the delay that this
+            # Discard the samples. During the delay, followers may have sent fetches that this
             # process has not read yet.
             self._samples.clear()
             self._on_late(now, late, worked=self._process_time() - process_time_before)

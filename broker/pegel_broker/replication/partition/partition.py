@@ -17,7 +17,7 @@ from pegel_broker.replication.partition.isr import UNKNOWN_END, UNKNOWN_EPOCH, R
 from pegel_controller.metadata.image import PartitionState
 
 _ALL_HEARD = FollowerLinks(float("inf"), 0.0)
-# Seconds after an election in which clients may still be waiting for the previous leader's
+# For this many seconds after an election, clients may still be waiting for the previous leader's
 # response. This is the request timeout of Java clients; librdkafka may wait twice as long.
 NEW_SECONDS = 30.0
 # A slow follower stays in the ISR if fewer than this many replicas would remain, even if
@@ -29,7 +29,8 @@ COPIES_MIN = 2
 class Leader:
     """The state of a replica that leads.
 
-    Invariant: ``isr`` is the latest committed ISR; ``proposed`` is in flight.
+    Invariant: ``isr`` is the latest committed ISR, and ``proposed`` is the ISR of the request in
+    flight.
     """
 
     epoch: int
@@ -44,7 +45,7 @@ class Leader:
     # The regular number of replicas: a reassignment temporarily adds some (KIP-455).
     replication_factor: int = 0
     # The partition epoch in the latest metadata. An AlterPartition response may have a higher
-    # epoch. In that case the metadata lags, and this leader may not know of earlier changes yet,
+    # epoch. In that case the metadata lags, and this leader might not know of earlier changes yet,
     # such as a new min.insync.replicas or replication factor.
     reported_partition_epoch: int = -1
     # True if another replica is about to take over. This leader then accepts no more writes in this
@@ -86,8 +87,8 @@ class Partition:
     """The replica of ``topic``-``partition`` on broker ``node_id``.
 
     ``may_be_in_sync(broker_id, broker_epoch)`` says whether the metadata allows that replica in the
-    ISR: its broker is alive and not shutting down (KIP-841), has not restarted since its last fetch
-    (KIP-903), and its log has not failed.
+    ISR. The replica's broker must be alive and not shutting down (KIP-841), and must not have
+    restarted since its latest fetch (KIP-903). Also, the replica's log must not have failed.
     """
 
     __slots__ = ("_may_be_in_sync", "high_watermark", "node_id", "partition", "state", "topic")
@@ -267,7 +268,8 @@ class Partition:
         offset -1 and holds the high watermark back.
 
         The high watermark does not advance while fewer than ``min.insync.replicas`` are in sync, so
-        that the replicas that left the ISR last can be elected again without loss (KIP-966).
+        that the replicas that left the ISR most recently can be elected without losing records
+        (KIP-966).
         """
         state = self.state
         if not isinstance(state, Leader):
@@ -428,7 +430,7 @@ class Partition:
         return progress is not None and progress.log_end_offset < leader_end
 
     def next_lag_deadline(self, leader_end: int, lag_max: float) -> float | None:
-        """Return when the first in-sync follower that is behind will exceed the maximum lag."""
+        """Return the earliest time at which a lagging in-sync follower will exceed ``lag_max``."""
         state = self.state
         if not isinstance(state, Leader):
             return None
@@ -442,7 +444,7 @@ class Partition:
     def propose(self, isr: tuple[int, ...]) -> list[tuple[int, int]]:
         """Record that ``isr`` is being requested.
 
-        Returns its members and their broker epochs (KIP-903).
+        Returns the members of ``isr`` and their broker epochs (KIP-903).
         """
         state = self.state
         assert isinstance(state, Leader)

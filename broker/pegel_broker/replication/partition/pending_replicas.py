@@ -30,7 +30,7 @@ def _raise(error: Exception) -> None:
 
 
 class PendingReplicas:
-    """The replicas whose metadata change is not applied yet, by topic id and partition.
+    """The replicas whose metadata change is not applied yet, keyed by topic id and partition.
 
     Until a pending replica is updated, the broker behaves as if it had not heard of the change. For
     example, it does not know a new topic, or still follows a leader that is gone.

@@ -40,8 +40,8 @@ _log = logging.getLogger("pegel.broker")
 READ_ELSEWHERE_TIME = 300.0
 # A consumer that got a response is expected to fetch again within this many seconds.
 LOOKS_AGAIN_SECONDS = 0.2
-# A consumer's fetch, ListOffsets or DeleteRecords waits at most this many seconds for the followers
-# to replicate records that were already acknowledged.
+# A consumer's fetch, a ListOffsets request or a DeleteRecords request waits at most this many
+# seconds for the followers to replicate records that were already acknowledged.
 COUNTED_WITHIN = 0.1
 # A partition counts as in use for this long after a write. Such a partition will probably be
 # written to again soon, so its producers would notice a slow role change.
@@ -116,11 +116,11 @@ class LocalReplica:
         # The DeleteRecords requests that wait until every live replica has deleted the records.
         self.delayed_delete_records: list[DelayedDeleteRecords] = []
         # Until this time, consumers may be reading from a follower, so each new high watermark is
-        # sent to followers at once. Afterwards the high watermark waits for the next response,
-        # which saves a fetch for each batch.
+        # sent to followers at once. Afterwards a new high watermark is sent only with the next
+        # response, which saves a fetch for each batch.
         self.read_elsewhere_until = float("-inf")
-        # The offset after the last batch with acks=0 or 1. Such batches are acknowledged before
-        # followers have them.
+        # The offset after the latest batch that was written with acks=0 or 1. Such batches are
+        # acknowledged before followers have them.
         self.alone_until = 0
         # The requests for the log end offset that wait for the high watermark to advance.
         self.delayed_list_offsets: list[DelayedListOffsets] = []
@@ -191,8 +191,8 @@ class LocalReplica:
     def await_offset(self, operation: DelayedProduce, *, all_replicas: bool) -> bool:
         """Make the operation wait until its records are written.
 
-        If ``all_replicas`` is true, all in-sync replicas must write them, otherwise only this
-        replica.
+        If ``all_replicas`` is true, all in-sync replicas must write the records. Otherwise only
+        this replica must write them.
 
         Returns False if the records are written already. The caller then has to complete the
         operation.
@@ -215,7 +215,7 @@ class LocalReplica:
 
     @property
     def is_last_write_awaited(self) -> bool:
-        """Whether the last append has to reach all in-sync replicas before it is acknowledged."""
+        """Whether the latest append has to reach all in-sync replicas before it is acknowledged."""
         return self.alone_until != self.log.state.log_end_offset
 
     def expedite_followers(self, seconds: float = 0.0) -> bool:

@@ -17,8 +17,8 @@ class LocalReplicas:
     Both indexes always have the same replicas.
 
     Attributes:
-        offline: reasons why logs failed, by topic id and partition.
-        topic_stats: one for each topic that has a replica here.
+        offline: the reason why each failed log has failed, keyed by topic id and partition.
+        topic_stats: the counters of each topic that has a replica here.
     """
 
     def __init__(self, metadata: MetadataCache) -> None:

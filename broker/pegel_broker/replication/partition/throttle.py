@@ -179,9 +179,9 @@ class ReassignmentPace:
 class ResponseDelays:
     """Compares a leader's response times with its fastest recent response.
 
-    Only responses of about the same size are compared. The fastest is taken from only the current
-    time window and the previous one. So if a leader becomes permanently slower, its new response
-    time becomes the baseline.
+    Only responses of about the same size are compared. Only the current time window and the
+    previous one count when the fastest response is determined. So if a leader becomes permanently
+    slower, its new response time becomes the baseline.
     """
 
     __slots__ = ("_began_at", "_last", "_slow", "_this")

@@ -1,8 +1,8 @@
 """What the other brokers say about a leader whose lease has expired.
 
-A live leader is replaced only by fencing its broker, and the new leader comes from the old leader's
-maximal ISR. So if each member of that ISR still lists the broker as live, none of them has begun to
-lead.
+A live leader loses its leadership only when its broker is fenced, and the new leader comes from the
+old leader's maximal ISR. So if each member of that ISR still lists the broker as live, none of them
+has begun to lead.
 
 This module is pure. Times are in seconds of the leader's monotonic clock.
 """
@@ -36,7 +36,7 @@ class Witnesses:
         self.silent: set[int] = set()
         self.objecting: set[int] = set()
         self._missed_rounds: dict[int, int] = {}
-        # For each broker, these hold the number of the last query that the broker answered
+        # For each broker, these hold the number of the latest query that the broker answered
         # positively, and the time at which that query was sent.
         self._confirmed: dict[int, int] = {}
         self._confirmed_at: dict[int, float] = {}
