@@ -202,7 +202,9 @@ def test_the_route_back_finds_its_place_too():
     world.run(story())
 
 
-def test_groups_follow_the_second_copy_if_only_the_map_has_kept_the_first():
+@pytest.mark.parametrize("block", [4, 5, 6, 7, 1024])
+def test_groups_follow_the_second_copy_if_only_the_map_has_kept_the_first(block, monkeypatch):
+    monkeypatch.setattr("pegel_tools.addons.mirror.ledger._BLOCK", block)
     world = World(1, ROUTE)
 
     async def story():

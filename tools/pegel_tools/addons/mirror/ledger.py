@@ -253,22 +253,31 @@ class OffsetMap:
                     yield record.key, record.value
 
     async def _search(self, key: bytes, offset: int, side: Side) -> int | None:
-        low, high = self._start // _BLOCK, -(-self._end // _BLOCK)
+        blocks = -(-self._end // _BLOCK)
+        low, high = self._start // _BLOCK, blocks
         while low < high:
-            middle = number = (low + high) // 2
-            while number < high and key not in await self._block(number):
-                number += 1
-            values = (await self._block(number))[key] if number < high else []
+            middle = (low + high) // 2
+            number, values = await self._next_entries(key, middle, high)
             if not values or offset < Entry.decode(values[0]).start[side]:
                 high = middle
             elif offset >= Entry.decode(values[-1]).end[side]:
                 low = number + 1
             else:
-                # The last entry counts: records are copied again if the copy and its position have
-                # both lost them, and the map may have kept its entries.
-                answers = (Entry.decode(v).translate(offset, side) for v in reversed(values))
+                # Records are copied again if the copy and its position have both lost them, and the
+                # map may have kept the old entries. The new entries count, and they may begin in
+                # the next block.
+                _, later = await self._next_entries(key, number + 1, blocks)
+                newest_first = map(Entry.decode, reversed(values + later))
+                answers = (entry.translate(offset, side) for entry in newest_first)
                 return next((answer for answer in answers if answer is not None), None)
         return None
+
+    async def _next_entries(self, key: bytes, start: int, end: int) -> tuple[int, list[bytes]]:
+        """Return the first block in this range that has the key: its number and its entries."""
+        for number in range(start, end):
+            if values := (await self._block(number)).get(key):
+                return number, values
+        return end, []
 
     async def _block(self, number: int) -> _Block:
         """The entries of a block, by key. The blocks that were used last are kept."""

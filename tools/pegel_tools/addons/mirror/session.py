@@ -115,7 +115,7 @@ class Session:
                     await self._commit([])  # on a slow link; this says that the mirror is alive
                 results = fetching.result()
                 await self._prove(results)
-                packed = self._take(results)
+                packed = self._advance(results)
                 has_backlog = any(
                     isinstance(found, Fetched) and found.has_more and found.next != found.at
                     for found in results.values()
@@ -168,7 +168,7 @@ class Session:
                 rewound = await self._history.rewind(original, self._positions[tp], now_ms)
                 self._positions[tp] = rewound
 
-    def _take(self, results: _Results) -> dict[TopicPartition, list[Packed]]:
+    def _advance(self, results: _Results) -> dict[TopicPartition, list[Packed]]:
         """Move the positions past what was fetched, and return the batches to write."""
         packed = {}
         for tp, found in results.items():
