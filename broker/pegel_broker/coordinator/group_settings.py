@@ -15,7 +15,10 @@ _COMMON = ""
 
 
 class EffectiveSettings(NamedTuple):
-    """The settings of one group of any kind. ``own`` has the values of the group's configs."""
+    """The settings of one group of any kind.
+
+    The attribute ``own`` maps the name of each group config to its value for this group.
+    """
 
     consumer: ConsumerOptions
     own: Mapping[str, Value]
@@ -26,7 +29,7 @@ class EffectiveSettings(NamedTuple):
 class GroupSettings:
     """The current settings of all groups, cached until any config changes.
 
-    ``static`` has this node's static properties.
+    The argument ``static`` holds the properties with which this node was started.
     """
 
     def __init__(

@@ -33,8 +33,8 @@ ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX = 2.0, 30.0
 class InterBrokerClient:
     """Sends requests to any broker, including this one.
 
-    ``image()`` returns the metadata that has the brokers' addresses. Requests to this broker need
-    no socket, and are passed to ``here(message)``.
+    The function ``image`` returns the metadata that has the brokers' addresses. A request to this
+    broker needs no socket: it is passed directly to the function ``here``.
     """
 
     def __init__(
@@ -95,9 +95,9 @@ class InterBrokerClient:
     def on_metadata(self, delta: MetadataDelta) -> None:
         """Replace the connections to brokers that have just been unfenced.
 
-        Such a broker's host may have lost power, or may have a new address. Nobody would then
-        answer on the old connections, and it would take seconds to detect that on the connection of
-        each request type.
+        Such a broker's host may have lost power, or may have a new address. In either case, the old
+        connections are dead. Each request type has its own connection, and each of those would take
+        seconds to time out.
         """
         for node_id, change in delta.brokers_changed.items():
             old, new = change.old, change.new

@@ -45,8 +45,8 @@ from pegel_controller.rpc.messages import CreatableTopic
 
 _log = logging.getLogger("pegel.broker")
 
-# This value stands in for a key's partition as long as the coordinator's internal topic does not
-# exist.
+# This value is used as the partition number of every key until the coordinator's internal topic has
+# been created.
 NO_PARTITION = -1
 
 
@@ -59,7 +59,7 @@ DeletedTopics = Mapping[UUID, str] | None
 
 
 class CoordinatorManager:
-    """Runs one runtime for each kind of coordinator, and applies new metadata to them.
+    """Owns one runtime for each kind of coordinator, and passes new metadata to each runtime.
 
     All methods must be called on the event loop.
     """
@@ -135,7 +135,7 @@ class CoordinatorManager:
 
         Args:
             new_machine: creates the state machine for a partition.
-            commit_timeout: seconds that a request waits for its write.
+            commit_timeout: how long a request waits for its write to be committed, in seconds.
             forget_topics: removes a state machine's data about deleted topics. A new coordinator
                 checks all topics, because some may have been deleted while the partition had no
                 coordinator.
@@ -174,7 +174,8 @@ class CoordinatorManager:
     def _drop_partitions(self, runtime: CoordinatorRuntime[Any]) -> None:
         """Unload partitions that this broker no longer leads.
 
-        Also remove the standbys whose local replica is gone or offline.
+        Also remove a partition's standby if the local replica is gone or offline. A standby replays
+        the log while another broker is the coordinator.
         """
         for partition in runtime.partitions():
             shard = runtime.shard(partition)
@@ -214,7 +215,10 @@ class CoordinatorManager:
         return any(runtime.is_loading() for runtime in self.runtimes)
 
     def loading(self) -> tuple[tuple[UUID, int], ...]:
-        """Return the (topic id, partition) pairs whose standby on this broker is still loading.
+        """Return the internal partitions whose standby on this broker is still loading.
+
+        A standby replays a partition's log in advance, so that this broker can quickly become the
+        coordinator. Each partition is returned as a (topic id, partition) pair.
 
         The controller should prefer other leaders for these partitions.
         """
@@ -287,7 +291,7 @@ def internal_topic(
 ) -> CreatableTopic | None:
     """Return the specification of the internal topic ``name``, or None for any other topic.
 
-    ``number_now`` returns the current values of broker configs.
+    The function ``number_now`` returns the current value of a broker config.
 
     If fewer brokers are registered than the replication factor requires, as in a development
     cluster with one broker, the topic gets as many replicas as there are brokers. (In that case

@@ -11,8 +11,8 @@ Allocate = Callable[[], Awaitable[tuple[int, int]]]
 class ProducerIds:
     """The producer ids that this broker may hand out.
 
-    ``allocate()`` returns the first id of a new block and the block's size. It may raise an
-    exception.
+    The function ``allocate`` obtains a new block of ids, and returns the block's first id and its
+    size. The function may raise an exception.
     """
 
     def __init__(self, allocate: Allocate) -> None:

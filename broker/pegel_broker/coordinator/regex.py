@@ -12,8 +12,8 @@ from collections.abc import Callable
 # allows about 20,000 instructions.
 MEMORY_BYTES_MAX = 256 * 1024
 # Matching takes linear time, but a large pattern may still take milliseconds for each of thousands
-# of topics. A pattern is rejected once its processor time exceeds that of a typical pattern by this
-# many seconds.
+# of topics. A pattern is rejected once it has used this many seconds more processor time than a
+# typical pattern would have used.
 EXTRA_SECONDS_MAX = 0.4
 _USUAL_SECONDS_PER_TEXT = 50e-6
 # An upper bound on the duration of one RE2 step, in seconds. RE2 takes at most one step for each
@@ -53,8 +53,8 @@ class Pattern:
         """Whether the pattern matches the whole of ``text``."""
         began = self._thread_time()
         found = self._compiled.fullmatch(text.encode())
-        # Cap the measured time at the longest time that RE2 could have needed. A pause of the
-        # garbage collector then does not count against the pattern.
+        # Cap the measured time at the longest time that RE2 could have needed. That way, a pause
+        # for garbage collection does not count against the pattern.
         used = min(self._thread_time() - began, self._instructions * len(text) * _STEP_SECONDS_MAX)
         self._extra_seconds = max(0.0, self._extra_seconds + used - _USUAL_SECONDS_PER_TEXT)
         if self._extra_seconds > EXTRA_SECONDS_MAX:

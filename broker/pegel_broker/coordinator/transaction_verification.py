@@ -40,8 +40,8 @@ _BROKERS_FROM = 4
 class TransactionalProducer(NamedTuple):
     """A producer that claims to be in a transaction.
 
-    If ``joins`` is true (transaction version 2), the request adds the partition to the transaction.
-    Otherwise the partition must already be part of the transaction.
+    The flag ``joins`` is true in transaction version 2, in which a write adds the partition to the
+    transaction. If the flag is false, the partition must already be part of the transaction.
     """
 
     transactional_id: str
@@ -59,7 +59,7 @@ class _PendingVerification(NamedTuple):
 
 
 class TransactionVerification:
-    """Asks the coordinator to confirm a transaction before a partition takes its first batch.
+    """Asks the coordinator to confirm a transaction before its first write to a partition.
 
     ``log/producers/verification.py`` explains why.
     """
@@ -81,8 +81,8 @@ class TransactionVerification:
         """Start verifying the producer's transaction for this partition, if that is necessary.
 
         Returns ``ErrorCode.NONE`` if no further verification is needed, or an error if the
-        producer's epoch is too old. Returns None if the coordinator is being asked; ``on_answer``
-        is then called with its response.
+        producer's epoch is too old. Returns None if the coordinator is being asked; the callback
+        ``on_answer`` later gets the coordinator's response.
         """
         _, producer_id, epoch, joins = producer
         try:
@@ -176,8 +176,8 @@ def split_into_requests(
 ) -> list[list[_PendingVerification]]:
     """Split the verifications into requests, each with one producer per transactional id.
 
-    The results could not be told apart otherwise: a response names the transactional id, but not
-    the producer id or epoch.
+    If a request had two producers with the same transactional id, their results could not be told
+    apart: a response names the transactional id, but not the producer id or epoch.
     """
     found: list[tuple[dict[str, TransactionalProducer], list[_PendingVerification]]] = []
     for question in questions:

@@ -26,7 +26,7 @@ from pegel_broker.replication.results import PartitionProduceResult
 # producers get a retriable error.
 WAITING_BYTES_MAX = 64 << 20
 _NOT_APPENDED = 2**63 - 1
-# All clients, including old ones, retry after this error without refreshing their metadata.
+# This error makes all clients, including old ones, retry without refreshing their metadata.
 _AGAIN = ErrorCode.NOT_ENOUGH_REPLICAS
 _NOT_NOW = {
     ErrorCode.NETWORK_EXCEPTION,

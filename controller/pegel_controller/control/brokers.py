@@ -28,7 +28,7 @@ from pegel_controller.rpc.messages import (
 from pegel_controller.rpc.node_messages import UNREACHABLE_MAX
 
 NEVER = 2**62
-LONG_AGO = 0.0  # This time on the monotonic clock lies before all events.
+LONG_AGO = 0.0  # A monotonic time that is earlier than any event.
 
 
 @dataclass(slots=True)
@@ -36,11 +36,11 @@ class Session:
     """The controller's in-memory state of one broker. A new active controller starts afresh.
 
     ``serve_from_index``, ``shutdown_index`` and ``unfenced_index`` are Raft indexes. Each is
-    ``NEVER`` until its entry is committed.
+    ``NEVER`` until the corresponding entry is committed.
 
-    ``serve_from_index`` is the index of the broker's registration or its latest fence, whichever is
-    later. A broker gets no lease until it has applied this index, because until then it may believe
-    that it still leads partitions that have a new leader.
+    ``serve_from_index`` is the index of the broker's registration or of its latest fencing,
+    whichever is later. A broker gets no lease until it has applied this index, because until then
+    it may believe that it still leads partitions that have a new leader.
 
     ``shutdown_index`` is the index of the broker's request for a controlled shutdown.
 
@@ -48,8 +48,8 @@ class Session:
     fenced before it has applied this index, its request is ignored. The reason is that such a
     request predates the unfencing, and the broker has been granted a lease since.
 
-    ``features`` is None until the broker has reported its features. For ``clock_ahead_ms`` and
-    ``unreachable``, see ``NodeStatus``.
+    The attribute ``features`` is None until the broker has reported which features it supports.
+    ``NodeStatus`` explains the attributes ``clock_ahead_ms`` and ``unreachable``.
     """
 
     deadline: float
@@ -76,18 +76,19 @@ class BrokerControl:
         self.crash_loops = CrashLoops()
         self.sessions: dict[int, Session] = {}
         self._gaps: dict[int, HeartbeatGaps] = {}
-        # The brokers whose latest heartbeat named a slow broker. The set is usually empty, and then
-        # a heartbeat can skip the search for slow brokers.
+        # The brokers whose latest heartbeat reported some broker as slow. The set is usually empty,
+        # in which case the controller can skip the search for slow brokers when it handles a
+        # heartbeat.
         self._reporting_slow: set[int] = set()
         # This maps each of the other controllers to the feature levels that it supports, or to None
-        # if it has not been heard from.
+        # if that controller has not been heard from.
         self.controllers: dict[int, levels.Abilities | None] = {}
 
     def take_over(self, now: float, proposed: ProposedState, lull: float) -> None:
         """Give every unfenced broker a grace period, because this controller has become active.
 
         The grace period outlasts the leases that the previous controller granted. It is extended by
-        ``lull`` seconds, the longest time for which a live node has recently been silent.
+        the longest time for which a live node has recently been silent (``lull``, in seconds).
         """
         image = proposed.image
         self._gaps.clear()
@@ -228,7 +229,7 @@ class BrokerControl:
             records = [*records, *settled]
         fenced = proposed.image.brokers[broker_id].fenced
         # Grant no lease once the broker's fencing is proposed, because another broker may be about
-        # to take over its partitions.
+        # to take over the fenced broker's partitions.
         lease_ms = 0 if fenced else int(self.options.lease * 1000)
         return records, HeartbeatResponse(0, "", caught_up, fenced, done, lease_ms)
 
@@ -310,9 +311,9 @@ class BrokerControl:
     def slow(self, image: MetadataImage) -> dict[int, str]:
         """Return the live brokers that a live leader reports as slow, each with a description.
 
-        A leader may report itself as slow, but its report counts only if most other brokers have
-        been running without stalls. If at least half of the live brokers are reported as slow, the
-        cause must lie elsewhere, and the result is empty.
+        A leader may also report itself as slow, but such a report counts only if most other brokers
+        have been running without stalls. If at least half of the live brokers are reported as slow,
+        the cause must lie elsewhere, and the result is empty.
         """
         if not self._reporting_slow:
             return {}
@@ -335,7 +336,7 @@ class BrokerControl:
         return frozenset((key, broker) for broker, s in self.sessions.items() for key in s.loading)
 
     def replayed(self, record: Record, index: int) -> None:
-        """Note the index at which a registration, fence, unfencing or shutdown was committed."""
+        """Note the index at which a registration, fencing, unfencing or shutdown was committed."""
         if (
             isinstance(record, BrokerRegisteredRecord | BrokerFencedRecord)
             and record.node_id in self.sessions
@@ -368,10 +369,10 @@ def _lost_data(old: BrokerState, request: RegisterBrokerRequest) -> bool:
 
 
 def _is_old_copy(old: BrokerState, request: RegisterBrokerRequest) -> bool:
-    """Whether the log directory was restored from a copy made before the last registration.
+    """Whether the log directory was restored from a copy older than the latest registration.
 
-    Such a directory lacks acknowledged records, however cleanly the broker had been shut down
-    before the copy was made.
+    Such a directory lacks acknowledged records, even if the broker was shut down cleanly before the
+    copy was made.
     """
     known = request.known_incarnations
     return bool(known) and old.incarnation not in known

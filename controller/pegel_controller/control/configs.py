@@ -194,7 +194,7 @@ def _check_dead_letters(proposed: ProposedState, topic: str) -> None:
 def _operate(
     key: ConfigKey | None, values: dict[str, str], operation: ConfigOperation, mode: int
 ) -> None:
-    """Apply one operation to ``values``. The only operation allowed on an unknown key is delete."""
+    """Apply one operation to ``values``. An unknown key can only be deleted."""
     if mode == DELETE:
         values.pop(operation.key, None)
         return

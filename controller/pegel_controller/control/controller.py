@@ -86,7 +86,7 @@ class Controller:
     must be proposed as one Raft entry, in order.
 
     The controller is inactive until ``on_leadership`` is called. ``on_leadership_lost`` drops the
-    proposed state, since its records may never be committed.
+    proposed state, because the records in that state might never be committed.
     """
 
     def __init__(
@@ -148,8 +148,8 @@ class Controller:
     def on_leadership(self, now: float, image: MetadataImage, *, lull: float = 0.0) -> None:
         """Become the active controller.
 
-        ``lull`` is the number of seconds for which live nodes have recently been silent. It extends
-        the brokers' grace period.
+        Each broker gets a grace period in which to contact this controller. That period is extended
+        by the longest time for which a live node has recently been silent (``lull``, in seconds).
         """
         self.committed = image
         self._proposed = ProposedState(image, self.options.static_configs)
@@ -192,7 +192,7 @@ class Controller:
 
     @_atomic
     def note(self, record: r.Record) -> ControllerResult:
-        """Commit a record that this node has created itself, rather than for a request."""
+        """Commit a record that this node has created on its own initiative, without a request."""
         return self._done([record], None)
 
     # -- brokers
@@ -254,7 +254,10 @@ class Controller:
 
     @_atomic
     def on_probe_result(self, now: float, broker_id: int, refused: bool) -> ControllerResult:
-        """Fence a disconnected broker at once if it refused the probe, which shows it is dead."""
+        """Fence a disconnected broker at once if it has refused a test connection (the probe).
+
+        A refused connection shows that the broker's process is dead.
+        """
         session = self.brokers.sessions.get(broker_id)
         broker = self.proposed.image.brokers.get(broker_id)
         if not refused or session is None or not session.connection_lost or broker is None:
@@ -309,7 +312,7 @@ class Controller:
     def update_offline_replicas(
         self, now: float, request: m.UpdateOfflineReplicasRequest
     ) -> ControllerResult:
-        """Immediately take the replicas with a failed log out of the ISR and the ELR."""
+        """If a replica's log has failed, remove the replica from the ISR and the ELR at once."""
         error = check_epoch(self.proposed, request.broker_id, request.broker_epoch)
         if error:
             return ControllerResult((), m.UpdateOfflineReplicasResponse(error))
@@ -320,7 +323,10 @@ class Controller:
 
     @_atomic
     def report_log_ends(self, now: float, request: ReportLogEndsRequest) -> ControllerResult:
-        """Record a broker's log ends for leaderless partitions, and elect leaders if possible."""
+        """Note the log ends that a broker reports for leaderless partitions.
+
+        Leaders are then elected where that has become possible.
+        """
         error = check_epoch(self.proposed, request.broker_id, request.broker_epoch)
         if error:
             return ControllerResult((), ReportLogEndsResponse(error))
@@ -546,7 +552,7 @@ class Controller:
         return handover.Impaired(full=self.brokers.full(), slow=slow)
 
     def _unfit(self, now: float) -> frozenset[int]:
-        """Return the live brokers that should get no new leaderships or replicas.
+        """Return the live brokers that should not become leaders or get new replicas.
 
         These are the brokers that have a full disk, are slow, or are in a crash loop.
         """

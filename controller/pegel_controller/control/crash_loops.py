@@ -16,9 +16,9 @@ WAIT_MIN = 10.0
 class CrashLoops:
     """Tracks how long brokers stay up. A new active controller starts without this history.
 
-    The first crash after a short uptime counts as an accident. After each further crash of that
-    kind, the broker has to stay up for at least twice its previous uptime before it is given
-    leadership.
+    The first time that a broker crashes after a short uptime, the crash counts as an accident.
+    After each further crash of that kind, the broker has to stay up for at least twice its previous
+    uptime before it is given leadership.
     """
 
     def __init__(self) -> None:

@@ -35,11 +35,13 @@ TOO_MANY_CHANGES = f"More than {MAX_CHANGES} changes in a request: send several 
 def plan_credentials(
     proposed: ProposedState, request: AlterCredentialsRequest
 ) -> tuple[list[Record], list[CredentialResult]]:
-    """Return the records and one result per user. A user gets all of its changes or none.
+    """Return the records and one result per user.
 
-    A cluster's initial users (``first_users``) are loaded from a file, and only while the cluster
-    has no users. So either all of them are created or none, which lets an operator correct the file
-    after an error and load it again.
+    For each user, either all changes are made or none.
+
+    A cluster's initial users (``first_users``) come from a file, which is loaded only while the
+    cluster has no users. For that reason, either all initial users are created or none. After an
+    error, an operator can thus correct the file and load it again.
     """
     records: list[Record] = []
     if request.inter_broker_secret and request.replaces == proposed.image.inter_broker_secret:

@@ -52,7 +52,7 @@ class DeferredChanges:
         self._leaderless.clear()
 
     def take_over(self, proposed: ProposedState) -> None:
-        """Find any work that the previous controller has left undone, using the metadata."""
+        """Search the metadata for any work that the previous controller has left undone."""
         self.clear()
         leaving = [b for b, state in proposed.brokers.items() if state.shutting_down]
         for broker in [*proposed.absent, *leaving]:
@@ -81,7 +81,7 @@ class DeferredChanges:
         return changes
 
     def on_broker_returned(self, proposed: ProposedState, broker: int) -> list[Record]:
-        """Apply and return the first batch of elections that are possible after an unfencing."""
+        """Apply and return the first batch of elections that the broker's return makes possible."""
         held = [key for key in proposed.leaderless if broker in proposed.partition(key).replicas]
         changes = proposed.revive(held[:PIECE])
         proposed.apply(changes)

@@ -139,8 +139,8 @@ def elect_leaders(
     As in Kafka, a request for all partitions gets results only for the partitions that changed.
 
     If a partition has a live leader, that leader is first asked to hand over the partition, and the
-    response lists the partition in ``awaited``. An unclean election is held at once, using the log
-    ends that are known by then.
+    response lists the partition in its field ``awaited``. An unclean election is held at once,
+    based on the log end offsets that the replicas have reported so far.
     """
     if request.election_type not in (0, 1):
         wrong, message = ErrorCode.INVALID_REQUEST, f"Unknown election type {request.election_type}"
@@ -217,18 +217,20 @@ def adopt_minimum(
 ) -> list[Record]:
     """Adjust partitions to a new min.insync.replicas, and apply the changes to ``proposed``.
 
-    ``before`` is the image without the records in ``configs``.
+    The argument ``before`` is the metadata as it was before the config records (``configs``) were
+    applied.
 
-    If the minimum was raised, the partition epoch is bumped. The controller then rejects ISR
+    If the minimum was raised, the partition epoch is bumped. This makes the controller reject ISR
     changes from a leader that has not applied the new value. Otherwise that leader could shrink the
     ISR and keep acknowledging writes under the old minimum. The controller, using the new minimum,
     would put the removed replicas in the ELR, although they lack those writes.
 
     If the minimum was lowered so far that the current ISR is sufficient, the ELR is emptied. The
-    leader now carries on without the replicas that left, so they may lack acknowledged records
-    (KIP-966).
+    leader now carries on without the replicas that have left the ISR, so those replicas may lack
+    acknowledged records (KIP-966).
 
-    The changes go into the same entry as the config, so no broker sees one without the other.
+    The partition changes go into the same Raft entry as the config change, so no broker sees one
+    without the other.
     """
     changes: list[Record] = []
     topics = proposed.image.topics_by_name
@@ -256,7 +258,7 @@ def adopt_minimum(
 def elect_where_allowed(
     proposed: ProposedState, configs: Sequence[Record], recoveries: Recoveries
 ) -> list[Record]:
-    """Elect leaders for the leaderless partitions that may now have an unclean election.
+    """Elect leaders for the leaderless partitions in which unclean elections are now allowed.
 
     The best live replica is chosen at once, and the changes are applied to ``proposed``. Kafka
     waits for its next periodic check (unclean.leader.election.interval.ms, five minutes), but an
@@ -326,11 +328,12 @@ def balance(
     unfit: Set[int] = frozenset(),
     loading: Set[Replica] = frozenset(),
 ) -> None:
-    """Ask leaders to hand over at most `limit` partitions to their eligible preferred replicas.
+    """Ask leaders to hand over partitions to the preferred replicas, where those are eligible.
 
-    Brokers in ``unfit``, such as those that are slow or have a full disk, do not get their
-    partitions back yet. Replicas in ``loading`` are skipped too, because clients would have to wait
-    until the coordinator has loaded its state.
+    At most ``limit`` handovers are requested. A broker does not get its partitions back while it is
+    unfit to lead (``unfit``), for example because it is slow or has a full disk. Replicas that are
+    still loading a coordinator's state (``loading``) are skipped too, because clients would have to
+    wait for them.
     """
     asked = 0
     for topic_id, topic in proposed.image.topics_by_id.items():

@@ -46,7 +46,7 @@ DOWNGRADES = {2, UNSAFE_DOWNGRADE}
 
 
 def why_not(proposed: ProposedState, abilities: Abilities) -> str:
-    """Return why a broker with these feature levels cannot join, or "" if it can."""
+    """Return the reason why a broker with these feature levels cannot join, or "" if it can."""
     for name in SUPPORTED:
         level, able = level_of(proposed.image, name), max(0, abilities.get(name, NOT_OFFERED))
         if level > able and _level_in_use(proposed, name) > able:

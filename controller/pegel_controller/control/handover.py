@@ -43,7 +43,7 @@ _NONE_IMPAIRED = Impaired()
 
 
 class Handovers:
-    """The partitions whose leader was asked to resign, each with the leader epoch at that time.
+    """The partitions whose leader was asked to resign, each with the leader epoch of the request.
 
     These requests are not in the metadata log, so a new active controller starts with none. Still,
     no resignation is lost, because a leader keeps reporting its resignation until its leader epoch
@@ -82,8 +82,8 @@ class Handovers:
     ) -> list[Record]:
         """Elect successors for a leader that has resigned, and apply the changes to ``proposed``.
 
-        If the old leader is elected again, it gets a new epoch, because it must not accept writes
-        in the epoch from which it resigned.
+        If the old leader is elected again, it gets a new epoch, because it must not accept any more
+        writes in the epoch in which it resigned.
         """
         records: list[Record] = []
         for key, epoch in partitions:
@@ -112,7 +112,10 @@ class Handovers:
 def _successor(
     proposed: ProposedState, key: PartitionKey, old: PartitionState, impaired: Impaired
 ) -> int:
-    """Return the first eligible in-sync replica in ``old.target``, preferring unimpaired ones."""
+    """Return the first replica in ``old.target`` that is eligible and in sync.
+
+    Replicas on slow brokers or on full disks are chosen only as a last resort.
+    """
     eligible = proposed.eligible_for(key)
     fit = [r for r in old.target if r in old.isr and eligible(r)]
     return min(fit, key=impaired.rank, default=old.preferred_leader)

@@ -1,11 +1,11 @@
 """How long a live broker may be silent."""
 
-# A broker is fenced after this many seconds of silence at the latest, no matter how irregular its
-# heartbeats are. This is Apache Kafka's default session timeout.
+# The maximum number of seconds for which a broker may be silent before it is fenced, no matter how
+# irregular its heartbeats are. This is Apache Kafka's default session timeout.
 SILENCE_MAX = 9.0
-# The minimum number of seconds between two sampled gaps. While a broker waits to be unfenced, it
-# sends a heartbeat every few milliseconds. Sampling all of those gaps would make the estimate too
-# low.
+# The gaps between heartbeats are sampled at most once in this many seconds. While a broker waits to
+# be unfenced, it sends a heartbeat every few milliseconds. Sampling all of those gaps would make
+# the estimate too low.
 _SAMPLED_EVERY = 0.25
 
 

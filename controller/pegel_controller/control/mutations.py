@@ -32,7 +32,7 @@ class TokenBucket:
         self._at, self._tokens = now, most
 
     def tokens(self, now: float) -> float:
-        """Return the number of tokens available now. It is negative if too many were taken."""
+        """Return the current number of tokens, which is negative if too many were taken."""
         earned = max(0.0, now - self._at) * self.rate
         self._at, self._tokens = now, min(self.most, self._tokens + earned)
         return self._tokens

@@ -25,7 +25,8 @@ class ControllerOptions:
     session_timeout: float = 2.0
     takeover_grace: float = TAKEOVER_GRACE
     # Seconds for which an unclean recovery waits for the other replicas to return. The wait begins
-    # when the replica that was the last to hold all records returns (see ``recovery``).
+    # with the return of the replica that was the last to hold all records (see the module
+    # ``recovery``).
     recovery_timeout: float = 10.0
     balance_interval: float = 5.0
     balance_batch_max: int = 1000
@@ -33,7 +34,8 @@ class ControllerOptions:
     partitions_per_request_max: int = 10_000
     partitions_per_topic_max: int = 100_000
     producer_id_block: int = 1000
-    # For how many seconds a client can save up its controller mutation quota (`mutations`).
+    # A client can save up this many seconds' worth of its controller mutation quota (see the module
+    # `mutations`).
     mutation_span: float = 11.0
     static_configs: Mapping[str, str] = field(default_factory=dict)
 

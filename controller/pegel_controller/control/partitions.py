@@ -68,8 +68,9 @@ def change_to(
 def next_epoch(old: PartitionState, leader: int, *, resigned: bool = False) -> int:
     """Return the next leader epoch.
 
-    The epoch rises if the leader changes, or if the leader has ``resigned`` and is elected again.
-    ``change_to`` also raises the epoch when a replica is removed.
+    The epoch rises if the leader changes, or if the leader is elected again after it has resigned,
+    which the flag ``resigned`` indicates. The function ``change_to`` also raises the epoch when a
+    replica is removed.
     """
     return old.leader_epoch + (leader != old.leader or resigned)
 
@@ -124,7 +125,10 @@ def last_holders(state: PartitionState) -> tuple[int, ...]:
 
 
 def needed_in_sync(min_isr: int, replication_factor: int) -> int:
-    """Return how many in-sync replicas acks=all needs. An ISR of that size leaves the ELR empty."""
+    """Return how many in-sync replicas a write with acks=all needs.
+
+    While the ISR has at least that size, the ELR is empty.
+    """
     return min(min_isr, replication_factor)
 
 
@@ -148,7 +152,7 @@ def next_partition(
 
     Args:
         lost: a replica that has lost its page cache, and therefore leaves the ELR too.
-        emptied: whether the ``lost`` replica has lost its disk as well.
+        emptied: whether that same replica has lost its disk as well.
         prefer: the requested leader, which is elected if it is in the ISR. Otherwise the current
             leader is kept if possible.
         ranking: the order of candidates for an unclean election, if their log ends are known.
@@ -209,10 +213,12 @@ def _last_known(
     """Return the last known ELR, with the most recently added replica first.
 
     These replicas had every acknowledged record when they lost their page cache. Their disks may
-    still have those records, either because the records were synced or by luck. If ISR and ELR
-    (``trusted``) are empty, the controller waits for the first replica of this list to return, and
-    then compares log ends (``recovery``). A replica that has lost its disk stays in the list only
-    if no other replica is trusted or listed.
+    still have those records, either because the records were synced or by luck.
+
+    The argument ``trusted`` has the replicas in the ISR and the ELR. If there are none, the
+    controller waits until the first replica in the last known ELR is back, and then compares the
+    replicas' log ends (see the module ``recovery``). A replica that has lost its disk stays in the
+    last known ELR only if no other replica is in the ISR, the ELR or the last known ELR.
     """
     known = [r for r in old.last_known_elr if r not in trusted and r != lost]
     was_known = lost in old.isr or lost in old.elr or lost in old.last_known_elr

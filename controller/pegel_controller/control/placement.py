@@ -25,7 +25,8 @@ def place(
     for partition in range(partitions):
         turn, position = divmod(partition, len(live))
         first = (start + position) % len(live)
-        # The shift gives a leader different followers for each further partition that it leads.
+        # ``shift`` rotates the candidates for followers, so that the partitions of one leader do
+        # not all get the same followers.
         shift = turn % max(1, len(live) - 1)
         if (first, shift) not in chosen:
             others = live[first + 1 :] + live[:first]

@@ -124,7 +124,7 @@ class ProposedState:
             self._partitions_of.setdefault(broker, {})[topic_id, number] = None
 
     def _index_change(self, record: PartitionChangeRecord) -> None:
-        """Update the indexes.
+        """Update the lookup tables, such as the partitions of each broker, for one change.
 
         This assumes that a partition's replicas change at most once in each call of ``apply``.
         """
@@ -201,12 +201,13 @@ class ProposedState:
     ) -> list[Record]:
         """Return the changes that remove an ineligible broker from ISRs and from leadership.
 
-        Only the given ``partitions`` are examined, and only if the broker still has a replica of
-        them. If ``partitions`` is None, all of the broker's partitions are examined.
+        Of the given ``partitions``, only those that still have a replica on the broker are
+        examined. If ``partitions`` is None, all of the broker's partitions are examined.
 
-        ``lost`` is true if the broker has lost its page cache, and ``emptied`` if it has lost a log
-        directory as well. Replicas in ``loading`` are elected only if no other replica is in sync,
-        because clients would have to wait until the coordinator has loaded its state.
+        The flag ``lost`` is true if the broker has lost its page cache. The flag ``emptied`` is
+        true if the broker has lost a log directory as well. A replica that is still loading a
+        coordinator's state (``loading``) would keep clients waiting, so it is elected only if no
+        other replica is in sync.
         """
         changes: list[Record] = []
         cause = _Cause(self, reason, lost=broker if lost else NO_LEADER, emptied=emptied)
@@ -260,8 +261,8 @@ class _Cause:
         self._proposed = proposed
         self._reason, self._lost, self._emptied = reason, lost, emptied
         self._policies: dict[UUID, tuple[int, bool]] = {}
-        # The partitions with a failed replica. They share no result with other partitions, because
-        # a broker may be able to lead one partition but not another.
+        # The partitions with a failed replica. The change for such a partition is always computed
+        # separately, because a broker may be able to lead one partition but not another.
         self._failed = {k for b in proposed.image.brokers.values() for k in b.offline_replicas}
         self._known: dict[object, PartitionChangeRecord | None] = {}
 
@@ -304,9 +305,10 @@ class _Cause:
 
 
 def _with_who_is_needed(change: PartitionChangeRecord) -> PartitionChangeRecord:
-    """If the ISR and the ELR are both empty, name in ``detail`` the broker that has to return.
+    """If the ISR and the ELR are both empty, explain in the change which broker has to return.
 
-    Operators cannot tell that from the two empty lists.
+    The explanation goes into the field ``detail``. Operators need it, because the two empty lists
+    do not show which broker the partition is waiting for.
     """
     if change.isr or change.elr or not change.last_known_elr:
         return change

@@ -54,7 +54,10 @@ _OF_ADDRESSES = {CONNECTION_CREATION_RATE: _INT}
 def plan_quotas(
     proposed: ProposedState, request: AlterQuotasRequest
 ) -> tuple[list[Record], list[QuotaResult]]:
-    """Return the records and one result per entity. An entity gets all its changes or none."""
+    """Return the records and one result per entity.
+
+    For each entity, either all changes are made or none.
+    """
     alterations = request.alterations
     if sum(len(a.limits) for a in alterations) > MAX_CHANGES:
         code = ErrorCode.INVALID_REQUEST

@@ -20,18 +20,19 @@ REASON = "rack is back"
 class RackReturn:
     """Plans moves that spread a partition's replicas over separate racks again.
 
-    Only stand-ins are moved. A stand-in is a replica that the controller had to put on a rack that
-    already had a replica of the partition. If a scan finds nothing to move, the next scan waits
-    until either the metadata or the set of brokers that may receive replicas has changed.
+    A replica is moved only if it is a stand-in, which means that the controller had to put it on a
+    rack that already had a replica of the partition. If a scan finds nothing to move, the next scan
+    waits until either the metadata or the set of brokers that may receive replicas has changed.
     """
 
     def __init__(self) -> None:
         self._in_vain: tuple[object, object, Set[int]] | None = None
 
     def plan(self, proposed: ProposedState, handovers: Handovers, unfit: Set[int]) -> list[Record]:
-        """Start as many moves as the replacement limits allow, and apply them to ``proposed``.
+        """Start as many moves as possible, and apply the records to ``proposed``.
 
-        Brokers in ``unfit``, such as those whose disk is full, get no replicas for now.
+        The limits for replacing replicas apply to these moves too. The argument ``unfit`` lists the
+        brokers that must get no replicas for now, for example because their disk is full.
         """
         has_racks = any(broker.rack is not None for broker in proposed.brokers.values())
         if not has_racks or proposed.number_now(TIMEOUT_KEY) < 0 or room_for_moves(proposed) <= 0:

@@ -46,8 +46,10 @@ def alter(
 
     The records are applied to ``proposed``.
 
-    An operator's request clears `stand_ins` (see `rack_return`), even if it names the current
-    replicas: the operator has chosen this placement, so the controller must not change it.
+    `stand_ins` lists the replicas that the controller had to put on a shared rack and may move
+    again later (see `rack_return`). An operator's request clears that list, even if the request
+    names the current replicas. The operator has chosen this placement, so the controller must not
+    change it.
 
     Raises:
         TopicError: the request is rejected. The message says what can be done instead.
@@ -80,7 +82,7 @@ def alter(
 def alter_all(
     proposed: ProposedState, handovers: Handovers, request: AlterReassignmentsRequest
 ) -> tuple[list[Record], AlterReassignmentsResponse]:
-    """Alter each partition separately, so that a rejected one does not hold up the others."""
+    """Alter each partition separately, so that one rejected change does not block the others."""
     records: list[Record] = []
     results = []
     times = Counter((p.topic, p.partition) for p in request.partitions)

@@ -38,8 +38,8 @@ from pegel_controller.rpc.recovery_messages import ReportLogEndsRequest, Wanted
 # One heartbeat response asks for at most this many log ends. Later responses ask for the rest.
 ENDS_PER_HEARTBEAT_MAX = 1_000
 
-# A log end is a pair of the last record's leader epoch and the log end offset. The log with the
-# greatest pair is the best one.
+# A log end is a pair: the leader epoch of the log's final record, and the log end offset. The log
+# with the greatest pair is the best one.
 End = tuple[int, int]
 
 # The topics and the brokers of a metadata image.
@@ -51,7 +51,8 @@ class _Round:
     """The log ends that replicas have reported for one partition in one leader epoch."""
 
     leader_epoch: int
-    # This maps each replica to the broker epoch in which it reported, and to its log end.
+    # This maps each replica to a pair: the broker epoch at the time of the replica's report, and
+    # the reported log end.
     ends: dict[int, tuple[int, End]] = field(default_factory=dict)
     # The time at which the first replica of the last known ELR became able to lead. It is None
     # while that replica cannot lead.
@@ -70,9 +71,9 @@ class Recoveries:
         self.timeout = timeout
         self._rounds: dict[PartitionKey, _Round] = {}
         # ``_to_ask`` holds the partitions whose log ends each broker still has to report.
-        # ``_asked`` and ``_advanced`` hold the metadata that ``wanted`` and ``advance`` scanned
-        # most recently. These methods need not scan all partitions again until the metadata
-        # changes.
+        # The methods ``wanted`` and ``advance`` need not scan all partitions again until the
+        # metadata changes. So they remember the metadata of their latest scan, in ``_asked`` and
+        # ``_advanced`` respectively.
         self._to_ask: dict[int, dict[PartitionKey, None]] = {}
         self._asked: dict[int, _Seen] = {}
         self._advanced: _Seen | None = None
@@ -119,7 +120,10 @@ class Recoveries:
     def take(
         self, now: float, proposed: ProposedState, request: ReportLogEndsRequest
     ) -> list[Record]:
-        """Record a broker's log ends, and apply the elections that they allow to ``proposed``."""
+        """Note the log ends that a broker has reported, and elect leaders where possible.
+
+        The resulting records are applied to ``proposed``.
+        """
         reported: dict[PartitionKey, None] = {}
         for end in request.ends:
             key = (end.topic_id, end.partition)
@@ -133,7 +137,10 @@ class Recoveries:
         return self._decide(now, proposed, list(reported))
 
     def advance(self, now: float, proposed: ProposedState) -> list[Record]:
-        """Hold the elections whose wait for replicas is over, and apply them to ``proposed``."""
+        """Hold the elections that no longer have to wait for replicas.
+
+        The resulting records are applied to ``proposed``.
+        """
         if _is_seen(self._advanced, proposed):
             waiting = [key for key, round_ in self._rounds.items() if round_.since is not None]
             return self._decide(now, proposed, waiting)
@@ -233,7 +240,7 @@ def _seen(proposed: ProposedState) -> _Seen:
 
 
 def _is_seen(before: _Seen | None, proposed: ProposedState) -> bool:
-    """Whether the topics and brokers are the same as in ``before``.
+    """Whether the topics and brokers are the same as at an earlier scan (``before``).
 
     Comparing by identity is enough, because images share the parts that did not change.
     """

@@ -38,8 +38,9 @@ class Replacements:
 
     def __init__(self) -> None:
         self._gone_since: dict[int, float] = {}
-        # If the latest plan found nothing to do, this holds the lost brokers and the image at that
-        # time. Planning is skipped until one of the two changes.
+        # If the latest call of ``plan`` found nothing to do, this attribute holds the set of lost
+        # brokers and the metadata image from that call. Planning is skipped until the set or the
+        # image has changed.
         self._in_vain: tuple[set[int], MetadataImage] | None = None
 
     def clear(self) -> None:
@@ -81,8 +82,8 @@ class Replacements:
     def is_behind(self, proposed: ProposedState) -> bool:
         """Whether ``plan`` has to run again, because a broker has returned in the meantime.
 
-        Only ``plan`` resets the broker's timeout. If the broker left again before ``plan`` ran, its
-        old timeout would keep running.
+        Only the method ``plan`` resets the timeout after which an absent broker counts as lost. If
+        the broker left again before ``plan`` ran, the old timeout would keep running.
         """
         return any(broker not in proposed.absent for broker in self._gone_since)
 
@@ -123,7 +124,10 @@ def _rebuild(proposed: ProposedState, handovers: Handovers, lost: set[int]) -> l
 def start_moves(
     proposed: ProposedState, handovers: Handovers, slots: Sequence["Slot"], reason: str
 ) -> list[Record]:
-    """Start the moves for as many ``slots`` as the limits allow, and apply them to ``proposed``."""
+    """Start moving as many of the replicas in ``slots`` as the limits allow.
+
+    The resulting records are applied to ``proposed``.
+    """
     receiving, room = _receiving(proposed), room_for_moves(proposed)
     brokers = proposed.image.brokers
     load = {b: len(proposed.partitions_of(b)) for b, state in brokers.items() if state.eligible}
@@ -173,7 +177,7 @@ def _able(proposed: ProposedState, old: PartitionState, lost: set[int]) -> tuple
 
 @dataclass(frozen=True, slots=True)
 class Slot:
-    """One replica to replace, with its position in the replica list and its candidate brokers.
+    """One replica to replace: its position in the replica list, and the brokers that could take it.
 
     The replacement takes the same position in the order of preference, so that leadership stays as
     evenly spread as before.
@@ -186,12 +190,15 @@ class Slot:
 
 
 def spread(slots: Sequence[Slot], load: Mapping[int, int]) -> list[int | None]:
-    """Choose a broker for each slot, or None if none fits, and spread the replicas evenly.
+    """Choose a broker for each replica to replace (a slot), spreading the replicas evenly.
 
-    The search starts greedily, and takes the slots of preferred leaders first so that leaders are
-    spread too. It then improves the plan for as long as one broker has at least two replicas more
-    than another. To do so, it looks for an augmenting path: a chain of brokers in which each can
-    pass one of its slots to the next. If there is no such path, no better plan exists.
+    The result has None for a slot that no broker can take.
+
+    The search starts with a greedy plan. It assigns the slots of preferred leaders first, so that
+    leaders are spread evenly too. The plan is then improved for as long as one broker has at least
+    two replicas more than another. For each improvement, the search looks for an augmenting path: a
+    chain of brokers in which each can pass one of its slots to the next. If there is no such path,
+    no better plan exists.
     """
     total = dict(load)
     chosen: list[int | None] = [None] * len(slots)
@@ -224,8 +231,8 @@ def _chain(
 ) -> list[tuple[int, int]]:
     """Find a chain of moves that shifts one replica from `giver` to a less loaded broker.
 
-    Returns pairs of a slot and its new broker, the last move first. The list is empty if there is
-    no such chain.
+    Returns the moves in reverse order. Each move is a pair of a slot's index and the slot's new
+    broker. The list is empty if there is no such chain.
     """
     came_by: dict[int, int | None] = {giver: None}
     queue = deque([giver])

@@ -24,8 +24,8 @@ from pegel_controller.rpc.rights_messages import (
 # keeps all ACLs in memory.
 MAX_RULES = 100_000
 MAX_RULE_BYTES = 4096
-# One request may make at most this many changes, as in Kafka. They are planned and applied as one
-# Raft entry.
+# One request may make at most this many changes, as in Kafka. The changes are planned and applied
+# as one Raft entry.
 MAX_CHANGES = 10_000
 
 

@@ -76,7 +76,7 @@ def check_name(name: str) -> None:
 
 
 def check_fencing(proposed: ProposedState, configs: Mapping[str, str]) -> None:
-    """Refuse the fencing lock setting unless all brokers support locks. Raises ``TopicError``."""
+    """Raise ``TopicError`` if a fencing lock is configured but not all brokers support locks."""
     if configs.get(FENCING_LOCK) and level_of(proposed.image, SHARED_STATE) <= 0:
         message = (
             f"{FENCING_LOCK} needs locks: `pegel cluster features upgrade {SHARED_STATE}` enables "
@@ -95,7 +95,7 @@ def folded(name: str) -> str:
 
 
 def by_folded_name(image: MetadataImage) -> dict[str, str]:
-    """Return all topic names, keyed by their ``folded`` form, which must be unique."""
+    """Return all topic names, keyed by their form in metric names, which must be unique."""
     return {folded(name): name for name in image.topics_by_name}
 
 
@@ -111,7 +111,8 @@ def plan_topic(
 
     Raises ``TopicError``.
 
-    ``taken`` holds all existing topics, as returned by ``by_folded_name``.
+    The argument ``taken`` holds the names of all existing topics, as returned by
+    ``by_folded_name``.
     """
     check_name(topic.name)
     if topic.name == _CONTROLLERS_LOG:
@@ -257,7 +258,7 @@ def new_partitions(
 def plan_growth(
     proposed: ProposedState, topic: CreatePartitionsTopic, room: int, random: Random
 ) -> list[Record]:
-    """Return the records of CreatePartitions for one topic. Raises ``TopicError``."""
+    """Return the records that add partitions to one topic. Raises ``TopicError``."""
     state = proposed.image.topics_by_name.get(topic.name)
     if state is None:
         raise TopicError(
@@ -303,12 +304,14 @@ def plan_growth(
 def plan_deletions(
     image: MetadataImage, wanted: Sequence[DeletableTopic], allow: Callable[[int], None]
 ) -> tuple[list[Record], list[DeleteTopicResult]]:
-    """Return the records of DeleteTopics, and a result for each topic in ``wanted``.
+    """Return the records for a DeleteTopics request, and a result for each requested topic.
 
-    Deletion cannot be undone, so a topic is not deleted if the request is ambiguous: if an entry
-    has both name and id, or if a topic appears twice, whether by name or by id. ``allow`` is called
-    for each topic with its number of partitions, and raises `TopicError` if the topic must not be
-    deleted.
+    Deletion cannot be undone, so a topic is not deleted if the request is ambiguous. That is the
+    case if an entry has both a name and an id, or if a topic appears twice, whether by name or by
+    id.
+
+    The function ``allow`` is called with each topic's number of partitions. It raises `TopicError`
+    if the topic must not be deleted.
     """
     named = Counter((item.name, item.topic_id) for item in wanted)
     by_name = [image.topics_by_name.get(item.name) for item in wanted if item.name is not None]

@@ -30,7 +30,10 @@ _CHECKS_PER_DELETION = 50
 
 
 class _Topic(NamedTuple):
-    """A topic that has offsets. ``topic_id`` is null in records from before Kafka 4.1."""
+    """A topic for which offsets have been committed.
+
+    ``topic_id`` is null for records that were written by Kafka versions below 4.1.
+    """
 
     name: str
     topic_id: UUID
@@ -84,16 +87,16 @@ class Cleanup:
         self._forget_if_vacant = forget_if_vacant
         # This index maps each topic to the groups that may have offsets for the topic.
         self._index: TopicIndex[_Topic, str] = TopicIndex()
-        # This function takes the name of an existing topic and returns the topic's id. The function
-        # is set only once this broker is the coordinator, because until then the broker's metadata
-        # may be older than the log.
+        # ``_live`` is a function that returns the id of the topic with a given name, or None if
+        # there is no such topic. It is not set until this broker is the coordinator, because before
+        # that the broker's metadata may be older than the log.
         self._live: Callable[[str], UUID | None] | None = None
-        # The groups that the current check for expired offsets has not finished yet. They are taken
-        # from the end of the list.
+        # The groups that still have to be checked for expired offsets in the current pass. They are
+        # taken from the end of the list.
         self._unchecked: list[str] = []
-        # For each key, the number of offset commits that are in the log but not replayed yet. No
-        # tombstone is written for such a key, because the tombstone would follow the commit in the
-        # log and delete the new offset.
+        # For each record key, the number of offset commits that are in the log but not replayed
+        # yet. No tombstone is written for such a key, because the tombstone would follow the commit
+        # in the log and delete the new offset.
         self._committing: dict[bytes, int] = {}
         self._is_writing = False
 
@@ -159,7 +162,7 @@ class Cleanup:
         return topic_id is not None and topic.topic_id in (topic_id, NULL_UUID)
 
     def _remove_leftovers(self, step: CleanupStep) -> None:
-        # A group may be listed for several deleted topics of the same name.
+        # The index may list a group more than once, if several deleted topics had the same name.
         seen = set()
         for topic, group_id in self._index.leftovers(steps.TOMBSTONES_PER_STEP):
             if step.is_full:

@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 
 from pegel.metrics import Histogram, counter
 
-# A rebalance lasts until the slowest member has learned of it, which takes one or two heartbeat
-# intervals.
+# The histogram buckets for the duration of a rebalance. A rebalance lasts until the slowest member
+# has learned of it, which takes one or two heartbeat intervals.
 REBALANCE_SECONDS = (0.01, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0, 300.0)
 
 
@@ -18,7 +18,8 @@ class GroupCounters:
     The values can be read at any time. Each field made with ``counter`` is a metric.
     """
 
-    # Counts rebalances of classic groups, and new epochs of groups with the protocol of KIP-848.
+    # This counts the rebalances of classic groups. For groups that use the protocol of KIP-848,
+    # each new group epoch counts as a rebalance.
     rebalances: int = counter("group_rebalances_total", "Rebalances started.")
     offset_commits: int = counter("offset_commits_total", "Partitions whose offset was committed.")
     # Counts the members whose session timed out. Such a member usually learns of its removal only

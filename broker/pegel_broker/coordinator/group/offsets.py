@@ -12,7 +12,7 @@ from typing import NamedTuple
 from pegel.protocol.wire import uuid_of
 
 NO_EXPIRY = -1
-# A row has the fields of a ``CommittedOffset`` in their usual order, except for the metadata.
+# A packed row has the fields of a ``CommittedOffset``, in the same order. The metadata is left out.
 _ROW = struct.Struct("=qiqq16sq")
 
 
@@ -38,8 +38,9 @@ class CommittedOffset(NamedTuple):
 class _TopicOffsets:
     """The offsets of one topic, packed into rows that are sorted by partition.
 
-    Every replica of ``__consumer_offsets`` keeps its offsets in memory. As objects they would take
-    four times the space, and the garbage collector would stop the broker to visit each of them.
+    Every replica of ``__consumer_offsets`` keeps its offsets in memory. If the offsets were
+    separate objects, they would take four times the space, and the garbage collector would stop the
+    broker to visit each of them.
     """
 
     __slots__ = ("_metadata", "_rows", "partitions")
@@ -56,7 +57,7 @@ class _TopicOffsets:
             yield partition, self._read(row, partition)
 
     def _find(self, partition: int) -> tuple[int, bool]:
-        """Return the row at which the partition belongs, and whether it is already there."""
+        """Return the row at which the partition belongs, and whether the row already exists."""
         row = bisect_left(self.partitions, partition)
         return row, row < len(self.partitions) and self.partitions[row] == partition
 
@@ -111,11 +112,11 @@ class _TopicOffsets:
 
 
 class OffsetTable:
-    """Offsets by topic and partition.
+    """A group's offsets, keyed by topic and partition.
 
     Offsets in open transactions are stored separately. Of two offsets for a partition, the one that
-    comes later in the log wins. So when a transaction commits, its offset does not replace an
-    offset that was written after it.
+    comes later in the log wins. So when a transaction commits, its offset does not replace one that
+    was written in the meantime.
     """
 
     __slots__ = ("_by_topic", "_count", "_open", "_written_by")
@@ -199,7 +200,10 @@ class OffsetTable:
         return [(topic, partition) for topic in topics for partition in self.partitions_of(topic)]
 
     def partitions_of(self, topic: str) -> list[int]:
-        """Return the topic's partitions with a committed or transactional offset, sorted."""
+        """Return a sorted list of the topic's partitions that have an offset.
+
+        The offset may be committed or in an open transaction.
+        """
         of_topic = self._by_topic.get(topic)
         found = [] if of_topic is None else of_topic.partitions.tolist()
         if self._open:
@@ -265,9 +269,9 @@ class OffsetTable:
     ) -> Iterator[tuple[str, int]]:
         """Yield the topic and partition of each expired offset (KIP-211).
 
-        The retention time counts from the commit, or from ``idle_since_ms`` if the group lost its
-        last member after the commit. An offset does not expire if its topic is in ``subscribed``,
-        or if an open transaction may replace it.
+        The retention period starts at the commit, or at the time when the group became empty
+        (``idle_since_ms``) if that is later. An offset does not expire if its topic is in
+        ``subscribed``, or if an open transaction may replace it.
         """
         for topic, of_topic in self._by_topic.items():
             if topic in subscribed:

@@ -125,8 +125,8 @@ def offset_record(
             reached_timestamp=value.commit_timestamp,
         )
         expires = value.expire_timestamp != NO_EXPIRY
-        # The record version that has an expiration time has no field for the leader epoch. Nothing
-        # is lost, because requests with a retention time have no leader epoch either.
+        # The only record version that can store an expiration time cannot store a leader epoch.
+        # Nothing is lost, because requests with a retention time have no leader epoch either.
         assert not expires or value.leader_epoch == -1
         version = OFFSET_COMMIT_WITH_EXPIRY_VERSION if expires else OFFSET_COMMIT_VERSION
         encoded = _value(value, version)
@@ -182,7 +182,9 @@ def group_id_of(record: Record) -> str | None:
 
 @lru_cache(maxsize=64)
 def _group_and_topic(names: bytes) -> tuple[str, str]:
-    """Decode the group and topic from an offset's key. ``names`` lacks the partition number.
+    """Decode the group and topic from an offset's key.
+
+    ``names`` is the key without the partition number at its end.
 
     The result is cached, because the keys of one commit repeat the same names.
     """

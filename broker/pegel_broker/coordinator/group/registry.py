@@ -94,8 +94,9 @@ class Groups(dict[str, Group]):
         group = self.get(found.group_id)
         # If the group was deleted, create a new object instead of reusing the old one. The old
         # object would count as deleted until the record with the new group epoch is replayed, and
-        # in a compacted log that record may come after the new members' records. A standby drops
-        # deleted groups, so it would lose those members.
+        # in a compacted log that record may come after the new members' records. A standby (a
+        # broker that replays the log without being the coordinator) drops deleted groups, so it
+        # would lose those members.
         if not isinstance(group, kind) or group.is_deleted:
             if found.value is None:
                 return True

@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from pegel.runtime.clock import Clock
 
-# The first limit is the number of members that are remembered for one connection. The second is the
-# number of members that are remembered after their connections were lost. The oldest members are
+# ``_OF_PEER_MAX`` limits how many members are remembered for one connection. ``_LOST_MAX`` limits
+# how many members are remembered after their connections have been lost. The oldest members are
 # forgotten first.
 _OF_PEER_MAX = 1_000
 _LOST_MAX = 10_000
@@ -42,8 +42,8 @@ class Session(NamedTuple):
 class MemberConnections:
     """Tracks the connection that each member used most recently.
 
-    When a process is killed, its connections close at once, but its sessions continue until they
-    time out. Members are identified by group id and member id.
+    When a process is killed, its connections close at once, but its members' sessions continue
+    until they time out. Members are identified by group id and member id.
     """
 
     def __init__(self, clock: Clock) -> None:

@@ -77,7 +77,7 @@ Kind = TypeVar("Kind", bound=AddOnGroups)
 
 
 class OffsetToCommit(NamedTuple):
-    """One partition of a commit."""
+    """The offset that a commit request contains for one partition."""
 
     topic: str
     partition: int
@@ -85,7 +85,7 @@ class OffsetToCommit(NamedTuple):
 
 
 class _Answer(NamedTuple):
-    """The response to send once a write is committed. It serves as the write's context.
+    """The response to send once a write is committed. This object is the write's context.
 
     If the write fails, each NONE in the response is replaced by the write's error.
     """
@@ -97,7 +97,7 @@ class _Answer(NamedTuple):
 class GroupShard:
     """The ``StateMachine`` of the groups in one partition of ``__consumer_offsets``.
 
-    Methods with a ``handle`` respond through the effects that they return.
+    Methods that take a request's ``handle`` put their response into the effects that they return.
 
     If ``is_standby`` is true, another broker may coordinate these groups until ``on_loaded`` is
     called. The groups are left out of this broker's metrics until then.
@@ -141,8 +141,8 @@ class GroupShard:
         self._cleanup = Cleanup(
             self.groups, self._order, self._timers, options, counters, self._forget_if_vacant
         )
-        # This maps each producer with an open transaction to the groups for which it has committed
-        # offsets.
+        # This maps each producer with an open transaction to the groups for which that transaction
+        # has offsets.
         self._open: dict[int, dict[str, None]] = {}
         # The next two attributes are used while this broker takes over the partition.
         # ``_unrestored`` has the groups that are still to be restored, in reverse order.
@@ -215,7 +215,8 @@ class GroupShard:
     def _drop_if_vacant(self, group_id: str | None) -> None:
         """Forget the group right away if it has no members, offsets or other state.
 
-        This is for standby replicas, which have no timers to expire groups, and may run for years.
+        A broker needs this while it only replays the log and is not the coordinator. Such a broker
+        has no timers to expire groups, and it may run for years.
         """
         group = None if group_id is None else self.groups.get(group_id)
         if group is None or len(group.offsets) or group.offsets.has_open:
@@ -606,7 +607,10 @@ class GroupShard:
         handle: Handle,
         transaction: Transaction | None = None,
     ) -> Effects:
-        """Write the offsets. If ``refusal`` is an error, respond with it for every offset."""
+        """Write the offsets. If ``refusal`` is an error, respond with that error instead.
+
+        The response has one error code for every offset.
+        """
         effects = Effects()
         if not refusal and len(group_id) * len(offsets) > WRITE_MAX_BYTES:
             # Each record repeats the group id, so a small request could produce gigabytes of
@@ -655,7 +659,7 @@ class GroupShard:
     def delete_offsets(
         self, group_id: str, wanted: Sequence[tuple[str, int]], handle: Handle
     ) -> Effects:
-        """Delete the group's offsets for the ``wanted`` partitions.
+        """Delete the group's offsets for the partitions that are listed in ``wanted``.
 
         The response is a tuple with one ErrorCode per partition, or a single ErrorCode if the error
         concerns the whole group.
@@ -729,7 +733,8 @@ class GroupShard:
         The offsets are hidden at once. Their tombstones are written later, a few at a time.
 
         Args:
-            live: takes a topic's name and returns its id, or None if the topic does not exist.
+            live: a function that takes a topic's name and returns the topic's id, or None if the
+                topic does not exist.
             deleted: the topics that have just been deleted. If this is None, all topics are
                 checked.
         """

@@ -15,7 +15,8 @@ class TimerKind(StrEnum):
     MEMBER = "member"
     JOIN = "join"
     SYNC = "sync"
-    # RETENTION starts a check for expired offsets. CLEANUP runs the next step of removing offsets.
+    # A RETENTION timer starts a check for expired offsets. A CLEANUP timer runs the next step of
+    # removing offsets.
     RETENTION = "retention"
     CLEANUP = "cleanup"
     # The remaining kinds of timers are for groups with the protocol of KIP-848. At the ASSIGNMENT

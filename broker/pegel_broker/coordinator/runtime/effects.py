@@ -26,7 +26,11 @@ Handle = object
 
 
 class Moment(NamedTuple):
-    """The current time. Decisions use ``seconds`` (monotonic); ``wall_ms`` is stored and shown."""
+    """The current time, according to two clocks.
+
+    ``seconds`` is the monotonic time, which is used for decisions. ``wall_ms`` is the wall-clock
+    time, which is stored in records and shown to users.
+    """
 
     seconds: float
     wall_ms: int
@@ -35,8 +39,8 @@ class Moment(NamedTuple):
 class Record(NamedTuple):
     """One record of an internal topic; a value of None means a tombstone.
 
-    ``decoded`` is what reading the key and the value would return. A state machine sets it in the
-    records that it writes, so that it need not decode them when they are committed.
+    The optional attribute ``decoded`` holds the key and value in decoded form. A state machine sets
+    this attribute when it writes a record, to avoid decoding the record after the commit.
     """
 
     key: bytes
@@ -52,10 +56,13 @@ class Transaction(NamedTuple):
 
 
 class Write(NamedTuple):
-    """Records that are committed together or not at all. The state machine defines ``context``.
+    """A set of records that are committed together or not at all.
 
-    Records of a ``transaction`` are written too, but take effect only when the transaction is
-    committed.
+    The state machine can put any object into ``context``, and gets it back with the outcome of the
+    write.
+
+    If ``transaction`` is set, the records are written as usual, but they take effect only when that
+    transaction is committed.
     """
 
     records: Sequence[Record]
@@ -85,9 +92,10 @@ class Effects:
 class StateMachine(Protocol):
     """The coordinator's state and logic for one partition of an internal topic. It does no I/O.
 
-    Anything that was promised (assignments, committed offsets) changes only in ``replay``, unless
-    the state machine is ``AheadOfLog``. A request may directly change temporary state, such as the
-    waiting requests and their deadlines. A new coordinator starts without that temporary state.
+    State that has been promised to clients, such as assignments and committed offsets, changes only
+    in ``replay``. State machines that implement ``AheadOfLog`` are an exception. A request may
+    directly change temporary state, such as the waiting requests and their deadlines. A new
+    coordinator starts without that temporary state.
     """
 
     def replay(self, record: Record) -> None:
@@ -132,7 +140,7 @@ class AheadOfLog(Protocol):
     """A state machine that applies some records as soon as it writes them, before ``replay``.
 
     For such a machine, ``on_failed`` always means that the log has refused the write, so the write
-    has to be undone. Timeouts go to ``on_late`` instead.
+    has to be undone. A write that times out is reported to ``on_late`` instead.
     """
 
     def on_late(self, now: Moment, write: Write, error: ErrorCode) -> Effects:
@@ -147,9 +155,9 @@ class AheadOfLog(Protocol):
 class Large(Protocol):
     """A state machine that may be too large to be loaded or unloaded in one step.
 
-    The runtime calls ``restore_some`` before ``on_loaded``, and ``release_some`` before
-    ``on_unload``, once in each iteration of the event loop until the method returns False. No
-    requests reach the state machine in between.
+    Before ``on_loaded``, the runtime calls ``restore_some`` once in each iteration of the event
+    loop, until the method returns False. Before ``on_unload``, it calls ``release_some`` in the
+    same way. No requests reach the state machine between these calls.
     """
 
     def restore_some(self, now: Moment) -> bool:
@@ -168,8 +176,8 @@ class InTransactions(Protocol):
     def replay_open(self, producer_id: int, record: Record) -> None:
         """Apply a record of an open transaction.
 
-        If the transaction is committed, the record takes effect as of its own position in the log,
-        not that of the marker.
+        If the transaction is committed, the record takes effect. Its own position in the log, and
+        not the position of the commit marker, determines which other records it supersedes.
         """
         ...
 

@@ -10,7 +10,7 @@ class CoordinatorKind:
     """A kind of coordinator, and how its internal topic is created.
 
     ``key_type`` is the key type in FindCoordinator requests. The ``*_setting`` fields are names of
-    broker configs. ``configs`` are further configs for the topic.
+    broker configs. The field ``configs`` holds further configs for the topic.
     """
 
     key_type: int

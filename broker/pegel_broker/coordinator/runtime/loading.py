@@ -19,21 +19,23 @@ from pegel_broker.coordinator.runtime.effects import Record
 # This value is used in place of a producer id for records that belong to no transaction.
 NO_TRANSACTION = -1
 
-# This maps each key to its newest record. The record is given as a pair of its position in this
-# part of the log and its value.
+# This maps each key to its newest record. Each record is stored as a pair: the record's position in
+# this part of the log, and the record's value.
 _Newest = dict[bytes, tuple[int, bytes | None]]
 
 
 class Stretch:
     """A part of the log, reduced to the records that no later record in it supersedes.
 
-    Add its batches and markers in log order. Afterwards, replay ``ended`` and then ``left``.
+    First add the batches and transaction markers in log order. Then replay the result in two steps:
+    apply the markers that end earlier transactions (``ended``), and then apply the records that
+    have not been superseded (``left``).
 
     Attributes:
         count: number of records added.
         ended: for each producer, whether its first marker in this part is a commit. That marker
-            ends any transaction that was open before this part began. The records that such a
-            transaction wrote before this part are older than all records here.
+            ends any transaction that was open before this part began. Any records that the
+            transaction wrote earlier are older than all records in this part.
     """
 
     __slots__ = ("_open", "_plain", "_tombstones", "count", "ended")

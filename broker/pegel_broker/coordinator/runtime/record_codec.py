@@ -43,7 +43,10 @@ def version_of(data: bytes) -> int:
 
 
 def decode(cls: StructType, data: bytes, *, newest: int, flexible_from: int) -> Any:
-    """Decode ``data`` as a ``cls``, in any version up to ``newest``. Raises RecordError."""
+    """Decode ``data`` as an instance of ``cls``. Raises RecordError.
+
+    ``newest`` is the highest version that is accepted.
+    """
     version = version_of(data)
     if not 0 <= version <= newest:
         raise RecordError(f"{cls.__name__} has no version {version}")

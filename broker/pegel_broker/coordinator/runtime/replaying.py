@@ -19,8 +19,8 @@ from pegel_broker.coordinator.runtime.loading import NO_TRANSACTION, Stretch
 
 LOAD_CHUNK_BYTES = 256 * 1024
 # How many records are replayed (``LOAD_SLICE``) or decoded (``DECODE_SLICE``) before the code
-# yields to the event loop. A slice takes two or three milliseconds. Without slices, a chunk of
-# thousands of records would keep the broker from serving its clients.
+# yields to the event loop. Each such slice of work takes two or three milliseconds. Processing
+# thousands of records without a break would keep the broker from serving its clients.
 LOAD_SLICE = 128
 DECODE_SLICE = 768
 # How many iterations of the event loop pass between two slices of a replay. A higher number would
@@ -30,13 +30,16 @@ TURNS_BETWEEN_SLICES = 2
 
 
 async def replay_batches(machine: StateMachine, pieces: Sequence[memoryview]) -> int:
-    """Replay these batches, skipping superseded records. Returns the number of records.
+    """Replay these batches, skipping superseded records.
+
+    Returns the number of records in the batches.
 
     Raises:
         CorruptBatchError, ValueError: a batch or a record is invalid.
     """
-    # Always yield to the event loop once. A chunk of large records may be shorter than one slice,
-    # and reading the chunk might not have yielded either.
+    # Always yield to the event loop once. The code below yields only after a full slice of records,
+    # and if the records are large, there may be too few to fill a slice. Reading the batches might
+    # not have yielded either.
     await _give_way()
     if isinstance(machine, Cumulative):
         return await _replay_all(machine, pieces)

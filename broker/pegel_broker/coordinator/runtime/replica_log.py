@@ -16,8 +16,8 @@ from pegel_broker.replication.partition.replica import LocalReplica
 
 # Seconds between attempts to read after a temporary error.
 READ_RETRY = 0.1
-# The active segment is closed early so that it can be compacted. It must first reach this size,
-# which corresponds to about 8,000 commits of a single offset.
+# The active segment is closed early so that it can be compacted. This is the minimum size at which
+# that happens. The size corresponds to about 8,000 commits of a single offset.
 ROLL_BYTES = 1024 * 1024
 
 
@@ -62,7 +62,7 @@ class LocalReplicaLog:
             await asyncio.sleep(READ_RETRY)
 
     def fail_if_damaged(self, pieces: Sequence[memoryview]) -> bool:
-        """Take the replica offline if a checksum is wrong, so that another replica takes over."""
+        """If a checksum is wrong, take the replica offline so that another replica takes over."""
         log, data = self.replica.log, b"".join(pieces)
         for position, header in iter_batches(data):
             try:
@@ -88,9 +88,9 @@ class LocalReplicaLog:
     def roll_if_large(self, now_ms: int) -> None:
         """Close the active segment if it is larger than all other segments together.
 
-        The log is then due for compaction, which leaves at most about half of the log. As a result,
-        the log stays within a few times the size of the coordinator's state, and each record is
-        rewritten only a few times.
+        More than half of the log is then uncompacted, which makes the log due for compaction. As a
+        result, the log stays within a few times the size of the coordinator's state, and each
+        record is rewritten only a few times.
         """
         log = self.replica.log
         active = log.segments[-1].size
@@ -115,8 +115,9 @@ class ReplicaLog(LocalReplicaLog):
     def follow_epoch(self) -> None:
         """Adopt the next leader epoch, provided that this broker is the leader in that epoch.
 
-        That happens, for example, after a replica was removed. If an epoch was skipped, this log
-        becomes invalid, because another broker may have been the coordinator meanwhile.
+        The epoch can advance without a change of leader, for example after a replica has been
+        removed. If an epoch was skipped, this log becomes invalid, because another broker may have
+        been the coordinator meanwhile.
         """
         state = self.replica.core.state
         if isinstance(state, Leader) and state.epoch == self._state.epoch + 1:

@@ -52,7 +52,8 @@ from pegel_broker.coordinator.runtime.standby import Standbys
 _log = logging.getLogger("pegel.broker")
 
 # If another broker may have become the coordinator, this broker must not expire any member or
-# transaction. It then postpones its timers, and checks again after this many seconds.
+# transaction. In that situation, this broker postpones its timers, and checks again after this many
+# seconds.
 NO_LEASE_RETRY = 0.1
 # The maximum number of state machines whose timers run in one iteration of the event loop.
 TIMERS_AT_ONCE = 4
@@ -68,12 +69,12 @@ _NO_TRANSACTION = Transaction(-1, -1)
 S = TypeVar("S", bound=StateMachine)
 Arguments = TypeVarTuple("Arguments")
 Partition = tuple[str, int]
-# This callback gets the marker and the offset after the marker.
+# This callback is called with a transaction marker and the offset that follows the marker.
 OnMarker = Callable[[EndMarker, int], None]
 
 
 class CoordinatorLog(Protocol):
-    """One partition of an internal topic, during one unbroken leadership of this broker.
+    """One partition of an internal topic, for as long as this broker leads it without a break.
 
     ``epoch`` is the leader epoch in which this leadership began.
     """
@@ -98,7 +99,10 @@ class CoordinatorLog(Protocol):
 
     @property
     def may_act(self) -> bool:
-        """Whether timers may run, which requires a recent confirmation that this broker leads."""
+        """Whether timers may run.
+
+        They may run only if it has recently been confirmed that this broker is the leader.
+        """
         ...
 
     @property
@@ -108,7 +112,10 @@ class CoordinatorLog(Protocol):
     def high_watermark(self) -> int: ...
 
     def append(self, batch: bytearray) -> tuple[ErrorCode, int]:
-        """Append as with acks=all. Returns the offset after the batch, or an error."""
+        """Append a batch in the same way as a produce request with acks=all does.
+
+        Returns an error code and the offset that follows the batch.
+        """
         ...
 
     def watch_markers(self, on_marker: OnMarker) -> None:
@@ -130,7 +137,7 @@ class CoordinatorLog(Protocol):
         ...
 
     def watch(self, on_high_watermark: Callable[[], None] | None) -> None:
-        """Set the callback for each advance of the high watermark, or remove it with None."""
+        """Set the function to call whenever the high watermark advances. None removes it."""
         ...
 
     def delete_before(self, offset: int) -> None:
@@ -141,9 +148,10 @@ class CoordinatorLog(Protocol):
 class _Pending:
     """A write or transaction marker that is appended but not yet committed.
 
-    ``told`` is true if no requester is waiting, because the request has timed out or there never
-    was one. ``settled`` is a future for other callers that wait for this write. ``marker`` is set
-    for a transaction marker, which does not come from the state machine.
+    The flag ``told`` is true if no requester is left to be told the outcome, either because the
+    request has timed out or because there never was a request. Other callers can wait for this
+    write through the future ``settled``. The attribute ``marker`` is set only for a transaction
+    marker, which does not come from the state machine.
     """
 
     __slots__ = ("deadline", "end_offset", "marker", "settled", "told", "write")
@@ -208,9 +216,9 @@ class LoadedShard(Generic[S]):
 class CoordinatorRuntime(Generic[S]):
     """All partitions of one internal topic on this broker. Used only on the event loop.
 
-    ``make(partition)`` creates the state machine of one partition. ``commit_timeout`` (seconds)
-    limits how long a requester waits for its write; the write itself is never undone.
-    ``on_loaded(partition)`` is called when a partition is ready.
+    The function ``make`` creates the state machine of a given partition. ``commit_timeout`` limits
+    how many seconds a requester waits for its write. A write that times out is not undone. The
+    callback ``on_loaded`` is called with a partition's number when that partition is ready.
     """
 
     def __init__(
@@ -230,7 +238,8 @@ class CoordinatorRuntime(Generic[S]):
         self._shards: dict[int, LoadedShard[S]] = {}
         self._load_order = LoadOrder()
         # The number of partitions that are being loaded. Clients are waiting for those partitions,
-        # so the standbys pause until the number is 0.
+        # so the replay of other partitions in the background (``standbys``) pauses until the number
+        # is 0.
         self._replaying = 0
         self.standbys = Standbys(topic, clock, make, self.is_loading)
         self._timer: asyncio.TimerHandle | None = None
@@ -312,8 +321,8 @@ class CoordinatorRuntime(Generic[S]):
             self._replaying -= 1
         await self._restore(shard.machine)
         took = self._clock.monotonic() - started
-        # Markers that were appended during the load are in ``pending``. Drop the markers that the
-        # load has already replayed.
+        # Transaction markers that were appended while the partition was loading have been queued in
+        # ``shard.pending``. Drop those that have already been replayed from the log.
         while shard.pending and shard.pending[0].end_offset <= offset:
             shard.pending.popleft().settle(ErrorCode.NONE)
         log.watch(partial(self._on_high_watermark, shard))
@@ -352,8 +361,8 @@ class CoordinatorRuntime(Generic[S]):
             pending = shard.pending.popleft()
             pending.settle(ErrorCode.NOT_COORDINATOR)
             if not pending.told:
-                # Any further writes of the state machine are ignored, because the partition is
-                # unloaded.
+                # If the state machine returns further writes, they are ignored, because the
+                # partition is unloaded.
                 effects = shard.machine.on_failed(now, pending.write, ErrorCode.NOT_COORDINATOR)
                 _send_replies(effects)
         _release(shard.machine)
@@ -387,10 +396,10 @@ class CoordinatorRuntime(Generic[S]):
         return error
 
     def notify(self, partition: int, operation: Callable[[S, Moment], Effects]) -> None:
-        """Run an operation like ``call``, but for an event that the state machine must not miss.
+        """Like ``call``, but for an event that the state machine must not miss.
 
-        If this broker is not allowed to serve requests, the operation's writes are refused. Nothing
-        happens unless the partition is loaded.
+        The operation runs even if this broker is not allowed to serve requests, but in that case
+        its writes are refused. Nothing happens unless the partition is loaded.
         """
         shard = self._shards.get(partition)
         if shard is not None and shard.ready:

@@ -24,7 +24,7 @@ from pegel_broker.coordinator.runtime.effects import StateMachine
 
 _log = logging.getLogger("pegel.broker")
 
-# Seconds between two rounds in which all standbys catch up.
+# All standbys catch up with their logs at this interval, in seconds.
 INTERVAL = 2 * TICK
 # Seconds until a standby tries again if its log could not be replayed.
 RETRY = 60.0
@@ -45,11 +45,11 @@ class LocalLog(Protocol):
     def high_watermark(self) -> int: ...
 
     async def read(self, offset: int, max_bytes: int) -> tuple[list[memoryview], int]:
-        """As ``CoordinatorLog.read``."""
+        """See ``CoordinatorLog.read``."""
         ...
 
     def fail_if_damaged(self, pieces: Sequence[memoryview]) -> bool:
-        """As ``CoordinatorLog.fail_if_damaged``."""
+        """See ``CoordinatorLog.fail_if_damaged``."""
         ...
 
     def epoch_at(self, offset: int) -> int | None:
@@ -62,7 +62,7 @@ class LocalLog(Protocol):
     def may_have_lost_tombstones(self, offset: int, seconds: float) -> bool:
         """Whether compaction may have dropped tombstones at or after ``offset``.
 
-        Only the last ``seconds`` seconds are considered.
+        Only recent compactions count; the argument ``seconds`` says how far to look back.
         """
         ...
 
@@ -75,9 +75,9 @@ class Standby(Generic[S]):
     """A state machine that has replayed ``log`` up to ``offset``.
 
     Attributes:
-        is_preferred: this broker is the preferred leader of the partition.
-        is_taken: the standby has handed its state machine to the coordinator.
-        retry_at: the earliest time for the next attempt if replaying has failed, or else None.
+        is_preferred: whether this broker is the preferred leader of the partition.
+        is_taken: whether the standby has handed its state machine to the coordinator.
+        retry_at: if replaying has failed, the earliest time at which to try again; otherwise None.
     """
 
     def __init__(self, log: LocalLog, clock: Clock, make: Callable[[], S]) -> None:
@@ -93,8 +93,8 @@ class Standby(Generic[S]):
     def _start_over(self) -> None:
         self.machine = self._make()
         self.offset = self.log.start_offset
-        # ``_epoch`` is the leader epoch of the last replayed offset. ``_caught_up_at`` is the most
-        # recent time at which this standby had replayed all committed records.
+        # ``_epoch`` is the leader epoch of the most recently replayed record. ``_caught_up_at`` is
+        # the most recent time at which this standby had replayed all committed records.
         self._epoch: int | None = None
         self._caught_up_at: float | None = None
 
@@ -102,8 +102,8 @@ class Standby(Generic[S]):
     def is_loading(self) -> bool:
         """Whether the standby is still loading.
 
-        That is the case if it has not caught up yet, and either it is far behind or its replay has
-        failed.
+        A standby that has not yet caught up for the first time counts as loading if it is far
+        behind or if its replay has failed.
         """
         if self.is_taken or self._caught_up_at is not None:
             return False
@@ -113,8 +113,8 @@ class Standby(Generic[S]):
         """Whether the log no longer matches what this standby has replayed.
 
         Even committed records can be truncated after an unclean election, or when the only in-sync
-        replica has lost its page cache. Comparing leader epochs detects this, as it does between
-        replicas (KIP-101).
+        replica has lost its page cache. The standby detects such a truncation by comparing leader
+        epochs, just as replicas do (KIP-101).
         """
         if self._epoch is None:
             return self.offset != self.log.start_offset
@@ -231,7 +231,7 @@ class Standbys(Generic[S]):
             now = self._clock.monotonic()
             await asyncio.sleep(next_tick(now, INTERVAL) - now)
             # Begin with the partitions for which this broker is the preferred leader. After a
-            # restart, the broker gets their leadership back only once they are loaded.
+            # restart, the broker becomes their leader again only once their standbys have loaded.
             for partition in sorted(self._standbys, key=self._priority):
                 await self._catch_up(partition)
 

@@ -13,8 +13,8 @@ K = TypeVar("K", bound=Hashable)
 class TopicIndex(Generic[T, K]):
     """Maps each topic to the keys of the records about that topic, and tracks deleted topics.
 
-    A key stays until ``discard`` is called. So if the log refuses a key's tombstone, ``leftovers``
-    simply returns the key again.
+    A key stays in the index until ``discard`` is called. So if the log refuses a key's tombstone,
+    the method ``leftovers``, which lists the keys of deleted topics, simply returns the key again.
     """
 
     __slots__ = ("_deleted", "_keys")
@@ -56,6 +56,9 @@ class TopicIndex(Generic[T, K]):
         return topic in self._deleted
 
     def leftovers(self, most: int) -> list[tuple[T, K]]:
-        """Return up to ``most`` keys that still belong to deleted topics, each with its topic."""
+        """Return keys that still belong to deleted topics, each with its topic.
+
+        The argument ``most`` limits the number of keys.
+        """
         found = ((topic, key) for topic in self._deleted for key in self._keys[topic])
         return list(islice(found, most))

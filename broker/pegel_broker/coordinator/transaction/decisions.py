@@ -41,11 +41,11 @@ def check_producer(known: TransactionMetadata | None, producer: ProducerIdAndEpo
 
 
 def may_go_on(known: TransactionMetadata, expected: ProducerIdAndEpoch) -> bool:
-    """Whether the request can be from the latest producer of this transactional id.
+    """Whether the request could come from the latest producer of this transactional id.
 
-    The epoch is checked here only if a transaction is open, and otherwise in a later step. Kafka
-    always leaves the check to that later step, which allows a producer that was fenced long ago to
-    abort its successor's transaction.
+    If a transaction is open, the producer's epoch is checked here. Otherwise it is checked in a
+    later step. Kafka always leaves the check to that later step. In Kafka, a producer that was
+    fenced long ago can therefore abort its successor's transaction.
     """
     if expected.producer_id == known.producer_id:
         return known.state is not State.ONGOING or expected.producer_epoch == known.producer_epoch
@@ -85,8 +85,8 @@ def end_decision(
     Each transaction has its own epoch. The results mean the same as in ``old_end_decision``.
 
     A request with the previous epoch is a retry by a producer that did not get the response. If no
-    transaction is open, a request with the current epoch is for the *next* transaction, which a
-    producer may abort before the coordinator has heard of it.
+    transaction is open, a request with the current epoch is for the *next* transaction. That is
+    possible because a producer may abort a transaction before the coordinator has heard of it.
     """
     overflowed = (
         known.previous_id == producer.producer_id

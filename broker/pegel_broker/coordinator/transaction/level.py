@@ -22,7 +22,7 @@ def transactions_offered(image: MetadataImage) -> bool:
 def transaction_version(image: MetadataImage) -> int:
     """The finalized feature ``transaction.version``.
 
-    From version 2 on, each transaction has its own epoch, and writing to a partition adds it to the
-    transaction.
+    From version 2 on, each transaction has its own epoch, and a partition is added to the
+    transaction when the producer first writes to the partition.
     """
     return max(0, level_of(image, TRANSACTIONS))

@@ -52,9 +52,9 @@ Markers = Mapping[EndedTransaction, Set[TopicPartition]]
 class MarkerQueue:
     """The markers that wait to be sent, with one entry for each partition of a transaction.
 
-    ``leader`` returns the node id of a partition's leader, ``NO_LEADER`` or ``DELETED``.
-    Transactions for which ``is_current`` returns False no longer belong to this coordinator, and
-    are dropped.
+    The function ``leader`` returns the node id of a partition's leader, or else ``NO_LEADER`` or
+    ``DELETED``. Transactions for which the function ``is_current`` returns False no longer belong
+    to this coordinator, and are dropped.
     """
 
     def __init__(
@@ -69,7 +69,7 @@ class MarkerQueue:
 
     @property
     def is_unsorted(self) -> bool:
-        """Whether any partitions still need ``sort`` to look up their leaders."""
+        """Whether there are partitions whose leaders the method ``sort`` still has to look up."""
         return bool(self._unsorted)
 
     def __len__(self) -> int:
@@ -78,11 +78,11 @@ class MarkerQueue:
         return sum(len(partitions) for queue in queues for partitions in queue.values())
 
     def brokers(self) -> Iterator[int]:
-        """Brokers with a non-empty queue."""
+        """Return the brokers for which markers are queued."""
         return iter(sorted(self._queues))
 
     def add(self, ending: EndedTransaction, partitions: Iterable[TopicPartition]) -> None:
-        """Add partitions that need a marker. The next ``sort`` looks up their leaders."""
+        """Add partitions that need a marker. The next call of ``sort`` looks up their leaders."""
         self._unsorted.setdefault(ending, set()).update(partitions)
 
     def sort(self) -> Markers:

@@ -39,9 +39,9 @@ class TransactionMetadata(NamedTuple):
     Times are in ms since the epoch.
 
     Attributes:
-        previous_id: the producer id before the latest change.
+        previous_id: the producer id as it was before the latest change to this metadata.
         next_id: the producer id to be used once the markers are written.
-        version: the ``transaction.version`` of the producer that made the latest change.
+        version: the ``transaction.version`` of the producer that last changed this metadata.
         last_epoch: the previous producer epoch, which is still accepted in a retried request. It is
             not stored in the log.
     """
@@ -81,10 +81,12 @@ class TransactionMetadata(NamedTuple):
     def initialized(
         self, timeout_ms: int, expected_epoch: int | None, fresh_id: int | None, now_ms: int
     ) -> TransactionMetadata | None:
-        """Return the state after a producer starts or recovers (KIP-360); None if it is fenced.
+        """Return the state after a producer starts or recovers (KIP-360).
 
-        ``fresh_id`` must be an unused producer id if ``needs_id`` is true. ``expected_epoch`` is
-        None for a new producer.
+        Returns None if the producer is fenced.
+
+        If the property ``needs_id`` is true, ``fresh_id`` must be an unused producer id.
+        ``expected_epoch`` is None for a new producer.
         """
         assert self.state in IDLE
         is_new = expected_epoch is None or self.producer_epoch == NO_EPOCH

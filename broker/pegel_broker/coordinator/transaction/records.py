@@ -49,7 +49,10 @@ class TransactionLogValue(Struct):
 
 
 class TransactionRecord(NamedTuple):
-    """The content of a record. ``known`` is None if the transactional id was deleted."""
+    """The content of a record: a transactional id and its metadata.
+
+    The metadata (``known``) is None if the transactional id was deleted.
+    """
 
     transactional_id: str
     known: TransactionMetadata | None
@@ -70,11 +73,11 @@ def by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:
 def write_record(
     transactional_id: str, known: TransactionMetadata | None, transaction_version: int
 ) -> Record:
-    """Encode the record of a transactional id; ``known`` is None for a tombstone.
+    """Encode a transactional id's metadata (``known``), or a tombstone if that is None.
 
     The record's version follows the cluster's ``transaction_version``. So while the cluster is at
     version 0, releases that know only version 0 can read the record. The record's ``decoded`` field
-    has all of ``known``, including the fields that are not in the log.
+    holds the complete metadata, including the fields that are not in the log.
     """
     key = key_of(transactional_id)
     if known is None:

@@ -43,7 +43,8 @@ RETRY = 0.1
 class MarkerSender:
     """Sends markers for all transactions coordinated by ``runtime``.
 
-    ``of`` returns the ``Markers`` for the state machine of one partition.
+    Each partition's state machine sends its markers through a ``Markers`` object, which the method
+    ``of`` returns.
     """
 
     def __init__(
@@ -169,16 +170,16 @@ class MarkerSender:
         )
         if error:
             # This broker cannot act as coordinator right now. Send the markers again later, which
-            # is harmless even if they were written.
+            # is harmless even if they have already been written.
             self._try_again(ending, partitions)
 
 
 class MarkersOfPartition(NamedTuple):
     """Sends markers for the transactions in one partition of ``__transaction_state``.
 
-    The partition is stored here because the transactional id may hash to another partition. That
-    can happen because an earlier release allowed adding partitions to the topic, and transactions
-    that were open at that time still have to be ended in their old partition.
+    The partition number is stored here because the transactional id may now hash to another
+    partition. An earlier release allowed adding partitions to the topic, and transactions that were
+    open at that time still have to be ended in their old partition.
     """
 
     sender: MarkerSender

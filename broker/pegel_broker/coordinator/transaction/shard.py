@@ -60,7 +60,7 @@ class Markers(Protocol):
     """
 
     def send(self, transactional_id: str, prepared: TransactionMetadata) -> None:
-        """Write a marker to each partition of ``prepared``, and then call ``on_marked``."""
+        """Write a marker to each partition of the transaction, and then call ``on_marked``."""
         ...
 
 
@@ -110,7 +110,8 @@ class _Join(NamedTuple):
 class _Waiting(NamedTuple):
     """A request that waits until the previous write for its transactional id is committed.
 
-    ``join`` is set if the request adds partitions, and so can share a record with similar requests.
+    The attribute ``join`` is set if the request adds partitions to the transaction. Several such
+    requests can share one record.
     """
 
     handle: Handle
@@ -126,10 +127,10 @@ def _plain(error: ErrorCode) -> object:
 class TransactionShard:
     """The ``StateMachine`` of the transactional ids in one partition.
 
-    Methods with a ``handle`` respond through the effects that they return.
+    Methods that take a request's ``handle`` put their response into the effects that they return.
 
-    ``take_id()`` returns an unused producer id, or None if none is available yet. ``level()``
-    returns the cluster's ``transaction.version``.
+    The function ``take_id`` returns an unused producer id, or None if none is available yet. The
+    function ``level`` returns the cluster's ``transaction.version``.
     """
 
     def __init__(
@@ -225,10 +226,10 @@ class TransactionShard:
     def _release_after_failure(
         self, now: Moment, transactional_ids: Iterable[str], error: ErrorCode, effects: Effects
     ) -> None:
-        """Call ``_release``. If the error is NOT_COORDINATOR, fail the waiting requests first.
+        """Release the transactional ids (see ``_release``) after their write has failed.
 
-        The ids are released even after that error, because this broker may only have lost its lease
-        for a moment.
+        If the error is NOT_COORDINATOR, the waiting requests are failed first. The ids are released
+        even in that case, because this broker may have lost its lease for just a moment.
         """
         if error is ErrorCode.NOT_COORDINATOR:
             for transactional_id in transactional_ids:
@@ -276,8 +277,8 @@ class TransactionShard:
     ) -> Effects:
         """Handle InitProducerId; respond with a ProducerIdResult.
 
-        ``expected`` is the current id and epoch of a producer that recovers from an error
-        (KIP-360), and None for a new producer.
+        If the producer is recovering from an error (KIP-360), the argument ``expected`` holds its
+        current id and epoch. For a new producer, the argument is None.
         """
 
         def ask(now: Moment, effects: Effects) -> None:
@@ -309,8 +310,8 @@ class TransactionShard:
         elif expected is not None and not may_go_on(known, expected):
             return ErrorCode.PRODUCER_FENCED
         if known.state is State.ONGOING:
-            # Fence the old producer. Its transaction has to end before another transaction can
-            # begin.
+            # Fence the old producer. The old producer's transaction has to end before another
+            # transaction can begin.
             ended = self._prepare(now, known, State.PREPARE_ABORT, self._level(), fence=True)
             if ended is None:
                 return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
@@ -460,7 +461,7 @@ class TransactionShard:
         return effects
 
     def unmarked(self, transactional_id: str) -> frozenset[TopicPartition]:
-        """Partitions of the transaction that do not have its marker yet."""
+        """Return the partitions that still need a marker for this transaction."""
         unmarked = self._unmarked.get(transactional_id)
         if unmarked is not None:
             return frozenset(unmarked)
@@ -555,7 +556,8 @@ class TransactionShard:
     def _release(self, now: Moment, transactional_ids: Iterable[str], effects: Effects) -> None:
         """Note that no write is in progress for these transactional ids any more.
 
-        Follow up on the new state of each id, and then let its waiting requests proceed.
+        For each id, act on its new state (see ``_follow_up``), and then let the requests that wait
+        for the id proceed.
         """
         for transactional_id in transactional_ids:
             self._writing.discard(transactional_id)
@@ -584,7 +586,7 @@ class TransactionShard:
         self._join(now, transactional_id, join, tuple(handles), effects)
 
     def _follow_up(self, now: Moment, transactional_id: str, effects: Effects) -> None:
-        """Update the id's timeout. If its transaction is prepared, continue to end it."""
+        """Update the transaction's timeout. If the transaction is prepared, go on to finish it."""
         known = self.known.get(transactional_id)
         if known is None:
             return

@@ -8,7 +8,8 @@ from collections.abc import Iterator, MutableMapping
 from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
 from pegel_broker.coordinator.transaction.states import IDLE, State
 
-# A row has the fields of ``TransactionMetadata`` in their usual order, except for the partitions.
+# A packed row has the fields of ``TransactionMetadata``, in the same order. The partitions are left
+# out.
 _ROW = struct.Struct("=qhbiqqqqhh")
 _STATES = tuple(State)
 _NO_PARTITIONS = TransactionMetadata(0).partitions
@@ -18,8 +19,9 @@ class TransactionTable(MutableMapping[str, TransactionMetadata]):
     """Transaction metadata, keyed by transactional id.
 
     Ids without a transaction are stored as packed bytes. Most ids are of that kind, because an id
-    is kept for a week. Every replica has all ids in memory. As objects they would take three times
-    the space, and the garbage collector would visit each of them.
+    is kept for a week. Every replica has all ids in memory. If their metadata were stored as
+    objects, it would take three times the space, and the garbage collector would visit every
+    object.
     """
 
     __slots__ = ("_all", "_unfinished")

@@ -35,7 +35,8 @@ def trade_for_racks(
 ) -> dict[str, Numbered]:
     """Swap partitions so that more of them have a replica in their owner's rack.
 
-    Returns the new target. A member without a rack is equally well served by any partition.
+    Returns the new target assignment. A member without a rack is equally well served by any
+    partition.
     """
     if all(member.topics == members[0].topics for member in members):
         return trade_with_spares(members, target, racks)
@@ -134,7 +135,7 @@ def _trade(owners: dict[_Place, Subscriber], racks: Racks) -> bool:
             continue
         where = racks[place[0]][place[1]]
         # Prefer a swap that gives the owner a partition with a replica in the owner's rack. Failing
-        # that, accept a partition whose current owner has no nearby replica either.
+        # that, accept a partition that has no replica in its current owner's rack either.
         choice = [
             *((near, owner.rack) for near in (*where, None)),
             *((near, None) for near in where),
@@ -155,7 +156,7 @@ def _find_exchange(
     offers: deque[_Place] | None,
     owners: Mapping[_Place, Subscriber],
 ) -> _Place | None:
-    """Return a partition that a member in ``rack`` would give in exchange for ``place``."""
+    """Return a partition that a member in ``rack`` would swap for the partition ``place``."""
     looks = 0
     while offers and looks < _MOST_LOOKS:
         other = offers.popleft()

@@ -22,7 +22,7 @@ class _TopicClass(NamedTuple):
 
     Attributes:
         size: how many partitions each of the topics has.
-        takers: the topics' subscribers, sorted as by ``in_order``.
+        takers: the topics' subscribers, sorted with ``in_order``.
     """
 
     topics: list[int]
@@ -51,7 +51,7 @@ def assign_range(members: Sequence[Subscriber], counts: Mapping[int, int]) -> di
 def trade_numbers_for_racks(
     members: Sequence[Subscriber], target: Mapping[str, Numbered], racks: Racks
 ) -> dict[str, Numbered]:
-    """Make a target assignment of ``assign_range`` rack-aware, like ``trade_for_racks``.
+    """Do what ``trade_for_racks`` does, but for an assignment that ``assign_range`` computed.
 
     Topics that are divided in the same way must stay aligned, so members trade a partition number
     for all of these topics at once. The trades are kept only if more partitions end up in their
@@ -109,7 +109,7 @@ def _divide(
     """Divide the partition numbers among the subscribers, and return each subscriber's share."""
     held: dict[str, list[int]] = {member.member_id: [] for member in alike.takers}
     # The topics may have been divided differently until now. So each partition number goes to the
-    # member that owns that number in the largest number of topics.
+    # member that currently owns it in more topics than any other member does.
     had = Counter(
         place for topic in alike.topics for place in owners.get(topic, ()) if place[0] < alike.size
     )
@@ -138,7 +138,8 @@ def _nearest_racks(near: Counter[str], read_in: set[str | None]) -> list[str]:
 
     For each rack, ``near`` counts the topics whose partition with that number has a replica in the
     rack. The racks with the highest count are returned. ``read_in`` holds the racks in which
-    consumers run. If any of these is in ``near``, racks without a consumer are ignored.
+    consumers run. If at least one rack with a consumer has a replica, the racks without a consumer
+    are ignored.
     """
     where = {rack: count for rack, count in near.items() if rack in read_in} or near
     most = max(where.values(), default=0)

@@ -88,7 +88,7 @@ def _share_equally(held: Mapping[str, _Held], free: Mapping[int, list[int]]) -> 
 
 
 def _give_up(held: _Held, count: int) -> Iterator[tuple[int, int]]:
-    """Take ``count`` partitions away from a member, starting with its last ones."""
+    """Take ``count`` partitions away from a member, starting with the highest-numbered."""
     for topic in sorted(held, reverse=True):
         for partition in sorted(held[topic], reverse=True)[:count]:
             held[topic].discard(partition)
@@ -177,7 +177,8 @@ def _even_out(topic: _Topic, loads: list[int], least: int) -> int:
     moves = 0
     while givers:
         load, giver = heappop(givers)
-        # A member can be in both heaps. Skip the entries whose load is out of date.
+        # A member can be in both heaps. If an entry's load is out of date, push the entry again
+        # with the current load.
         while takers[0][0] != loads[takers[0][1]]:
             _, place = heappop(takers)
             heappush(takers, (loads[place], place))

@@ -36,8 +36,8 @@ from pegel_broker.coordinator.runtime.timers import Timers
 class ClassicGroup:
     """A group whose members compute the assignment themselves.
 
-    See ``states`` for the legal transitions. Apart from ``restore``, only ``_become`` changes the
-    state.
+    The module ``states`` lists the legal state transitions. Only the methods ``_become`` and
+    ``restore`` change the state.
     """
 
     def __init__(

@@ -23,7 +23,11 @@ class PendingRequest(NamedTuple):
 
 @dataclass(slots=True)
 class Member:
-    """A member of a classic group. At most one of ``joining`` and ``syncing`` is set."""
+    """A member of a classic group.
+
+    At most one of the member's requests is waiting for a response: either a JoinGroup request
+    (``joining``) or a SyncGroup request (``syncing``).
+    """
 
     member_id: str
     instance_id: str | None
@@ -31,8 +35,8 @@ class Member:
     client_host: str
     session_timeout_ms: int
     rebalance_timeout_ms: int
-    # The member's protocols in order of preference. Each is a name and the member's metadata for
-    # that protocol.
+    # The member's protocols in order of preference. Each entry is a pair of a protocol's name and
+    # the member's metadata for that protocol.
     protocols: tuple[tuple[str, bytes], ...]
     assignment: bytes = b""
     joining: PendingRequest | None = None

@@ -27,7 +27,7 @@ from pegel_broker.coordinator.group.options import (
 from pegel_broker.coordinator.group.records import group_record
 from pegel_broker.coordinator.runtime.effects import Effects, Handle, Moment
 
-# The first JoinGroup version in which clients support each of the following features.
+# Each of these constants is the first JoinGroup version that supports the named feature.
 KNOWS_MEMBER_ID_REQUIRED = 4
 KNOWS_SKIP_ASSIGNMENT = 9
 
@@ -72,8 +72,8 @@ def join(
     elif request.group_instance_id is not None:
         _join_static(group, now, request, caller, waiting, effects)
     elif caller.version >= KNOWS_MEMBER_ID_REQUIRED:
-        # Only hand out a member id now, and let the client join again with that id (KIP-394). Then
-        # a lost response does not leave an unused member behind in the group.
+        # Do not add the member yet. Give the client a member id, and let it join again with that id
+        # (KIP-394). That way, a lost response does not leave an unused member behind in the group.
         member_id = new_member_id(group.random, caller.client_id)
         group.pending[member_id] = None
         deadline = now.seconds + request.session_timeout_ms / 1000
@@ -104,8 +104,8 @@ def _has_room(group: ClassicGroup, request: JoinGroupRequest) -> bool:
     if size > MAX_MEMBER_METADATA_BYTES or others + size > MAX_GROUP_METADATA_BYTES:
         return False
     if group.state is State.PREPARING_REBALANCE:
-        # The group may have more members than the limit allows, if the limit was lowered. The
-        # members that rejoin first then keep their places.
+        # The group may have more members than the limit allows, if the limit was lowered. In that
+        # case, the members that are the first to rejoin keep their places.
         return (known is not None and known.joining is not None) or group.joined < limit
     if group.state is State.EMPTY:
         return request.member_id in group.pending or len(group.pending) < limit
@@ -209,7 +209,7 @@ def _join_static(
     waiting: PendingRequest,
     effects: Effects,
 ) -> None:
-    """Join a static member that has no member id, because it is new or was restarted."""
+    """Handle the join of a new or restarted static member, which has no member id yet."""
     instance_id = request.group_instance_id
     assert instance_id is not None
     member_id = new_member_id(group.random, instance_id)
@@ -241,9 +241,9 @@ def _rejoin_without_rebalance(
     """Let a static member keep its assignment; respond once its new member id is committed.
 
     A returning leader that supports ``skip_assignment`` is told to skip the assignment, and
-    continues to monitor the group (KIP-814). An older client is told that its previous member id is
-    the leader. It then acts as a follower, and does not compute an assignment that nobody would
-    accept.
+    continues to monitor the group (KIP-814). If the returning leader is an older client, the
+    response names the client's previous member id as the leader. The client therefore acts as a
+    follower, and does not compute an assignment that nobody would accept.
     """
     knows = waiting.version >= KNOWS_SKIP_ASSIGNMENT
     group.wait_join(now, member, waiting, effects)
@@ -280,7 +280,10 @@ def static_rejoin_committed(
 def static_rejoin_failed(
     group: ClassicGroup, now: Moment, context: StaticRejoin, error: ErrorCode, effects: Effects
 ) -> None:
-    """Fail the join, and start a rebalance, which writes a record with the new member id."""
+    """Fail a static member's JoinGroup request, because its new member id was not committed.
+
+    This also starts a rebalance, which will write a record with the new member id.
+    """
     member = group.members.get(context.member_id)
     if member is None or member.joining is None or group.state is not State.STABLE:
         return

@@ -76,7 +76,7 @@ class Roster:
         return max((m.rebalance_timeout_ms for m in self.members.values()), default=0) / 1000
 
     def check(self, member_id: str, instance_id: str | None) -> ErrorCode:
-        """Return an error if the member is unknown, or another member now has its instance id."""
+        """Return an error if the member is unknown or its instance id has been taken over."""
         if instance_id is not None:
             current = self.static_ids.get(instance_id)
             if current is None:

@@ -9,7 +9,9 @@ K = TypeVar("K", bound=Hashable)
 
 
 class Claims(dict[K, str]):
-    """Tracks which member owns (*claims*) each key. Change it only with ``claim`` and ``release``.
+    """A dictionary that maps each key to the member that owns (*claims*) the key.
+
+    Change the dictionary only with ``claim`` and ``release``.
 
     While a compacted log is replayed, a member may still appear to own a key that it gave up long
     ago, so several members can claim one key for a while. Every claim is remembered: when one

@@ -166,7 +166,7 @@ def partitions_by_id(partitions: Iterable[TopicPartition], topics: TopicIndex) -
 def encode_partitions_of(
     partitions: Mapping[UUID, Iterable[int]], topics: TopicIndex, subscription: bytes
 ) -> bytes:
-    """Encode the partitions as a classic assignment, in the version of ``subscription``."""
+    """Encode the partitions as a classic assignment with the same version as ``subscription``."""
     named = [
         TopicPartition(topic.name, partition)
         for topic_id, numbers in partitions.items()

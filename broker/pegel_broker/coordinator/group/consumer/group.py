@@ -23,7 +23,8 @@ from pegel_broker.coordinator.group.offsets import OffsetTable
 class ResolvedRegex(NamedTuple):
     """The topics that matched a regular expression.
 
-    ``version`` and ``time_ms`` are the metadata version and the wall-clock time of the match.
+    ``version`` is the version of the metadata in which the topics were looked up, and ``time_ms``
+    is the wall-clock time of that lookup.
     """
 
     topics: frozenset[str]
@@ -38,10 +39,10 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
         static_ids: maps each instance id to the member that has it.
         owners: maps each partition to the member that may be reading it. No other member gets that
             partition.
-        patterns: how many members subscribe by each regular expression.
+        patterns: for each regular expression, the number of members that subscribe with it.
         resolved: the topics that each regular expression matches.
-        classic_members, classic_protocols: how many members use the classic protocol, and how many
-            of them support each client-side assignor.
+        classic_members: how many members use the classic protocol.
+        classic_protocols: for each client-side assignor, how many classic members support it.
     """
 
     group_type = "consumer"
@@ -59,8 +60,9 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
         self.assignors: Counter[str] = Counter()
         self.classic_members = 0
         self.classic_protocols: Counter[str] = Counter()
-        # Whether the log has a partition metadata record for this group. Kafka wrote such records
-        # before 4.1. The record is deleted when the group's topics are next checked for changes.
+        # Whether the log has a partition metadata record for this group. Kafka versions below 4.1
+        # write such records. The record is deleted when the group's topics are next checked for
+        # changes.
         self.has_partition_metadata = False
 
     # -- records

@@ -67,10 +67,10 @@ MAX_REMOVED = 1_000
 class ConsumerGroups:
     """The consumer groups of one partition.
 
-    ``options`` returns the settings of a group, and ``order`` is the ``CommitOrder`` that all
-    groups of the shard share.
+    The constructor's argument ``options`` is a function that returns the settings of a group, and
+    ``order`` is the ``CommitOrder`` that all groups in the partition share.
 
-    ``make_classic`` returns a new classic group that is not in ``groups`` yet.
+    ``make_classic`` is a function that returns a new classic group that is not in ``groups`` yet.
     """
 
     def __init__(
@@ -122,8 +122,8 @@ class ConsumerGroups:
     def timing(self, group: ConsumerGroup) -> dict[str, tuple[int, int]]:
         """Return each member's session timeout and heartbeat interval in ms, keyed by member id.
 
-        A member with the classic protocol chooses both values itself. It does not report its
-        heartbeat interval, so 0 is returned for that.
+        A member that uses the classic protocol chooses both values itself. Such a member does not
+        report its heartbeat interval, so the interval is returned as 0.
         """
         options = self._options(group.group_id)
         own = options.session_timeout_ms, options.heartbeat_interval_ms
@@ -345,7 +345,7 @@ class ConsumerGroups:
         return effects
 
     def give_up_empty(self, group_id: str, effects: Effects) -> None:
-        """Turn an empty consumer group into a classic group, because a classic member joins.
+        """Turn an empty consumer group into a classic group, for a classic member to join.
 
         This writes tombstones for the consumer group. Nothing has to be undone if the log refuses
         them, because the classic group's next record supersedes the consumer group anyway.
@@ -369,8 +369,8 @@ class ConsumerGroups:
         changes = Changes()
         work = self._work(now, changes, group.group_id)
         late = dict.fromkeys(member_id for _, member_id in due if member_id in group.members)
-        # Only ``MAX_REMOVED`` members fit into one batch. The other members get a timer that is due
-        # at once, so that the next batch removes them.
+        # One batch can remove at most ``MAX_REMOVED`` members. The other members get a timer that
+        # is due at once, so that the next batch removes them.
         for member_id in list(late)[MAX_REMOVED:]:
             work.set_timer(TimerKind.MEMBER, group_id, member_id, 0)
             del late[member_id]

@@ -228,8 +228,9 @@ def check_static(group: ConsumerGroup, member_id: str, instance_id: str) -> Cons
 def _check_epoch(member: ConsumerMember, epoch: int, reported: ReportedPartitions) -> None:
     """Raise FENCED_MEMBER_EPOCH unless the request is a join or has the member's epoch.
 
-    The previous epoch is accepted too if the member reports only partitions that are still assigned
-    to it, because the response with the current epoch may have been lost.
+    The response that told the member its current epoch may have been lost. The previous epoch is
+    therefore accepted too, provided that the member reports only partitions that are still assigned
+    to it.
     """
     if epoch in (JOINS, member.epoch):
         return

@@ -30,7 +30,8 @@ class ConsumerMember(ModernMember):
     Attributes:
         assigned: the partitions that the member has been told to read.
         revoking: the partitions that the member has to give up, but may still be reading.
-        classic: set if the member uses the classic protocol.
+        classic: the member's data for the classic protocol, or None if it does not use that
+            protocol.
     """
 
     instance_id: str | None = None
@@ -105,7 +106,10 @@ class ConsumerMember(ModernMember):
                     yield topic_id, partition
 
     def epoch_of(self, topic_id: UUID, partition: int) -> int | None:
-        """Return the epoch in which the member got the partition; None if it is not the owner."""
+        """Return the epoch in which the member got the partition.
+
+        Returns None if the member does not own the partition.
+        """
         epoch = self.assigned.get(topic_id, {}).get(partition)
         return self.revoking.get(topic_id, {}).get(partition) if epoch is None else epoch
 

@@ -52,7 +52,10 @@ def _stays(group: ClassicGroup, problem: str) -> GroupRequestError:
 
 
 def from_classic(work: GroupOperation, old: ClassicGroup, group: ConsumerGroup) -> None:
-    """Copy the members of ``old`` and their partitions to ``group``. Raises GroupRequestError."""
+    """Copy the members of a classic group, with their partitions, to a consumer group.
+
+    Raises GroupRequestError.
+    """
     members = [_migrated(work, old, member) for member in old.members.values()]
     work.changes.add(group_record(old.group_id, None))
     for member in members:
@@ -115,7 +118,7 @@ def _migrated(work: GroupOperation, group: ClassicGroup, member: Member) -> Cons
 
 
 def may_downgrade(work: GroupOperation, group: ConsumerGroup, leaving: Iterable[str]) -> bool:
-    """Whether only classic members would remain after the ``leaving`` members are gone."""
+    """Whether only classic members would remain after the members in ``leaving`` are gone."""
     gone = set(leaving)
     left = [member for member_id, member in group.members.items() if member_id not in gone]
     return (
@@ -132,7 +135,10 @@ def to_classic(
     leaving: Iterable[str],
     effects: Effects,
 ) -> None:
-    """Move the remaining members of ``group`` to ``new``, each with its target assignment."""
+    """Move the remaining members of ``group`` to the classic group ``new``.
+
+    Each member gets its target assignment.
+    """
     gone = set(leaving)
     members = [
         _member(member) for member_id, member in group.members.items() if member_id not in gone

@@ -16,7 +16,8 @@ class ConsumerOptions:
         assignors: the assignors that members may ask for; the first one is the default.
         may_upgrade: whether a running classic group may become a consumer group.
         may_downgrade: whether a consumer group with only classic members becomes a classic group.
-        max_classic_size: ``group.max.size``, for a group that becomes a classic one.
+        max_classic_size: the size limit of classic groups (``group.max.size``), which matters when
+            a consumer group is to become a classic group.
     """
 
     session_timeout_ms: int = 45_000

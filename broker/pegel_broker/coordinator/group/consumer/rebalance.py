@@ -89,8 +89,8 @@ def subscribe(
 ) -> bool:
     """Update a member from its request, and return whether its subscription has changed.
 
-    A new group epoch begins if the subscription, the subscribed topics' metadata, the member's rack
-    or the group's assignor has changed.
+    A new group epoch begins if any of the following has changed: the subscription, the metadata of
+    the subscribed topics, the member's rack, or the group's assignor.
     """
     has_new_assignor = False
     if updated != known or updated.member_id not in group.members:
@@ -158,14 +158,15 @@ def follow_topics(work: GroupOperation, group: ConsumerGroup, *, changed: bool =
 def update_target(work: GroupOperation, group: ConsumerGroup) -> None:
     """Compute the target assignment for a new group epoch.
 
-    If the previous target was computed too recently, this only sets a timer.
+    If the previous target assignment was computed too recently, this function only sets a timer to
+    compute the new one later.
     """
     if group.assignment_epoch >= group.epoch:
         return
     due = group.assignment_time_ms + work.options.assignment_interval_ms
     wait = due - work.now.wall_ms
-    # Never wait longer than the interval. Otherwise a wall clock that was set back could leave the
-    # group without a new target assignment for a long time.
+    # Never wait longer than the assignment interval. Otherwise a wall clock that was set back could
+    # leave the group without a new target assignment for a long time.
     if group.assignment_time_ms and 0 < wait <= work.options.assignment_interval_ms:
         work.set_timer(TimerKind.ASSIGNMENT, group.group_id, "", wait)
         return
@@ -180,7 +181,10 @@ def update_target(work: GroupOperation, group: ConsumerGroup) -> None:
 
 
 def preferred_assignor(group: ConsumerGroup, offered: Sequence[str]) -> str:
-    """Return the assignor that most members ask for. Ties go to the first in ``offered``."""
+    """Return the assignor that the largest number of members ask for.
+
+    In a tie, the assignor that comes first in ``offered`` wins.
+    """
     return max(offered, key=lambda name: (group.assignors[name], -offered.index(name)))
 
 

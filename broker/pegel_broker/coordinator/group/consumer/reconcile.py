@@ -64,7 +64,7 @@ class MemberTarget(NamedTuple):
 def reconcile(
     member: ConsumerMember, aim: MemberTarget, reported: ReportedPartitions, *, resubscribed: bool
 ) -> ConsumerMember:
-    """Return the member after its next step towards the target assignment, if a step is left.
+    """Return the member's state after its next step, if any, towards the target assignment.
 
     ``resubscribed`` is true if the member's subscription has just changed.
 

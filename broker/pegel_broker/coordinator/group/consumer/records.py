@@ -39,7 +39,7 @@ class _TopicMetadata(Struct):
 
 
 class PartitionMetadataValue(Struct):
-    """A group's topics, as Kafka stored them before 4.1. Later releases store only a hash."""
+    """A group's topics, as stored by Kafka versions below 4.1. Later versions store only a hash."""
 
     topics: list[_TopicMetadata] = array(_TopicMetadata, "0+")
 
@@ -50,7 +50,7 @@ class ClassicProtocol(Struct):
 
 
 class ClassicMemberMetadata(Struct):
-    """The stored data of a classic member. Its protocols are listed in order of preference."""
+    """The stored data of a classic member. The protocols are listed in order of preference."""
 
     session_timeout_ms: int = int32("0+")
     supported_protocols: list[ClassicProtocol] = array(ClassicProtocol, "0+")
@@ -71,7 +71,7 @@ class MemberValue(Struct):
 
 
 class TargetMetadataValue(Struct):
-    """The epoch of the target assignment, and when it was computed (ms)."""
+    """The epoch of the target assignment, and the time (ms) when the assignment was computed."""
 
     assignment_epoch: int = int32("0+")
     assignment_timestamp: int = int64("0+", 0, tag=0)
@@ -100,7 +100,8 @@ class CurrentAssignmentValue(Struct):
 class RegularExpressionValue(Struct):
     """The topics that matched a regular expression.
 
-    ``version`` and ``timestamp`` (ms) are the metadata version and the time of the match.
+    ``version`` is the version of the metadata in which the topics were looked up, and ``timestamp``
+    is the time of that lookup in ms.
     """
 
     topics: list[str] = array("string", "0+")

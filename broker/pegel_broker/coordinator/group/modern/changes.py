@@ -22,13 +22,14 @@ from pegel_broker.coordinator.runtime.effects import Effects, Handle, Record
 class Changes:
     """The records that one request has produced, in order. They are already applied in memory.
 
-    Used as a context manager, this undoes the changes if the block raises any exception.
+    When this object is used as a context manager, it undoes the changes if the block raises any
+    exception.
     """
 
     def __init__(self) -> None:
         self.records: list[Record] = []
-        # The number of these records that belong to consumer or share groups. Such records are
-        # applied before they are committed.
+        # The number of entries in ``records`` that belong to consumer or share groups. Such records
+        # are applied before they are committed.
         self.ahead = 0
         self._undo: list[Undo] = []
 
@@ -79,8 +80,8 @@ def deletion(group: ModernGroup[Any], first: Iterable[Record]) -> Changes:
 class Reply(NamedTuple):
     """A response that waits for a write.
 
-    If the records cannot be committed, ``failed(error)`` builds the response to send instead of
-    ``answer``.
+    If the records cannot be committed, the function ``failed`` is called with the error. It builds
+    an error response, which is sent instead of the regular response (``answer``).
     """
 
     handle: Handle
@@ -92,7 +93,7 @@ class Reply(NamedTuple):
 class GroupWrite:
     """The context of a write by a consumer or share group.
 
-    ``left`` counts the write's records that are not committed yet.
+    The attribute ``left`` counts those of the write's records that are not committed yet.
     """
 
     group_id: str
@@ -155,7 +156,7 @@ class CommitOrder:
             effects.reply(handle, answer)
 
     def refused(self, effects: Effects, write: GroupWrite, error: ErrorCode) -> None:
-        """Undo a write that the log has refused, and fail its requests."""
+        """Undo a write that the log has refused, and fail the requests that wait for the write."""
         write.changes.undo()
         waiting = self._writes[write.group_id]
         waiting.remove(write)
@@ -164,7 +165,10 @@ class CommitOrder:
         self.delayed(effects, write, error)
 
     def delayed(self, effects: Effects, write: GroupWrite, error: ErrorCode) -> None:
-        """Fail the requests that wait for a write that timed out. The write may still commit."""
+        """Fail the requests that are waiting for a timed-out write.
+
+        The write itself may still be committed.
+        """
         write.late = True
         for handle, _, failed in write.replies:
             effects.reply(handle, failed(error))

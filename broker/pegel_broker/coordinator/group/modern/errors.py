@@ -6,7 +6,10 @@ from pegel.protocol.errors import ErrorCode
 
 
 class GroupRequestError(Exception):
-    """Refuses a request with ``code`` and ``message``. The request's changes are undone."""
+    """Raised to refuse a request with an error code and a message.
+
+    Any changes that the request has made are undone.
+    """
 
     def __init__(self, code: ErrorCode, message: str | None = None) -> None:
         super().__init__(message or code.message)

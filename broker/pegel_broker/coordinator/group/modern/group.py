@@ -55,8 +55,8 @@ class MemberState(IntEnum):
 class ModernMember(ABC):
     """A member of a consumer or share group.
 
-    ``epoch`` is the epoch of the target assignment that the member follows, or 0 while it joins.
-    ``topics`` are the names of the topics that it subscribes to.
+    ``epoch`` is the epoch of the target assignment that the member follows, or 0 while the member
+    is joining. ``topics`` holds the names of the topics that the member subscribes to.
     """
 
     member_id: str
@@ -70,7 +70,7 @@ class ModernMember(ABC):
 
     @abstractmethod
     def with_metadata(self, value: Any) -> Self:
-        """Return the member with the metadata of this record."""
+        """Return a copy of the member with the metadata from the record value ``value``."""
 
     @abstractmethod
     def with_assignment(self, value: Any) -> Self:
@@ -83,19 +83,21 @@ M = TypeVar("M", bound=ModernMember)
 class ModernGroup(ABC, Generic[M]):
     """Base class of consumer and share groups.
 
-    The state changes only through ``apply`` and the functions that ``undo`` returns.
+    The state changes only through the method ``apply``, and through the functions that the method
+    ``undo`` returns.
 
     Attributes:
         epoch, metadata_hash: the group epoch, and a hash of the subscribed topics at the start of
             that epoch.
-        assignment_epoch, assignment_time_ms: the group epoch for which the target was computed, and
-            the time of that computation.
-        target: the partitions of each member, keyed by member id. In a consumer group, no two
-            members share a partition.
+        assignment_epoch, assignment_time_ms: the group epoch for which the target assignment was
+            computed, and the time of that computation.
+        target: the target assignment, which maps each member id to the member's partitions. In a
+            consumer group, no two members share a partition.
         subscribed: for each topic, the number of members that subscribe to it by name.
         empty_since_ms: when this coordinator first found the group empty; -1 if it has members. The
             time is not stored in the log, so a new coordinator measures it anew.
-        checked_at: the ``TopicIndex.index`` at which ``metadata_hash`` was last checked, or -1.
+        checked_at: the position in the metadata log (``TopicIndex.index``) at which
+            ``metadata_hash`` was last checked, or -1.
     """
 
     # The group type, as ListGroups reports it.
@@ -103,8 +105,8 @@ class ModernGroup(ABC, Generic[M]):
     protocol_type: ClassVar[str]
     formats: ClassVar[Mapping[int, RecordFormat]]
     kinds: ClassVar[RecordTypes]
-    # The names of the attributes that a record replaces as a whole. ``undo`` only has to restore
-    # their previous values.
+    # The names of the attributes whose whole value is replaced when a record is applied. For these
+    # attributes, ``undo`` only has to restore the previous value.
     plain: ClassVar[tuple[str, ...]] = (
         "epoch",
         "metadata_hash",
@@ -171,7 +173,11 @@ class ModernGroup(ABC, Generic[M]):
 
     @abstractmethod
     def stored(self) -> list[tuple[int, str]]:
-        """Return the type and ``part`` of each of the group's records, in the order of deletion."""
+        """List the group's records in the order in which to delete them.
+
+        Each entry has the record's type, and the member id or regular expression that the record is
+        about (``ModernRecord.part``).
+        """
 
     @property
     def is_deleted(self) -> bool:
@@ -218,7 +224,7 @@ class ModernGroup(ABC, Generic[M]):
 
     @property
     def protocol_name(self) -> str | None:
-        """Return None, because the coordinator assigns the partitions instead of a client."""
+        """Return None, because partitions are assigned by the coordinator and not by a client."""
         return None
 
     def target_of(self, member_id: str) -> Partitions:

@@ -60,7 +60,7 @@ class RecordFormat(NamedTuple):
 
 
 class RecordTypes(NamedTuple):
-    """The record types that every kind of group has, as numbered by one particular kind."""
+    """The numbers that one kind of group uses for the record types common to all kinds."""
 
     group: int
     member: int

@@ -19,8 +19,8 @@ from pegel_broker.coordinator.group.modern.topics import TopicIndex
 
 M = TypeVar("M", bound=ModernMember)
 
-# For each assignor, the function that makes its target assignment rack-aware. The assignor of share
-# groups has no entry, because it ignores racks, as in Kafka.
+# For each assignor, the function that makes the assignor's result rack-aware. The assignor of share
+# groups has no entry, because share groups ignore racks, as in Kafka.
 _TRADES: Mapping[
     Assignor, Callable[[Sequence[Subscriber], Mapping[str, Numbered], Racks], dict[str, Numbered]]
 ] = {assign_uniform: trade_for_racks, assign_range: trade_numbers_for_racks}
@@ -32,7 +32,10 @@ def next_target(
     assignor: Assignor,
     topic_names: Callable[[M], frozenset[str]],
 ) -> dict[str, Partitions]:
-    """Compute each member's partitions. ``topic_names`` returns a member's subscription."""
+    """Compute each member's partitions.
+
+    ``topic_names`` is a function that returns the topics that a member subscribes to.
+    """
     names = {member_id: topic_names(member) for member_id, member in sorted(group.members.items())}
     found = topics.sorted(frozenset[str]().union(*names.values()))
     by_name = {topic.name: number for number, topic in enumerate(found)}
@@ -62,7 +65,7 @@ def next_target(
 def changed_parts(
     group: ModernGroup[Any], target: Mapping[str, Partitions]
 ) -> dict[str, Partitions]:
-    """Return the members' new target assignments that have to be written, keyed by member id.
+    """Return those new target assignments that have to be written, keyed by member id.
 
     An assignment has to be written if it has changed. A member's first assignment is always
     written, even if it is empty.

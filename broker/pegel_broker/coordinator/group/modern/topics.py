@@ -26,7 +26,9 @@ class _Hash(NamedTuple):
 
 
 class TopicIndex:
-    """The cluster's topics, shared by all groups of a broker. ``follow`` updates the topics.
+    """The cluster's topics, shared by all groups of a broker.
+
+    The method ``follow`` keeps the topics up to date.
 
     Attributes:
         index: the position of the current metadata in the metadata log. Anything derived at an
@@ -59,7 +61,7 @@ class TopicIndex:
                     names.update(filter(pattern.matches, created))
                 except PatternError:
                     # Drop the pattern from the cache. The next request that uses the pattern
-                    # matches all topics again, and gets the error.
+                    # will match it against all topics again, and so will get the error.
                     del self._matches[text]
 
     def named(self, name: str) -> TopicState | None:
@@ -69,12 +71,12 @@ class TopicIndex:
         return self._image.topics_by_id.get(topic_id)
 
     def ids(self, names: Iterable[str]) -> frozenset[UUID]:
-        """Return the ids of the named topics that exist."""
+        """Return the ids of the topics with these names, skipping any that do not exist."""
         known = self._image.topics_by_name
         return frozenset([known[name].topic_id for name in names if name in known])
 
     def sorted(self, names: Iterable[str]) -> list[TopicState]:
-        """Return the named topics that exist, sorted by id."""
+        """Return the topics with these names, sorted by id. Unknown names are skipped."""
         found = filter(None, map(self.named, names))
         return sorted(found, key=lambda topic: topic.topic_id)
 
