@@ -18,16 +18,16 @@ META_PROPERTIES_FILE = "meta.properties"
 LOCK_FILE = ".lock"
 CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown"
 LEADER_EPOCH_FILE = "leader-epoch-checkpoint"
-# Only Pegel has this file. It holds the checksum of a leader epoch file with more than
-# ``FEW_EPOCHS`` entries.
+# Only Pegel has this file. It holds the checksum of the leader epoch file, if that file has more
+# than ``FEW_EPOCHS`` entries.
 LEADER_EPOCH_CHECKSUM_FILE = "leader-epoch-checksum"
 FEW_EPOCHS = 8
 PARTITION_METADATA_FILE = "partition.metadata"
 # Only Pegel has this file. It marks a log that is or was compacted. Recovery needs this file
 # because the topic's cleanup policy is not known yet at startup.
 COMPACTED_FILE = "compaction"
-# Only Pegel has this file. For each log, it records the offset up to which an earlier release wrote
-# the log. Earlier releases did not verify the headers of clients' batches.
+# Only Pegel has this file. It records, for each log, the offset below which the batches were
+# written by an earlier release. Earlier releases did not verify the headers of clients' batches.
 UNCHECKED_FILE = "unchecked-headers-checkpoint"
 LOG_SUFFIX = ".log"
 OFFSET_INDEX_SUFFIX = ".index"

@@ -19,9 +19,10 @@ _SLICE = 1 << 16
 def column(
     data: bytes | bytearray, first: int, entry_size: int, entries: int, kind: Literal["i", "q"]
 ) -> array[int]:
-    """Extract one big-endian integer from each of ``entries`` entries of ``entry_size`` bytes.
+    """Extract one big-endian integer from each entry in ``data``.
 
-    The first integer is at byte ``first``. ``kind`` is ``"i"`` for int32 and ``"q"`` for int64.
+    ``entries`` is the number of entries, and ``entry_size`` is the size of each in bytes. The first
+    integer is at byte ``first``. ``kind`` is ``"i"`` for int32 and ``"q"`` for int64.
     """
     values = array(kind)
     width = values.itemsize

@@ -10,7 +10,7 @@ class LogError(Exception):
 
     Attributes:
         code: the error code for the client.
-        message: one sentence for people.
+        message: a human-readable explanation, in one sentence.
     """
 
     def __init__(self, code: ErrorCode, message: str) -> None:
@@ -24,7 +24,7 @@ class RejectedRecordsError(LogError):
 
     Attributes:
         code: INVALID_RECORD, or INVALID_TIMESTAMP.
-        records: (index in the batch, error message) of each invalid record.
+        records: a pair for each invalid record, with its index in the batch and an error message.
     """
 
     def __init__(

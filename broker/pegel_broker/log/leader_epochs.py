@@ -30,11 +30,11 @@ class LeaderEpochs:
         return list(zip(self._epochs, self._starts, strict=True))
 
     def assign(self, epoch: int, start_offset: int) -> None:
-        """Record that the records from ``start_offset``, the current log end, belong to ``epoch``.
+        """Note that ``epoch`` begins at ``start_offset``, which is the current log end.
 
-        Entries that start at or after ``start_offset`` never got a record, and are removed even if
-        their epoch is newer than ``epoch``. That happens when a leader writes nothing, becomes a
-        follower, and then copies records of an older epoch.
+        Epochs that start at or after ``start_offset`` have no records, so they are removed, even if
+        they are newer than ``epoch``. Such a newer epoch exists when a leader writes nothing,
+        becomes a follower, and then copies records of an older epoch.
         """
         if epoch < 0 or epoch == self.latest:
             return

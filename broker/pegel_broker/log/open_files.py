@@ -24,11 +24,12 @@ class OpenFiles:
     """How the process's limit on open files, ``limit``, is divided among different uses.
 
     Attributes:
-        connections: client connections.
-        writers: segments kept open for appends.
-        readers: segments kept open for reads.
-        strangers: connections to the controller that have not yet said which node they are from.
-        size_max: size of the largest file that may be written, in bytes (``ulimit -f``).
+        connections: the number of client connections.
+        writers: the number of segments that are kept open for appends.
+        readers: the number of segments that are kept open for reads.
+        strangers: the number of connections to the controller whose peers have not yet said which
+            node they are.
+        size_max: the size of the largest file that may be written, in bytes (``ulimit -f``).
     """
 
     limit: int

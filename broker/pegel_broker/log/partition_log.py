@@ -52,8 +52,8 @@ from pegel_broker.log.write.truncating import LogTruncation
 from pegel_broker.log.write.writing import LogWriter
 from pegel_controller.metadata.image import INTERNAL_TOPICS
 
-# A batch keeps its whole receive buffer in memory. So the batch is copied if that buffer is this
-# many times larger than the batch.
+# A batch is a view of the buffer in which it was received, so it keeps that whole buffer in memory.
+# The batch is therefore copied if the buffer is this many times larger than the batch.
 _PINNED_FACTOR = 4
 # Large responses are normally sent from their files. Once ``MAX_SENDING_FILES`` files are open for
 # that purpose, further reads go into memory instead. Such reads are limited to this many bytes per
@@ -74,8 +74,8 @@ class PartitionLog:
     ``on_stable(log)`` is called whenever ``stable_offset`` has advanced, and ``on_log_start()`` is
     called whenever ``log_start_offset`` has advanced. ``on_offline(log, reason)`` is called once if
     the log fails; from then on appends and reads raise KAFKA_STORAGE_ERROR and ``stable_offset`` no
-    longer advances. ``on_deleted(log, done)`` is called when the log is deleted; its directory can
-    be reused once ``done`` completes.
+    longer advances. ``on_deleted(log, done)`` is called when the log is deleted; the log's
+    directory can be reused once ``done`` completes.
     """
 
     __slots__ = (
@@ -397,20 +397,23 @@ class PartitionLog:
         )
 
     def write_at_once(self) -> None:
-        """Write pending appends on the event loop if that is quick, because a client is waiting."""
+        """Write pending appends on the event loop, provided that the write is quick.
+
+        Call this if a client may be waiting for the write.
+        """
         self._writer.write_at_once()
 
     def append_as_follower(self, records: Buffer, most: int | None = None) -> AppendResult:
         """Append batches fetched from the leader, keeping their offsets and epochs.
 
         Args:
-            most: the maximum number of batches. Further batches are left out;
+            most: the maximum number of batches to append. Any further batches are ignored;
                 ``AppendResult.bytes`` says how much was appended.
 
         The first batch of an empty log may start before the log start, as on the leader. An
-        incomplete batch at the end is ignored, because a fetch may cut one off. Offsets may be
-        missing between batches, whatever the current cleanup policy: the topic may have been
-        compacted earlier.
+        incomplete batch at the end is ignored, because a fetch response may end in the middle of a
+        batch. Offsets may be missing between batches, whatever the current cleanup policy: the
+        topic may have been compacted earlier.
 
         Raises:
             LogError: CORRUPT_MESSAGE; OFFSET_OUT_OF_RANGE if the records overlap the log;
@@ -583,12 +586,13 @@ class PartitionLog:
         if more batches would fit.
 
         Args:
-            memory_bytes: a limit for callers that only pass the batches on. If the result may be
-                larger, the batches stay in their file and are returned as ``ReadResult.stored``. If
-                this is None, everything is read into memory.
+            memory_bytes: the maximum number of bytes to read into memory. It is meant for callers
+                that only forward the batches. If the result might be larger, the batches stay in
+                their file and are returned as ``ReadResult.stored``. If the limit is None,
+                everything is read into memory.
 
         Raises:
-            LogError: OFFSET_OUT_OF_RANGE below the log start or above the log end,
+            LogError: OFFSET_OUT_OF_RANGE if ``offset`` is below the log start or above the log end;
                 KAFKA_STORAGE_ERROR.
         """
         state = self.state
@@ -632,9 +636,9 @@ class PartitionLog:
     def aborted_from(self, start: int) -> FindAborted:
         """Return a function that finds the aborted transactions for a read that begins now.
 
-        The function takes the offset at which the read ends. It returns the producer id and first
-        offset of each aborted transaction between ``start`` and that offset, even if retention or
-        compaction has removed their markers during the read.
+        The returned function takes the offset at which the read ends. It returns the producer id
+        and first offset of each aborted transaction between ``start`` and that offset, even if
+        retention or compaction has removed their markers during the read.
         """
         return partial(aborted_within, self.state.aborted, start)
 
@@ -665,7 +669,8 @@ class PartitionLog:
     def end_offset_for_epoch(self, leader_epoch: int) -> tuple[int, int]:
         """The largest known epoch <= ``leader_epoch``, and its end offset (KIP-279).
 
-        Returns (-1, -1) if there is no such epoch.
+        Returns (-1, -1) if ``leader_epoch`` is above all known epochs, or if no epoch is known. For
+        an epoch below all known epochs, see ``LeaderEpochs.end_offset_for``.
         """
         return self.state.epochs.end_offset_for(leader_epoch, self.state.log_end_offset)
 
@@ -713,7 +718,8 @@ class PartitionLog:
         """Raise the log start offset and remove whole segments below it.
 
         Raises:
-            LogError: OFFSET_OUT_OF_RANGE above the high watermark, KAFKA_STORAGE_ERROR.
+            LogError: OFFSET_OUT_OF_RANGE if ``offset`` is above the high watermark;
+                KAFKA_STORAGE_ERROR.
         """
         if self.state.offline is not None or self.state.deleted or self.state.truncation:
             raise self.state.refusal()
@@ -726,7 +732,10 @@ class PartitionLog:
         self._log_start.begin_at(offset)
 
     def retention(self, now_ms: int) -> int:
-        """Remove segments that exceed ``retention.ms`` or ``retention.bytes``. Returns how many."""
+        """Remove segments that exceed ``retention.ms`` or ``retention.bytes``.
+
+        Returns the number of segments that were removed.
+        """
         self._writer.saver.expire_producers(now_ms - self.state.config.producer_id_expiration_ms)
         return self._log_start.apply_retention(now_ms)
 
@@ -776,7 +785,7 @@ class PartitionLog:
             self._writer.sync_within(config.flush_ms)
 
     def set_ready(self) -> None:
-        """Note that the log's directory exists now, and write what was appended before."""
+        """Note that the log's directory exists now, and write the batches appended so far."""
         self._writer.set_ready()
 
 

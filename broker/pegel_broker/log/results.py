@@ -38,13 +38,13 @@ FindAborted = Callable[[int], list[tuple[int, int]]]
 class ReadResult(NamedTuple):
     """Whole batches that were read from a log. ``records`` is a list of buffers, in log order.
 
-    Callers that only pass the batches on may get them as ``stored`` instead; ``records`` is empty
-    then.
+    A caller that only forwards the batches may instead get a reference to their place in a file
+    (``stored``). In that case, ``records`` is empty.
 
     ``first_offset`` is the base offset of the first batch, which may be below the requested offset,
     and ``next_offset`` is the offset after the last batch. If there is no batch, both are the
-    offset at which to continue. That is the requested offset or, if that offset lies in a gap, the
-    end of the gap.
+    offset at which to continue. Normally that is the requested offset, but after a request for an
+    offset in a gap, reading continues at the end of the gap.
     """
 
     records: list[Buffer]

@@ -41,27 +41,28 @@ class LogState:
 
     Attributes:
         ready: whether the log's directory exists. Until it does, nothing is written.
-        offline: why the log has failed.
-        truncation: while it is set, nothing is appended, deleted or compacted, and no file is read.
+        offline: the reason why the log has failed, or None.
+        truncation: the truncation in progress, if any. While there is one, nothing is appended,
+            deleted or compacted, and no file is read.
         cuts: number of completed truncations; see ``is_cut_since``.
-        replacement: completes when the files of compacted segments are in place. A truncation has
-            to wait for that.
-        removals: how many removals of old segments have not deleted their files yet.
+        replacement: a future that completes when compaction has finished replacing segment files. A
+            truncation has to wait for this future.
+        removals: the number of unfinished operations that delete the files of old segments.
         gaps: whether a leader has sent batches with missing offsets between them.
         log_start_offset: offset of the first record that may be read.
         log_end_offset: offset of the next record.
-        high_watermark: set by replication.
-        written_offset: everything below it is in the files.
-        stable_offset: everything below it is written, and synced if ``flush.messages`` requires
-            that.
-        recovery_point: everything below it is synced.
-        cleaned_offset: everything below it is compacted.
+        high_watermark: the offset below which records are committed. The replication code sets it.
+        written_offset: the offset below which everything is in the files.
+        stable_offset: the offset below which everything is written, and synced if
+            ``flush.messages`` requires that.
+        recovery_point: the offset below which everything is synced.
+        cleaned_offset: the offset below which everything is compacted.
         aborted: aborted transactions whose markers are in the segments; see
             ``aborted_transactions.py``.
-        tail_cost: the cost of recovering what was appended since the last save; see
-            ``write/saving.py``.
+        tail_cost: the cost of recovering what was appended since the log's indexes and producer
+            snapshot were last saved; see ``write/saving.py``.
         transactions_known_from: the offset from which aborted transactions are known, or None if
-            the log has no marker file; see ``write/gaps.py``.
+            the log does not have the file that records this offset; see ``write/gaps.py``.
     """
 
     __slots__ = (
@@ -147,9 +148,10 @@ class LogState:
         return LogError(ErrorCode.KAFKA_STORAGE_ERROR, self.offline or why)
 
     def is_cut_since(self, cuts: int) -> bool:
-        """Whether files may have been truncated since the counter ``cuts`` had this value.
+        """Whether files may have been truncated since the caller read the truncation counter.
 
-        If so, what was read from them in the meantime is invalid.
+        ``cuts`` is the value that the caller read. If the result is true, anything that was read
+        from the files in the meantime is invalid.
         """
         return self.truncation is not None or self.cuts != cuts
 

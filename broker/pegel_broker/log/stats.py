@@ -52,7 +52,8 @@ class ApiStats:
 class TopicStats:
     """Counters of one topic on one broker.
 
-    ``produced`` has three counts, and is indexed by the value of acks: 0, 1 or -1 (all).
+    The list ``produced`` has one count for each value of acks, and is indexed by that value: 0, 1
+    or -1 (all).
     """
 
     name: str
@@ -135,8 +136,7 @@ class ReplicationStats:
     def on_isr(self, before: PartitionState, now: PartitionState) -> None:
         """Count a change in the ISR of a partition that this broker leads.
 
-        This broker may have requested the change, or the fencing of another broker may have caused
-        it.
+        The change was either requested by this broker or caused by the fencing of another broker.
 
         A replica that a reassignment removes does not count as having left the ISR.
         """

@@ -86,8 +86,9 @@ def check_if_quick(
 ) -> CheckedBatch | memoryview | None:
     """Run ``check_client_batch`` if that is quick enough for the event loop, or else return None.
 
-    If the batch is invalid, ``records`` is returned unchanged. The append then rejects the batch,
-    but first checks for errors that take precedence, such as this broker not being the leader.
+    If the batch is invalid, ``records`` is returned unchanged. The batch is rejected later, when
+    the caller tries to append it. That way, errors that take precedence are reported first, for
+    example that this broker is not the leader.
     """
     size = len(records)
     if size < HEADER_SIZE:
@@ -119,8 +120,9 @@ def check_client_batch(
 ) -> CheckedBatch:
     """Validate the one batch in ``records``, and recompress it if the topic requires that.
 
-    This function calls ``check.read``, but not ``check.decide``, which accepts or refuses the batch
-    when it is appended. Only ``check_if_quick`` passes ``most_decompressed``.
+    If an add-on's rule (``check``) is given, this function calls only its ``read`` method. The
+    rule's ``decide`` method accepts or refuses the batch later, when the batch is appended. Only
+    ``check_if_quick`` passes ``most_decompressed``.
 
     Raises:
         LogError: CORRUPT_MESSAGE, INVALID_RECORD, MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE.
@@ -234,9 +236,9 @@ def check_restored_records(records: Buffer) -> None:
 def _check_records(
     records: Buffer, header: BatchHeader, section: bytes, config: LogConfig, now_ms: int
 ) -> CheckedBatch:
-    """Check every record of ``section``, the decompressed records.
+    """Check every record in the batch's decompressed records section (``section``).
 
-    Rewrite the batch if its header is incorrect, or if the topic has another codec.
+    Rewrite the batch if its header is incorrect, or if the topic requires a different codec.
     """
     earliest, latest, consecutive, has_keys = examine(section, header)
     attributes = header.attributes
@@ -294,7 +296,8 @@ def _written(
 ) -> CheckedBatch:
     """Encode a batch with this header and codec, and return it.
 
-    ``same`` is true if ``section`` has the same records as the original batch, ``records``.
+    ``records`` is the original batch, and ``section`` has the records to encode. ``same`` is true
+    if those records are unchanged from the original batch.
     """
     if same and header.codec is codec:
         batch = bytearray(records)

@@ -33,7 +33,8 @@ from pegel_broker.log.stats import TopicStats
 _log = logging.getLogger("pegel.broker")
 T = TypeVar("T")
 
-# An eighth of the memory for keys is reserved for compacting small logs.
+# A compaction pass collects a log's keys in a limited amount of memory. An eighth of that memory is
+# reserved for compacting small logs.
 RESERVED_SHARE = 8
 # A log counts as small only if its size is below this multiple of the memory for keys. Such a log
 # needs few passes, even if all its keys differ.
@@ -59,8 +60,8 @@ class Cleaner:
     reading and writing, and ``interval`` returns the seconds between two checks for work.
     ``topic_stats`` has the counters of each topic; topics without an entry are not counted.
 
-    Compaction pauses while ``must_wait()`` is true. Clients are then waiting for other work, which
-    would otherwise have to share the GIL with compaction.
+    Compaction pauses while ``must_wait()`` is true. That is the case when clients are waiting for
+    other work, which would be slowed down by sharing the GIL with compaction.
     """
 
     def __init__(
@@ -86,11 +87,12 @@ class Cleaner:
         self._must_wait = must_wait
         self._queue: DiskQueue | None = None
         self._began_ms = world.clock.wall_ms()
-        # In each round, every log that needs compaction gets one pass. These logs have not had
-        # their pass in the current round yet.
+        # In each round, every log that needs compaction gets one pass. This queue holds the logs
+        # that are still waiting for their pass in the current round.
         self._round: deque[PartitionLog] = deque()
-        # One interval after this time, a long pass is interrupted so that smaller logs can be
-        # compacted. The time is set when a round begins, and after each such interruption.
+        # A long pass is interrupted once per interval, so that smaller logs can be compacted. This
+        # is the time from which that interval is counted. It is set when a round begins, and after
+        # each interruption.
         self._turn_at = 0.0
         # This maps each log whose compaction failed unexpectedly to the time of the failure.
         self._failed_at: dict[PartitionLog, float] = {}
@@ -143,9 +145,9 @@ class Cleaner:
     def _first_write(self, active: Segment) -> int:
         """Return when the first record was written to the segment, in ms.
 
-        If the segment was created since this process started, its creation time counts even if the
-        record's timestamp is older. Otherwise a log that is receiving records with old timestamps
-        would get a new segment at every check.
+        If the segment was created since this process started, the result is never earlier than the
+        segment's creation time, even if the record's timestamp is older. Otherwise a log that is
+        receiving records with old timestamps would get a new segment at every check.
         """
         stamp, made = active.first_timestamp, active.created_ms
         if not 0 <= stamp <= self._world.clock.wall_ms():
@@ -156,7 +158,8 @@ class Cleaner:
         """Compact the dirtiest log that has not had a pass in this round.
 
         Returns False if no log needs compaction, or if the pass lacked disk space, memory or file
-        descriptors. After its interval, the cleaner then continues with the next log.
+        descriptors. Whenever the result is False, the cleaner waits for one interval before it
+        continues with the next log.
         """
         while self._round and self._dirty_ratio_if_due(self._round[0]) is None:
             self._round.popleft()
@@ -186,8 +189,8 @@ class Cleaner:
                 for other in self._due():
                     if other is not log and _closed_bytes(other) < small_bytes:
                         await self._run_pass(other, table_bytes // RESERVED_SHARE, self._step)
-                # Postpone the next interruption by the time that this interruption took. The small
-                # logs together then never get more than half of the time.
+                # Postpone the next interruption by the time that this interruption took. That way,
+                # the small logs together never get more than half of the time.
                 self._turn_at = clock.monotonic() + (clock.monotonic() - began)
             return await self._step(call, size)
 
@@ -223,7 +226,7 @@ class Cleaner:
         return decisions.dirty_ratio(spans, log.cleaned_offset) if is_due else None
 
     async def _run_pass(self, log: PartitionLog, table_bytes: int, step: Step) -> bool:
-        """Collect as many keys as fit in memory, then compact the log as far as it was read.
+        """Collect as many keys as fit in memory, then compact the log up to the last key read.
 
         Returns False if there is not enough disk space for the new segments, which are written next
         to the old ones, or if the process lacks memory or file descriptors.
@@ -246,7 +249,7 @@ class Cleaner:
         except GivenUpError:
             return True
         except Exception as error:
-            # A truncation or retention has changed the files during the pass, which explains the
+            # If truncation or retention has changed the files during the pass, that explains the
             # error.
             if not work.is_current():
                 return True
@@ -308,14 +311,14 @@ def pause_after(used: float, loop_used: float, *, is_behind: bool) -> float:
 
     Compaction shares the interpreter with the event loop, so it takes no more than half of the
     time. If compaction is behind, the pause depends on the time that the event loop has used since
-    the previous step (``loop_used``). Compaction then gets nearly a whole core on an idle broker,
-    and falls back to half a core once the event loop is busy for a sixteenth of the time. That
-    threshold is low because the event loop waits for the interpreter after every system call while
-    a step runs.
+    the previous step (``loop_used``). As a result, compaction gets nearly a whole core on an idle
+    broker, and falls back to half a core once the event loop is busy for a sixteenth of the time.
+    That threshold is low because the event loop waits for the interpreter after every system call
+    while a step runs.
 
     Time spent waiting for the disk, the GIL or a core does not lengthen the pause. Otherwise
-    compaction would be slowed down twice, by the waits and by longer pauses, on the busy brokers
-    that need it most.
+    compaction would be slowed down twice: by the waits and by the longer pauses. That would happen
+    on busy brokers, which need compaction most.
     """
     return min(used, 8 * loop_used) if is_behind else used
 

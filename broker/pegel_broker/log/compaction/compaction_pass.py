@@ -44,8 +44,9 @@ class GivenUpError(Exception):
 class CompactionPass:
     """Compacts ``spans``, the oldest segments of ``log``.
 
-    ``keys`` must be empty. ``rules`` returns the current ``Rules`` without any producer state. The
-    pass adds the state of the producers in each chunk.
+    ``keys`` must be empty. ``rules`` returns the current ``Rules`` without any producer state. For
+    each chunk of batches that it reads, the pass adds the state of the producers that wrote those
+    batches.
     """
 
     def __init__(
@@ -145,7 +146,7 @@ class CompactionPass:
             raise
         except BaseException as error:
             if is_temporary(error):
-                # The unfinished segment may be what fills the disk.
+                # Remove the unfinished segment, because it may be the reason that the disk is full.
                 await self._step(writer.discard)
             else:
                 writer.close()

@@ -8,8 +8,8 @@ transaction.
 
 Where the rules differ from Kafka's, Pegel keeps more. A tombstone is kept until all replicas are in
 sync, and its delete horizon counts from the pass that removed the key's older records on *this*
-replica, even if another replica has set an earlier horizon. The reason is that a consumer that read
-the old value, from any replica, must be able to find the tombstone. The same applies to a marker
+replica, even if another replica has set an earlier horizon. This is because a consumer must be able
+to find the tombstone, whichever replica it read the old value from. The same applies to a marker
 and the records of its transaction. The first batch of a leader epoch is kept too: followers learn
 from it where the epoch started, which decides how they truncate.
 """
@@ -40,11 +40,12 @@ class Transactions:
     """The outcomes of a log's transactions. The part being compacted has no open transaction.
 
     Args:
-        aborted: the aborted transactions from the start of the dirty part on, encoded as in
-            ``aborted_transactions.py``.
-        known_from: below this offset, an earlier release may have written the log without recording
-            which transactions were aborted. Transactional records there do not supersede others,
-            and their markers are kept.
+        aborted: the aborted transactions in and after the log's dirty (uncompacted) part, encoded
+            as in ``aborted_transactions.py``.
+        known_from: the first offset for which the outcomes are known. Below it, an earlier release
+            may have written the log without recording which transactions were aborted.
+            Transactional records below this offset do not supersede other records, and their
+            markers are kept.
     """
 
     __slots__ = ("_aborted", "_begun", "_ranges", "known_from", "removed")
@@ -76,7 +77,7 @@ class Transactions:
         )
 
     def on_batch(self, header: BatchHeader) -> None:
-        """Note that the pass has found this batch."""
+        """Note that the compaction pass has reached this batch."""
         if header.is_transactional:
             self._begun.add(header.producer_id)
 
@@ -93,12 +94,12 @@ class Transactions:
 class KeyMap:
     """Maps each key to its latest offset among the dirty records that were read so far.
 
-    The map covers the offsets from ``start_offset`` to before ``end_offset``. Records beyond that
-    range have not been read, so they cannot be compacted yet.
+    The map covers the offsets from ``start_offset`` up to, but not including, ``end_offset``.
+    Records beyond that range have not been read, so they cannot be compacted yet.
 
     Args:
         table_bytes: the memory that the keys may take. It is allocated when the first key is added.
-        records_max: the dirty part has no more records than this.
+        records_max: an upper bound on the number of records in the dirty part of the log.
     """
 
     __slots__ = (
@@ -178,8 +179,9 @@ class Rules(NamedTuple):
     """The facts that a compaction pass needs in addition to the key map.
 
     Attributes:
-        producer_ends: the last offset of each producer's latest batch, keyed by producer id. Like
-            ``marked_epochs``, it only has to cover the producers of the batches at hand.
+        producer_ends: the last offset of each producer's latest batch, keyed by producer id. This
+            mapping and ``marked_epochs`` only have to cover the producers of the batches that are
+            being compacted.
         marked_epochs: the epoch of each producer that has written no batch since its last
             transaction marker.
         epoch_starts: start offsets of the leader epochs.
@@ -196,7 +198,7 @@ class Rules(NamedTuple):
 
     @property
     def horizon_ms(self) -> int | None:
-        """The delete horizon for this pass; None means never."""
+        """The delete horizon that this pass sets, or None if tombstones never expire."""
         horizon_ms = self.now_ms + self.delete_retention_ms
         return None if horizon_ms > _LATEST_MS else horizon_ms
 
@@ -299,7 +301,7 @@ def _compact_batch(
 def _has_expired(header: BatchHeader, keys: KeyMap, rules: Rules) -> bool:
     """Whether the delete horizon has passed.
 
-    A batch with a delete horizon stores it in the field for the base timestamp.
+    If a batch has a delete horizon, the horizon is stored in the batch's base timestamp field.
     """
     return (
         header.has_delete_horizon
@@ -352,9 +354,10 @@ def _compact_marker(
 
 
 class SegmentSpan(NamedTuple):
-    """A closed segment: offsets from ``base`` to before ``next_base``, and its size in bytes.
+    """The offset range of a closed segment, and its size in bytes.
 
-    ``oldest_ms`` and ``newest_ms`` say when its first and its last record were written.
+    The range starts at ``base`` and ends just before ``next_base``. ``oldest_ms`` and ``newest_ms``
+    say when the segment's first and last records were written.
     """
 
     base: int
@@ -365,10 +368,10 @@ class SegmentSpan(NamedTuple):
 
 
 def written_between(first_ms: int, newest_ms: int, sealed_ms: int) -> tuple[int, int]:
-    """Estimate from their timestamps when a segment's first and last records were written.
+    """Estimate when a segment's first and last records were written, using their timestamps.
 
-    A client's clock may be ahead, and a timestamp may be missing (-1). Neither result is later than
-    ``sealed_ms``, because nothing was written after the segment was closed.
+    A client's clock may be ahead, and a timestamp may be missing (-1). So both results are capped
+    at the time when the segment was closed (``sealed_ms``), because nothing was written after that.
     """
     oldest = min(first_ms, sealed_ms) if first_ms >= 0 else sealed_ms
     return oldest, min(newest_ms, sealed_ms)
@@ -444,9 +447,9 @@ def group(
 def _balanced(spans: list[SegmentSpan]) -> list[list[SegmentSpan]]:
     """Split a group so that no segment makes up more than half of a merged segment.
 
-    Otherwise every pass would copy a large segment just to add a small one. With this rule, a
-    record is copied for a merge only if its segment doubles in size, and few small segments are
-    left over.
+    Otherwise every pass would copy a large segment just to add a small one. With this rule, a merge
+    copies a record only if the record's segment at least doubles in size. The rule still leaves
+    only a few small segments unmerged.
     """
     if len(spans) <= 1:
         return [spans] if spans else []

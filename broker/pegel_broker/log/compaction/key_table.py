@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     # In plain Python an ``i64`` is an ``int``. In compiled code it is a machine word.
     from mypy_extensions import i64
 
-# Positions and offsets have 32 bits.
+# The table stores byte positions and relative offsets in 32 bits.
 BYTES_MAX: Final = 0xFFFFFFFF
 OFFSET_DELTA_MAX: Final = 0xFFFFFFFF
 _OFFSET: Final = Struct("I")
@@ -45,9 +45,9 @@ class KeyTable:
     The position does not need all bits of a slot, and the spare bits hold a part of the key's hash.
     So a search rarely has to read the entries of other keys, each of which would be a cache miss.
 
-    An entry is an offset (relative to ``base_offset``), the length of the key, and the key. The
-    memory comes from ``mmap``, so only the pages in use take up RAM, and they are returned to the
-    system when the table is freed.
+    An entry consists of an offset (relative to ``base_offset``), the length of the key, and the
+    key. The table's memory comes from ``mmap``, so only the pages in use take up RAM. Those pages
+    are returned to the system when the table is freed.
 
     Args:
         size: the maximum number of bytes to use. It must be at least ``size_for(0, 0)``.
@@ -130,7 +130,8 @@ class KeyTable:
         entry (0 if there is none).
 
         Python seeds its hash at random, so clients cannot choose keys that collide. Only the choice
-        of slot depends on the seed: what fits and what is found is the same in every run.
+        of slot depends on the seed. In every run, the same keys fit, and lookups give the same
+        results.
         """
         slots, mask, position_mask = self._slots, self._mask, self._position_mask
         hashed: i64 = hash(name)

@@ -35,9 +35,10 @@ from pegel_broker.log.state import LogState
 
 # Kafka: replica.high.watermark.checkpoint.interval.ms.
 CHECKPOINT_INTERVAL = 5.0
-# The per-log files (leader epochs, topic id) are written in groups of this many. After each group
-# comes a pause, which is a multiple of the time that the group took. The pause is needed because
-# all writes share the file system's journal, so appends have to wait for these files.
+# The per-log files (leader epochs, topic id) are written in groups of this many. Each group is
+# followed by a pause that lasts ``REST_FACTOR`` times as long as the group took. The pause is
+# needed because all writes share the file system's journal, so appends have to wait while these
+# files are written.
 FILES_AT_ONCE = 8
 REST_FACTOR = 2
 
@@ -48,8 +49,8 @@ _CONTENT: dict[str, Callable[[LogState], int | None]] = {
     HIGH_WATERMARK_FILE: lambda log: min(log.high_watermark, log.written_offset),
     RECOVERY_POINT_FILE: lambda log: log.recovery_point,
     # Kafka checkpoints the log start offset only if it lies within the first segment. Pegel also
-    # checkpoints it while removed segments still have files. Otherwise a restart would find those
-    # files, and deleted records would reappear.
+    # checkpoints that offset while the files of removed segments still exist. Otherwise a restart
+    # would find those files, and deleted records would reappear.
     LOG_START_FILE: lambda log: (
         log.log_start_offset
         if log.removals or log.log_start_offset > log.segments.first_offset
@@ -88,8 +89,9 @@ class DirectoryCheckpoints:
     def on_loaded(self) -> None:
         """Save the logs right away if their recovery took long (see ``write/saving.py``).
 
-        A regular save and its checkpoint would take about ten seconds. If the broker crashed again
-        within that time, it would have to recover the same records again.
+        A save writes a log's indexes and producer snapshot, and advances its recovery point. On the
+        regular schedule, the save and the checkpoint after it would take about ten seconds. If the
+        broker crashed again within that time, it would have to recover the same records once more.
         """
         if self.saves.save_urgent():
             self.directory.run("background", lambda: None, lambda _: self.write_checkpoints())
@@ -211,8 +213,8 @@ class DirectoryCheckpoints:
     def _write_some_files(self) -> None:
         """Write a few files at a time, with pauses in between if there are many.
 
-        Each file takes two syncs, and all other writes to the device wait for them. A topic with a
-        thousand partitions has thousands of such files.
+        Writing a file takes two syncs, and all other writes to the device wait for those syncs. A
+        topic with a thousand partitions has thousands of such files.
         """
         self._files_handle = None
         if self._batches_in_flight and self._marked(FILES_AT_ONCE + 1) > FILES_AT_ONCE:

@@ -1,8 +1,8 @@
 """Decides whose records are accepted when a log directory's disk is almost full.
 
-Clients are rejected first. Then followers can still replicate records that were already accepted,
-consumer groups can commit their offsets, and there is room for checkpoints, indexes and the
-metadata log: a node with a full disk continues to do everything except accept new records.
+Clients are rejected first. That way, followers can still replicate records that were already
+accepted, consumer groups can commit their offsets, and there is room for checkpoints, indexes and
+the metadata log: a node with a full disk continues to do everything except accept new records.
 """
 
 from __future__ import annotations
@@ -43,8 +43,8 @@ class DiskReserve:
     Attributes:
         reserve: the number of bytes that clients' records are not allowed to use.
         free: the free space in bytes.
-        spare: batches up to this size are accepted from everybody without calling ``admits``. If
-            it is negative, every batch needs that call.
+        spare: the size of the largest batch that can be accepted from anyone without calling
+            ``admits``. If this size is negative, ``admits`` must be called for every batch.
         exhausted: whether the disk has rejected a write for lack of space. Under a quota, that can
             happen although the disk reports free space. Nothing is accepted while this is true.
     """

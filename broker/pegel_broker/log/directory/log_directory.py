@@ -38,24 +38,24 @@ MAX_UNWRITTEN_BYTES = 64 << 20
 # With more unwritten bytes than this, the broker stops reading from producers' connections. Nothing
 # else slows down a client that uses acks=0.
 CROWDED_BYTES = 16 << 20
-# The size of the cache that keeps batches in memory after they are written, for followers and
-# consumers at the log end. A client may have five requests of a megabyte in flight. With a smaller
-# cache, followers would have to read those batches back from the file.
+# The size of the cache that keeps batches in memory after they are written. The cache serves
+# followers and consumers that read at the log end. A client may have five requests of a megabyte in
+# flight. With a smaller cache, followers would have to read those batches back from the file.
 TAIL_CACHE_BYTES = 8 << 20
 # This many bytes are added to the size of each cached batch, to account for its Python objects. In
 # memory, a small batch takes several times its encoded size.
 CACHED_BATCH_BYTES = 512
 # If a write is within these limits, needs no sync and finds the write queue idle, the event loop
 # does the write itself. Writing to the page cache takes a few microseconds, whereas handing the
-# write to a thread and back takes a hundred microseconds. After a slow write on the event loop, all
-# writes go to the queue for a fixed multiple of that write's duration, so a slow disk blocks the
-# event loop for at most a fiftieth of the time. A disk that hangs can block the event loop once.
-# This broker then falls silent, which the other nodes notice.
+# write to a thread and back takes a hundred microseconds. If a write on the event loop is slow, all
+# writes go to the queue for a while: ``LONG_WRITE_PAUSES`` times as long as the slow write took. So
+# a slow disk blocks the event loop for at most a fiftieth of the time. A disk that hangs can still
+# block the event loop once. In that case this broker falls silent, and the other nodes notice.
 AT_ONCE_BYTES, AT_ONCE_PIECES = 64 << 10, 32
 LONG_WRITE, LONG_WRITE_PAUSES = 0.002, 50
-# At most this many files are kept open for responses that are being sent from them, even if their
-# segments are gone. Beyond this limit, a response contains only as many bytes as it may hold in
-# memory.
+# A file stays open while a response is being sent from it, even if its segment has been removed. At
+# most this many files are kept open for that purpose. Beyond this limit, a response is built in
+# memory, which restricts its size.
 MAX_SENDING_FILES = 256
 # Seconds between checks of the free space. The first interval applies while logs are being written,
 # and the second while the disk is full.
@@ -121,13 +121,13 @@ class Writers:
     def __init__(self, disk: Disk, most: int) -> None:
         self.disk = disk
         self._most = most
-        # The segments whose files were opened, oldest first. Some of the files may have been closed
-        # since, when their segment was closed.
+        # The segments whose files were opened, oldest first. Some of these files may be closed by
+        # now, because closing a segment also closes its file.
         self._open: OrderedDict[Segment, None] = OrderedDict()
         self._tidy_at = _TIDY_AT
 
     def of(self, segment: Segment) -> File:
-        """Return the segment's open file. At the limit, close the file that was opened first."""
+        """Return the segment's open file. If too many files are open, close the oldest one."""
         if segment.writer is None:
             if len(self._open) >= self._tidy_at:
                 self._open = OrderedDict((s, None) for s in self._open if s.writer is not None)
@@ -326,8 +326,8 @@ class LogDirectory:
         """Schedule the pending writes of ``log``.
 
         They begin after the next iteration of the event loop, or when the write in progress ends.
-        The delay lets waiting followers get the new records first, so that they write them in
-        parallel with this broker.
+        The delay lets waiting followers fetch the new records first, so that the followers and this
+        broker write the records in parallel.
         """
         self._dirty[log] = None
         if self._writing is None and not self._scheduled:
@@ -335,7 +335,10 @@ class LogDirectory:
             self._loop.call_soon(self._loop.call_soon, self._submit)
 
     def write_at_once(self) -> None:
-        """Do the pending writes on the event loop if that is quick, because a client is waiting."""
+        """Do the pending writes on the event loop, provided that they are quick.
+
+        Call this if a client may be waiting for the writes.
+        """
         if self._may_write_at_once(self.clock.monotonic()):
             self._write(at_once=True)
 
@@ -467,7 +470,7 @@ class LogDirectory:
         self._watch_room()
 
     def _watch_room(self) -> None:
-        """Log when the disk becomes full or has room again, and keep checking a full disk."""
+        """Log a message if the disk has filled up or has room again. Keep checking a full disk."""
         room = self.room
         full = room.refuses_clients
         if full != self._was_full:
@@ -508,7 +511,7 @@ class LogDirectory:
         self.on_shortage(error)
 
     def on_shortage(self, error: BaseException) -> None:
-        """Free some of the resource whose shortage ``error`` reports.
+        """Handle an ``error`` that reports a shortage, by freeing some of the scarce resource.
 
         If the disk is full, the reserved space is released. Otherwise half of the files that are
         open for reading are closed.
@@ -555,7 +558,8 @@ class LogDirectory:
         next start.
 
         Args:
-            makes_room: if true, ``call`` is not queued behind operations that wait for disk space.
+            makes_room: if true, ``call`` does not have to queue behind operations that are waiting
+                for disk space.
         """
         if self.offline is not None or self._closed:
             return
@@ -588,7 +592,7 @@ class LogDirectory:
     # --- reading handles ---
 
     def keep_reader(self, segment: Segment, file: File) -> None:
-        """Keep ``file`` as the segment's reader. If too many are open, close the oldest."""
+        """Keep ``file`` as the segment's reader. If too many files are open, close the oldest."""
         if segment.reader is not None or self.offline is not None or self._closed:
             self.close_file(file)
             return

@@ -13,11 +13,11 @@ from typing import Protocol
 
 from pegel_broker.log.directory.log_directory import LogDirectory
 
-# Seconds between two saves.
+# The number of seconds between two saves. A save writes a log's indexes and producer snapshot.
 INTERVAL = 2.0
-# A save becomes due when a log's unsaved tail reaches a certain length, and urgent when the tail is
-# ``URGENT`` times that long. While any save is urgent, saves are only ``URGENT_INTERVAL`` seconds
-# apart.
+# A save becomes due when a log's tail (what was appended since its last save) reaches a certain
+# length. The save becomes urgent when the tail is ``URGENT`` times that long. While any save is
+# urgent, saves are only ``URGENT_INTERVAL`` seconds apart.
 URGENT, URGENT_INTERVAL = 8, 0.1
 
 
@@ -51,7 +51,7 @@ class SaveTurns:
         self._waiting.pop(tail, None)
 
     def save_urgent(self) -> bool:
-        """Save the logs whose save is urgent right away, and return whether there were any."""
+        """Immediately save each log whose save is urgent. Return whether any log was saved."""
         urgent = [tail for tail in self._waiting if tail.urgency >= URGENT]
         if not urgent or self._directory.room.refuses_clients:
             return False
@@ -62,8 +62,8 @@ class SaveTurns:
 
     def _on_turn(self) -> None:
         directory, waiting = self._directory, self._waiting
-        # A save can wait. So skip it if the disk is full, or if the disk is still busy with the
-        # previous save.
+        # Saves can be postponed. So skip this turn if the disk is full, or if the disk is still
+        # busy with the previous save.
         if waiting and directory.background.is_idle and not directory.room.refuses_clients:
             longest = max(waiting, key=attrgetter("urgency"))
             del waiting[longest]

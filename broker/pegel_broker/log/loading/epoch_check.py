@@ -40,9 +40,9 @@ def epochs_are_of_log(
 ) -> bool:
     """Return whether ``entries`` agree with the leader epochs in the log's batches.
 
-    ``entries`` are (epoch, start offset) pairs, all below the log end. If ``gaps`` is true,
-    compaction may have removed the batch in which an epoch started. If ``intact`` is true, a
-    checksum has confirmed the entries, so only the newest entries are compared. Each comparison
+    ``entries`` are (epoch, start offset) pairs whose offsets are all below the log end. If ``gaps``
+    is true, compaction may have removed the batch in which an epoch started. If ``intact`` is true,
+    a checksum has confirmed the entries, so only the newest entries are compared. Each comparison
     takes two lookups.
 
     Raises:
@@ -61,8 +61,8 @@ def epochs_are_of_log(
     for number, (epoch, start) in enumerate(entries[first:], first):
         following = entries[number + 1][1] if number + 1 < len(entries) else log_end_offset
         at = max(start, log_start_offset)
-        # If ``at`` has reached the start of the next epoch, all records of this epoch were deleted,
-        # and there is nothing to compare.
+        # If the offset to check (``at``) is not below the start of the next epoch, all records of
+        # this epoch were deleted, and there is nothing to compare.
         found = epoch_at(at) if at < following else None
         if found is not None:
             # The log start may be in the middle of a batch.
@@ -113,7 +113,10 @@ def epochs_of_log(disk: Disk, segments: Sequence[Segment], progress: LoadProgres
 
 
 def check_epoch_order(segment: Segment, at: int, header: BatchHeader, newest: int) -> None:
-    """Raise CorruptLogError if the epoch decreases. No checksum covers a batch's epoch."""
+    """Raise CorruptLogError if the batch's leader epoch is lower than ``newest``.
+
+    This check is needed because no checksum covers a batch's epoch.
+    """
     if header.partition_leader_epoch < newest:
         raise CorruptLogError(
             segment.path(),

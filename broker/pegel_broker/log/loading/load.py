@@ -1,7 +1,7 @@
 """Loads a log from its directory, and recovers it unless it was shut down cleanly.
 
-This blocks, and runs in a disk queue before the log is used. It reads only the tail of the log; see
-``write/saving.py``.
+This blocks, and runs in a disk queue before the log is used. It reads only the tail of the log,
+which is what was appended since the log was last saved; see ``write/saving.py``.
 """
 
 from __future__ import annotations
@@ -73,8 +73,9 @@ class LoadOptions(NamedTuple):
     """What is known about a log before it is loaded.
 
     If ``clean`` is true, the last run ended with a clean shutdown, so everything is synced. If
-    ``gaps`` is true, offsets may be missing because of compaction. The offsets come from the
-    checkpoint files, and are 0 if a checkpoint does not contain the log.
+    ``gaps`` is true, offsets may be missing because of compaction. The attributes that are offsets
+    come from the checkpoint files. Such an attribute is 0 if its checkpoint file does not list the
+    log.
     """
 
     clean: bool
@@ -150,9 +151,9 @@ def read_topic_id(disk: Disk, folder: str) -> uuid.UUID:
 def start_empty(disk: Disk, segments: Sequence[Segment], offset: int, now_ms: int) -> Contents:
     """Remove these segments, which make up the whole log, and start again at ``offset``.
 
-    The producer state is removed too, because what the producers wrote up to ``offset`` is unknown.
-    If the marker of an open transaction were in that range, the transaction would stay open
-    forever.
+    The producer state is removed too, because this replica does not know what the producers wrote
+    in the skipped offsets. If the state were kept, a transaction whose marker was skipped would
+    stay open forever.
     """
     folder = segments[0].folder
     for name in disk.list_directory(folder):
@@ -172,8 +173,8 @@ def finish_swaps(disk: Disk, folder: str) -> None:
     """Finish or undo a compaction that was interrupted by a crash (see ``segments/rewriting.py``).
 
     A ``.log.swap`` file is complete and synced, and replaces all segments in its range of offsets.
-    Index ``.swap`` files without a ``.log.swap`` file belong to a swap that had not begun, and are
-    removed.
+    If there are ``.swap`` files for the indexes but no ``.log.swap`` file, the swap had not begun,
+    so those files are removed.
 
     Raises:
         CorruptLogError: a swap file has invalid batches.
@@ -245,9 +246,9 @@ class _Loader:
         first = self._segments[0].base_offset
         self._load_segments()
         end = self._log_end_offset
-        # An empty log ends at its start offset. That offset may be above the segment's base offset,
-        # if it lies within a batch that this replica never received. The difference then does not
-        # mean that records are missing.
+        # An empty log ends at its start offset. That offset is above the segment's base offset if
+        # it lies within a batch that this replica never received. Such a difference does not mean
+        # that records are missing.
         if end == first:
             end = start
         if end < options.recovery_point:
@@ -283,7 +284,10 @@ class _Loader:
     # --- the directory ---
 
     def _tidy_directory(self) -> defaultdict[str, list[int]]:
-        """Remove leftover files. Return the offsets in the other file names, keyed by suffix."""
+        """Remove leftover files, and return the offsets in the names of the remaining files.
+
+        The result is keyed by file suffix.
+        """
         files = defaultdict[str, list[int]](list)
         finish_swaps(self._disk, self._folder)
         for name in self._disk.list_directory(self._folder):
@@ -345,15 +349,15 @@ class _Loader:
             if base in self._has_aborted:
                 data = read_if_there(self._disk, path) or b""
                 intact = intact_entries(data, base)
-                # A file that the snapshot covers was synced. So an invalid entry in that file is
-                # damage, and not a torn write.
+                # If the producer snapshot covers the whole segment, this file was synced. So an
+                # invalid entry in the file is damage, and not a torn write.
                 if intact != data and end <= replay.start:
                     problem = "an aborted transaction is invalid; its records would be visible"
                     raise CorruptLogError(path, len(intact), problem)
                 kept = entries_below(intact, min(replay.start, end))
             again = entries_between(replay.aborted, base, end)
-            # ``again`` has the entries that the replay found. Write them even if the file already
-            # has them, because the file might not be synced.
+            # Write the entries that were found by replaying the log (``again``) even if the file
+            # already has them, because the file might not be synced.
             if again or kept != data:
                 write_tail(self._disk, path, len(kept), again, sync=True)
             pieces += kept, again
@@ -397,9 +401,10 @@ class _Loader:
         """Reject an impossible log start offset, because the checkpoint file has no checksum.
 
         After a clean shutdown, the log start cannot be above the high watermark: only committed
-        records are deleted, and all checkpoints are from the same moment. After the process was
-        killed, the log start cannot be above the log end. The exception is an interrupted
-        truncation, which first lowers the recovery point and the high watermark to 0.
+        records are deleted, and all checkpoints are from the same moment. If the process was killed
+        instead, the log start cannot be above the log end, unless a truncation was interrupted.
+        Such a truncation can be recognized because it first lowers the recovery point and the high
+        watermark to 0.
         """
         options, end = self._options, self._log_end_offset
         if end == self._segments[0].base_offset:
@@ -442,7 +447,7 @@ class _Loader:
                     segment.changed_ms = self._disk.modified_ms(segment.path())
 
     def _trust_sealed(self, segment: Segment, file: File) -> bool:
-        """Check only the last index entries of a closed, synced segment, instead of scanning.
+        """Check only the last index entries of a closed, synced segment, instead of scanning it.
 
         Returns False if the segment has to be scanned after all.
         """
@@ -490,9 +495,10 @@ class _Loader:
             segment.first_timestamp = read_header(read(0, HEADER_SIZE)).newest_ms
         replay.catch_up(resumed.offset)
         newest = NO_EPOCH
-        # ``epochs.assign`` drops all later epochs. That is safe in the tail of the log, because the
-        # scan reaches all later batches and assigns their epochs again. Before the tail, an epoch
-        # is assigned only if it is newer than all known epochs.
+        # ``epochs.assign`` drops all later epochs. That is safe in the tail of the log (the part
+        # that is scanned through to the log end), because the scan reaches all later batches and
+        # assigns their epochs again. In segments before the tail, an epoch is assigned only if it
+        # is newer than all known epochs.
         is_tail = following is None or (
             not options.clean and following.base_offset > options.recovery_point
         )
@@ -537,9 +543,9 @@ class _Loader:
         file: File,
         end: recovery.ScanEnd,
     ) -> bool:
-        """Truncate a torn end and remove later segments; return whether that was necessary.
+        """If the segment's end is torn, truncate it and remove the later segments.
 
-        Raises CorruptLogError if the end is damaged rather than torn.
+        Returns whether the end was torn. Raises CorruptLogError if it is damaged rather than torn.
         """
         options = self._options
         problem = end.problem

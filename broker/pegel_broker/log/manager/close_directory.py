@@ -26,7 +26,7 @@ _log = logging.getLogger("pegel.broker")
 async def close_directory(
     checkpoints: DirectoryCheckpoints, logs: Sequence[PartitionLog], broker_epoch: int
 ) -> None:
-    """Sync ``logs``, which are all of the directory's logs, then write the clean-shutdown file.
+    """Sync all of the directory's logs (``logs``), then write the clean-shutdown file.
 
     If the disk has no space for that file, the next start has to read a larger part of each log.
     """
@@ -74,8 +74,9 @@ async def close_directory(
     def write_finals(_future: object) -> None:
         if directory.offline is None:
             directory.writes.submit(finish).add_done_callback(on_done)
-        # The directory is offline, so skip the final saves. An earlier save may have failed, and a
-        # later save would make recovery trust the incomplete files of the failed one.
+        # The directory is offline, so do not save the logs' indexes and producer snapshots. An
+        # earlier save may have failed, and saving again would make recovery trust the incomplete
+        # files of the failed save.
         else:
             done.set_result(None)
 
@@ -88,7 +89,8 @@ async def close_directory(
 def _final_save(state: LogState) -> SavePoint | None:
     """Return the final save point of a log, or None if its files are up to date.
 
-    The files of idle logs are usually up to date.
+    A save point has the index entries and the producer state that are to be written to the log's
+    files. The files of idle logs are usually up to date.
     """
     index = state.segments.all[-1].index
     assert index is not None

@@ -90,7 +90,8 @@ class LogManager:
 
         Raises:
             LogDirectoryError: a directory is used by another process, or belongs to another cluster
-                or node. (A damaged log only goes offline itself: see ``PartitionLog.offline``.)
+                or node. (A damaged log does not raise this error. Only that log goes offline; see
+                ``PartitionLog.offline``.)
         """
         identity = open_directory.Identity(cluster_id, node_id)
         now_ms, began = self._world.clock.wall_ms(), self._world.clock.monotonic()
@@ -181,7 +182,7 @@ class LogManager:
         self._logs[key] = log
 
     def await_room(self, resume: Callable[[], None]) -> bool:
-        """Call ``LogDirectory.await_room`` for the first directory that lags with its writes."""
+        """Call ``LogDirectory.await_room`` for the first directory that is behind on its writes."""
         for checkpoints in self._checkpoints:  # noqa: SIM110 (a generator costs more, at every write)
             if checkpoints.directory.await_room(resume):
                 return True
@@ -302,8 +303,8 @@ class LogManager:
             disk.make_directories(log.folder)
             disk.open(path, create=True).close()
             if not disk.exists(metadata):
-                # The file is not synced here, so at first it survives only a crash of the process,
-                # not of the host. ``mark_id`` syncs it later.
+                # The file is synced later, by ``mark_id``. Until then, it survives a crash of the
+                # process, but might not survive a crash of the host.
                 file = disk.open(metadata, create=True)
                 file.append([data])
                 file.close()
@@ -362,9 +363,9 @@ class LogManager:
         A directory is not marked if it is offline, or if it fails during this call.
         ``broker_epoch`` is the epoch of the current registration, or -1 if no controller has
         registered this broker. An unregistered broker has written nothing, so it keeps the previous
-        run's epoch if that run ended cleanly. Otherwise the clean-shutdown file gets no epoch. The
-        controller compares broker epochs (KIP-966), so it still learns that the previous run may
-        have lost data.
+        run's epoch if that run ended cleanly. If that run did not end cleanly, the clean-shutdown
+        file gets no epoch. Because the controller compares broker epochs (KIP-966), it still learns
+        that the previous run may have lost data.
         """
         if self._closed:
             return

@@ -249,9 +249,9 @@ def _lower_high_watermarks(
 ) -> None:
     """Lower the checkpointed high watermarks of logs that lost records in a host crash.
 
-    This has to happen before any log grows. Otherwise, after a later crash of only the process,
-    recovery would find records missing below the high watermark, and treat the torn end of a later
-    write as damage.
+    This has to happen before any log grows. Otherwise, if the process later crashed during a write,
+    recovery would find records missing below the old high watermark, and would treat the torn write
+    as damage.
     """
     rows = dict(checkpointed)
     for log in logs:
@@ -264,9 +264,9 @@ def _lower_high_watermarks(
 
 
 def _doubt_old_segments(disk: Disk, path: str, logs: list[FoundLog]) -> None:
-    """Mark the segments that an earlier release has written as ``Segment.doubtful``.
+    """Set ``Segment.doubtful`` on the segments that were written by an earlier release.
 
-    The first start of this release writes a file that records how far those segments extend. New
+    When this release first starts, it writes a file that records how far those segments extend. New
     directories get that file too. So a directory without the file is from an earlier release.
     """
     data = read_if_there(disk, f"{path}/{UNCHECKED_FILE}")
@@ -294,6 +294,7 @@ def _doubt_old_segments(disk: Disk, path: str, logs: list[FoundLog]) -> None:
             disk.write_file(f"{path}/{UNCHECKED_FILE}", content)
         except OSError as error:
             if not lacks_room(error):
-                # Only a full disk is tolerated, and then the next start writes the file. That file
-                # will mark more segments as doubtful than necessary, but nothing is lost.
+                # The only error that is tolerated is a full disk. In that case, the file is written
+                # at the next start. That later file will mark more segments as doubtful than
+                # necessary, but nothing is lost.
                 raise

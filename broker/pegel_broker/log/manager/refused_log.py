@@ -13,10 +13,11 @@ from pegel_broker.log.segments.segment import Segment
 class OfflineLog(PartitionLog):
     """A placeholder for a log that could not be loaded. It has no offsets, epochs or data.
 
-    It is not in ``DirectoryCheckpoints.logs``, whose state is checkpointed. Instead its old
-    checkpoint lines are preserved, and the clean-shutdown file lists it as offline, so that every
-    later start finds the same damage. Otherwise a later start would either trust the clean shutdown
-    and accept the damaged part, or see lower checkpoints and truncate that part as a torn write.
+    The placeholder is not in ``DirectoryCheckpoints.logs``, so its state is not checkpointed.
+    Instead, the log's old lines in the checkpoint files are preserved, and the clean-shutdown file
+    lists the log as offline. As a result, every later start finds the same damage. Otherwise a
+    later start would either trust the clean shutdown and accept the damaged part, or see lower
+    checkpoints and truncate that part as a torn write.
     """
 
     __slots__ = ()

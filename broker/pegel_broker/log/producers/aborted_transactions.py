@@ -42,7 +42,7 @@ class AbortedTransaction(NamedTuple):
 
 
 def intact_entries(data: bytes, base_offset: int) -> bytes:
-    """Return the content of a ``.txnindex`` file, up to any end torn by a power failure."""
+    """Return the content of a ``.txnindex`` file, minus any torn end left by a power failure."""
     markers = column(data, _MARKER_AT, _ENTRY.size, len(data) // _ENTRY.size, "q")
     if markers and markers[0] < max(base_offset, 1):
         return b""
@@ -82,13 +82,16 @@ def without_markers(entries: Entries, removed: Collection[int]) -> bytes:
 
 
 def replaced_between(entries: bytearray, start: int, end: int, others: bytes) -> bytearray:
-    """Return the entries, with those from ``start`` to before ``end`` replaced by ``others``."""
+    """Return a copy of ``entries`` in which a range of entries is replaced by ``others``.
+
+    The range consists of the entries whose marker offset is at least ``start`` and below ``end``.
+    """
     first, last = _count_below(entries, start), _count_below(entries, end)
     return entries[: _ENTRY.size * first] + others + entries[_ENTRY.size * last :]
 
 
 def aborted_within(entries: Entries, start: int, end: int) -> list[tuple[int, int]]:
-    """Find the aborted transactions that overlap the offsets from ``start`` to before ``end``.
+    """Find the aborted transactions that overlap the offsets from ``start`` to ``end - 1``.
 
     Returns the producer id and the first offset of each.
     """

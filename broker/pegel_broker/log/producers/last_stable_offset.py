@@ -24,12 +24,15 @@ class OpenTransactions:
     __slots__ = ("_markers", "_oldest_before", "_open", "first_offset")
 
     def __init__(self, begun: Mapping[int, int]) -> None:
-        """Start with ``begun``, which maps each open transaction's first offset to its producer."""
+        """Start with the transactions that are already open.
+
+        ``begun`` maps the first offset of each such transaction to its producer id.
+        """
         self._open = OrderedDict(sorted(begun.items()))  # The transactions that have no marker yet.
-        # These two arrays are parallel. One has the offset of each uncommitted marker. The other
-        # has the first offset of the oldest transaction that had no marker just before that marker
-        # was appended. Arrays save memory, because a replica that does not know the high watermark
-        # yet may have very many uncommitted markers.
+        # These two arrays are parallel. The first has the offset of each uncommitted marker. The
+        # second says where the oldest unfinished transaction started, as of the moment just before
+        # that marker was appended. Arrays are used to save memory, because a replica that does not
+        # know the high watermark yet may have very many uncommitted markers.
         self._markers, self._oldest_before = array("q"), array("q")
         self.first_offset = self.first_open_offset
 

@@ -37,7 +37,7 @@ class ProducerTable:
 
     Attributes:
         store: the producers.
-        unstable: their transactions that are open, or whose markers are not committed.
+        unstable: the transactions that are still open, or whose markers are not committed yet.
     """
 
     __slots__ = ("_verification", "store", "unstable")
@@ -92,7 +92,7 @@ class ProducerTable:
         }
 
     def oldest_open_ms(self) -> int | None:
-        """Return the latest write time of the producer that holds back the last stable offset.
+        """Return the time of the latest write by the producer that blocks the last stable offset.
 
         Safe to call from another thread.
         """
@@ -139,8 +139,8 @@ class ProducerTable:
             )
         if not header.is_transactional and producer.transaction_first_offset >= 0:
             # A non-transactional batch is rejected even if it has a newer epoch. Otherwise the open
-            # transaction could never end: its marker will have the old epoch, and would be rejected
-            # after this batch.
+            # transaction could never end, because its marker has the old epoch and would be
+            # rejected once this batch had raised the epoch.
             raise LogError(
                 ErrorCode.INVALID_TXN_STATE,
                 f"producer {producer_id} is in a transaction, and this batch is not",
@@ -269,9 +269,9 @@ class ProducerTable:
 
         Returns the transaction if it was aborted.
 
-        ``marker`` is None if compaction has emptied the marker's batch. A broker does that once its
-        log has none of the transaction's records left. If this replica still has some of those
-        records, they are treated as aborted.
+        ``marker`` is None if compaction has emptied the marker's batch. Compaction on another
+        broker does that once none of the transaction's records are left in that broker's log. If
+        this replica still has some of those records, they are treated as aborted.
         """
         producer_id = header.producer_id
         producer = self._take_epoch(header)

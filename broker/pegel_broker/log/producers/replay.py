@@ -25,12 +25,13 @@ from pegel_broker.log.segments.segment import (
 )
 
 # Snapshots that were written by Kafka, or in data format 3, have only the last batch of each
-# producer. A producer's earlier batches are needed to tell a retry from a gap. So they are read
-# from the log, starting this many bytes before the snapshot.
+# producer. A producer's earlier batches are needed to tell a retry from a gap in the sequence
+# numbers. So those batches are read from the log, starting this many bytes before the snapshot's
+# offset.
 REFILL_BYTES = 512 << 10
-# To bound its memory, a long replay encodes the producer objects into a snapshot after every
-# ``PACK_AFTER`` batches with a producer id. Encoding copies all producers, so the interval grows in
-# proportion if there are very many producers.
+# To limit its memory use, a long replay encodes the producer objects into a snapshot after every
+# ``PACK_AFTER`` batches that have a producer id. Encoding copies all producers. So if there are
+# very many, the interval grows to one batch for every ``PRODUCERS_PER_BATCH`` producers.
 PACK_AFTER = 20_000
 PRODUCERS_PER_BATCH = 50
 
@@ -38,9 +39,10 @@ OnBatch = Callable[[Segment, recovery.Reader, int, BatchHeader], None]
 
 
 class ProducerReplay:
-    """Rebuilds the producer state from the log and its newest valid snapshot up to ``at_most``.
+    """Rebuilds the producer state from a snapshot and the batches that follow it.
 
-    All methods block.
+    The replay starts from the newest valid snapshot whose offset does not exceed ``at_most``. All
+    methods block.
 
     Recovery calls ``take`` with each batch that it reads anyway, so that no batch is read twice.
     ``catch_up`` reads the batches that recovery skips.
@@ -80,8 +82,9 @@ class ProducerReplay:
     def _load_snapshot(self, at_most: int) -> Snapshot:
         """Load the newest usable snapshot.
 
-        A snapshot from before the first segment is unusable, because the batches in between are
-        gone. A transaction whose marker was among them would stay open forever.
+        A snapshot from before the first segment is unusable, because the batches between the
+        snapshot and that segment are gone. A transaction whose marker was among those batches would
+        stay open forever.
         """
         while self.snapshots:
             offset = self.snapshots[-1]
@@ -163,7 +166,7 @@ class ProducerReplay:
             self._disk.sync_directory(folder)
 
     def _refill(self) -> None:
-        """Restore the producers' earlier batches, which the snapshot lacks, from the log.
+        """Read the log to restore the producers' earlier batches, which the snapshot lacks.
 
         This reads the headers in the last ``REFILL_BYTES`` before the snapshot, within one segment.
         """

@@ -4,9 +4,9 @@ A producer gets a new id each time it starts, so a log may know millions of prod
 objects, they would take ten times the memory, and seconds to load or save. The entries of a
 snapshot are sorted by id instead, and searched in their encoded form.
 
-In memory, the entries are in parts, and a changed snapshot shares the parts that did not change.
-Ids grow with time, so new producers change only the last part, and expired producers mostly change
-the first part.
+In memory, the entries are split into parts, and a changed snapshot shares the parts that did not
+change. Ids grow with time, so new producers change only the last part, and expired producers mostly
+change the first part.
 """
 
 from __future__ import annotations
@@ -43,8 +43,9 @@ class Snapshot:
 
     def __init__(self, parts: Sequence[SnapshotPart], producers: int) -> None:
         self._parts = parts or [_EMPTY_PART]
-        # The highest producer id in each part, for binary search. The last part needs no entry,
-        # because all higher ids belong to that part.
+        # The snapshot's entries are split into parts. This list has the highest producer id in each
+        # part, for binary search. The last part needs no entry, because all higher ids belong to
+        # that part.
         self._last_ids = [part.ids[-1] for part in self._parts[:-1]]
         self._entries = sum(len(part.ids) for part in parts)
         self._producers = producers

@@ -1,9 +1,9 @@
 """A part of a producer snapshot: the entries of some neighbouring producer ids.
 
-Kafka writes one entry for each producer, with its last batch. Pegel writes an entry for each batch
-that it keeps of a producer, oldest first, so that all retries are recognized after a restart or a
-truncation. A reader that expects one entry per producer ends up with the producer's last entry,
-which is the one that Kafka would have written.
+Kafka writes one entry for each producer, with its last batch. Pegel writes an entry for each of the
+producer's batches that it remembers, oldest first, so that all retries are recognized after a
+restart or a truncation. A reader that expects one entry per producer ends up with the producer's
+last entry, which is the one that Kafka would have written.
 """
 
 from __future__ import annotations
@@ -27,8 +27,8 @@ from pegel_broker.log.producers.producer import (
 # An entry has the producer id, the epoch, the last sequence number, the last offset, the offset
 # delta, the timestamp, the coordinator epoch, and the first offset of the open transaction.
 ENTRY = struct.Struct(">qhiqiqiq")
-# The number of entries in a part. This many entries take about 1.5 MB. A part may have a few more
-# entries, because one producer's entries are never split.
+# The number of entries in one part of a snapshot. This many entries take about 1.5 MB. A part may
+# have a few more entries, because one producer's entries are never split.
 PART_ENTRIES = 1 << 15
 _TIMESTAMP_AT, _TRANSACTION_AT = 26, 38
 _NOT_NEGATIVE = re.compile(rb"[\x00-\x7f]")

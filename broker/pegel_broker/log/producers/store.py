@@ -20,9 +20,10 @@ class FrozenProducers:
     """The state of the producers at one moment. It never changes, so any thread may read it.
 
     Attributes:
-        changes: one mapping for each freeze, oldest first. Each has the producers that had changed
-            since the freeze before.
-        version: the number of freezes that found changes, up to this one.
+        changes: the producers that have changed since ``snapshot`` was made. Each call of
+            ``ProducerStore.freeze`` that finds changes appends one mapping, which has the producers
+            that changed since the previous call.
+        version: how many calls of ``freeze`` had found changes when this state was captured.
     """
 
     snapshot: Snapshot
@@ -83,7 +84,7 @@ class ProducerStore:
         return self._changed.get(producer_id) or self._frozen.get(producer_id)
 
     def to_change(self, producer_id: int, epoch: int) -> Producer:
-        """Return a producer object that the caller may modify until the next ``freeze``.
+        """Return a producer object that the caller may modify until ``freeze`` is next called.
 
         An unknown producer is created with ``epoch``.
         """
@@ -104,9 +105,9 @@ class ProducerStore:
         return self._frozen
 
     def adopt(self, packed: FrozenProducers) -> None:
-        """Replace the old snapshot and its changes with ``packed``, which was made from them.
+        """Replace the old snapshot and its changes with a snapshot that combines them (``packed``).
 
-        Does nothing if a newer result has already been adopted.
+        Does nothing if a newer snapshot has already been adopted.
         """
         assert not packed.changes
         frozen = self._frozen

@@ -12,18 +12,19 @@ class VerificationState:
 
     The log discards this state when the transaction's first batch is appended. It also discards the
     state when a marker is appended, because the confirmation may have been for the transaction that
-    the marker ended. For the exception, see ``outlives``.
+    the marker ended. The method ``outlives`` describes the one case in which the state survives a
+    marker.
 
     A batch with a higher epoch updates ``epoch`` and ``lowest_sequence`` immediately. But the
     producer with the current epoch keeps its confirmation, because the coordinator may yet reject
     the higher epoch.
 
     Attributes:
-        epoch: the highest epoch of any waiting batch.
+        epoch: the highest epoch of any batch that is waiting for the verification.
         lowest_sequence: the lowest sequence number among the waiting batches of that epoch. Later
             batches must not overtake the batch with this number, or that batch could never be
             appended.
-        has_own_epoch: whether each transaction has an epoch of its own (version 2).
+        has_own_epoch: whether each transaction has its own epoch, as in transaction version 2.
         asked_ms: when verification was first requested.
     """
 

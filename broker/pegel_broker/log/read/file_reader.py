@@ -26,9 +26,10 @@ from pegel_broker.log.segments.segment import IndexFile, Segment
 from pegel_broker.log.state import LogState
 
 _UNKNOWN = -1
-# How many bytes are read at a time to find the end of a response whose records stay in the file.
-# The first value is small because only the batch headers are needed. A read that has to go to the
-# device uses the larger value: it takes no longer, and loads the records into the page cache before
+# When a response is sent directly from a file, the file is first scanned to find where the response
+# ends. These values say how many bytes the scan reads at a time. The first value is small because
+# only the batch headers are needed. The larger value is used when a read has to go to the device,
+# because a large read takes no longer there, and it loads the records into the page cache before
 # they are sent.
 _WINDOW_BYTES = 16 << 10
 _DEVICE_WINDOW_BYTES = 1 << 20
@@ -75,8 +76,9 @@ class FileReader:
         Args:
             to_send: whether the caller only passes the batches on. If so, they stay in the file and
                 are returned as ``ReadResult.stored``, unless they are small.
-            read_from: repeats the read at a later offset. It is called if the file has no batch
-                from ``offset`` on: the next batch is in another file, or only in memory.
+            read_from: a function that repeats the read at a later offset. It is called if the file
+                has no batch at or after ``offset``, which means that the next batch is in another
+                file or only in memory.
 
         Raises:
             CorruptLogError: the log is now offline.
@@ -87,8 +89,8 @@ class FileReader:
         while not segments.all[number].size and number + 1 < len(segments.all):
             number += 1
         segment = segments.all[number]
-        # Take these three limits together, before the read begins. Records that are written during
-        # the read then lie beyond all three.
+        # Capture these three limits at the same moment, before the read begins. That way, records
+        # that are written during the read lie beyond all three.
         end, end_offset = segment.written, self._end_offset(number)
         gap_end = min(end_offset, self._state.written_offset, limit_offset)
         if not end:
@@ -125,7 +127,7 @@ class FileReader:
     def _read_blocking(
         self, segment: Segment, position: int, wanted: _Wanted, *, to_send: bool
     ) -> asyncio.Future[ReadResult | None]:
-        """Do the read in the read queue. The future completes with the value of ``_result``."""
+        """Do the read in the read queue. The future's value is what ``_result`` returns."""
         state, directory = self._state, self._reads.directory
         disk = directory.disk
         pick = partial(find_batches, window=_DEVICE_WINDOW_BYTES) if to_send else read_batches
@@ -166,8 +168,9 @@ class FileReader:
     def _start(self, segment: Segment, offset: int) -> tuple[int, int]:
         """Return the byte position at which to start searching for the batch with ``offset``.
 
-        That is the position of the wanted batch or of an earlier one. The second value is an
-        estimate of the maximum number of bytes between that position and the wanted batch.
+        The result is a pair. The first value is the position of the wanted batch or of an earlier
+        one. The second value is an estimate of the maximum number of bytes between that position
+        and the wanted batch.
         """
         hint = self._next_read
         if (
@@ -186,7 +189,8 @@ class FileReader:
     def _result(self, segment: Segment, found: FileRead, written: int) -> ReadResult | None:
         """Turn the batches in ``found`` into the result of the read.
 
-        Returns None if the first ``written`` bytes of the segment had no batch to return.
+        ``written`` is the number of bytes that the segment's file had when the read began. Returns
+        None if those bytes had no batch to return.
         """
         result, end = found
         if not result.size and end >= written:

@@ -16,7 +16,9 @@ class SliceLostError(Exception):
 
 
 class FileSlice:
-    """Whole batches below ``end_offset``, which take ``size`` bytes at ``position`` of a file.
+    """A range of ``size`` bytes in a file, starting at ``position``.
+
+    The range consists of whole batches, all of which are below ``end_offset``.
 
     The file stays open while a slice refers to it. So retention, compaction and topic deletion,
     which remove or replace files, do not affect a response that is being sent. A truncation, which

@@ -33,11 +33,11 @@ class ReadQueue:
         self._on_damage = on_damage
 
     def run(self, call: Callable[[], T], finish: Callable[[T], R]) -> asyncio.Future[R]:
-        """Run ``call`` in the read queue, then ``finish`` with its result on the event loop.
+        """Run ``call`` in the read queue, then pass its result to ``finish`` on the event loop.
 
         On failure, the future raises LogError. The code is OFFSET_OUT_OF_RANGE if the file was
-        removed. Otherwise it is KAFKA_STORAGE_ERROR, which includes the case that the log was
-        truncated during the read.
+        removed. For any other failure, including a truncation of the log during the read, the code
+        is KAFKA_STORAGE_ERROR.
         """
         done: asyncio.Future[R] = asyncio.get_running_loop().create_future()
         state, cuts = self._state, self._state.cuts

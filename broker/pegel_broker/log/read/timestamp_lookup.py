@@ -105,9 +105,9 @@ async def find_newest(
 ) -> TimestampOffset | None:
     """The first record with the largest timestamp, or None if no record has a timestamp.
 
-    Each segment knows its largest timestamp, but the record with that timestamp may be gone. The
-    log start may have passed the record, or compaction may have emptied its batch. In that case the
-    segment is scanned.
+    Each segment knows its largest timestamp, but the record with that timestamp may be gone: the
+    log start may have moved past the record, or compaction may have emptied its batch. If the
+    record is gone, the segment is scanned.
 
     Raises:
         LogError: KAFKA_STORAGE_ERROR.

@@ -2,7 +2,8 @@
 
 An offset index (``.index``) maps the last offset of a batch, relative to the segment's base offset,
 to the batch's byte position (two int32). A time index (``.timeindex``) maps the largest timestamp
-so far to the offset that reached it (int64, int32). Both are strictly increasing.
+so far to the offset at which that timestamp was reached (int64, int32). Both are strictly
+increasing.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ MAX_RELATIVE_OFFSET = 2**31 - 1
 
 
 def last_at_most(count: int, key: Callable[[int], int], target: int) -> int:
-    """Return the index of the last key <= ``target`` among ``count`` ascending keys, or -1."""
+    """Search ``count`` ascending keys; return the index of the last one <= ``target``, or -1."""
     low, high = 0, count
     while low < high:
         middle = (low + high) // 2
@@ -130,8 +131,9 @@ class SegmentIndex:
     """The offset index and the time index of the active segment, in memory.
 
     ``max_timestamp`` is the largest timestamp in the segment (-1 if there is none).
-    ``max_timestamp_offset`` is the relative last offset of the first batch with that timestamp.
-    ``saved_offsets`` and ``saved_times`` say how many bytes of each index are already in its file.
+    ``max_timestamp_offset`` identifies the first batch with that timestamp: it is that batch's last
+    offset, relative to the segment's base offset. ``saved_offsets`` and ``saved_times`` say how
+    many bytes of each index are already in its file.
     """
 
     __slots__ = (

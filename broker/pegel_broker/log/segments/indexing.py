@@ -65,7 +65,10 @@ def index_rest(
     gaps: bool,
     checksums: bool,
 ) -> recovery.ScanEnd:
-    """Scan the segment from ``resumed`` on. Index each valid batch, and pass it to ``on_batch``."""
+    """Scan the segment, add each valid batch to the index, and pass the batch to ``on_batch``.
+
+    ``resumed`` says where the scan begins.
+    """
     index, base = segment.index, segment.base_offset
     assert index is not None
 

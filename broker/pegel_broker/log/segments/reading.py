@@ -73,14 +73,14 @@ def read_batches(
     slack: int,
     end_offset: int,
 ) -> FileRead:
-    """Read whole batches before byte ``end``, starting with the batch that contains ``offset``.
+    """Read whole batches, from the one that contains ``offset`` up to byte position ``end``.
 
     The search begins at ``position``. That is the start of the wanted batch, or of an earlier batch
     at most about ``slack`` bytes before it.
 
-    ``end_offset`` is above every offset of the segment, and serves to detect a damaged base offset,
-    which the checksum does not cover. Without this bound, such damage would look like a log that
-    never reaches ``offset``.
+    ``end_offset`` is above every offset of the segment. It is used to detect damage to a batch's
+    base offset, because the checksum does not cover that field. Without this bound, such damage
+    would look like a log that never reaches ``offset``.
 
     Raises:
         MisreadError: the bytes are not batches.
@@ -141,9 +141,9 @@ def find_batches(
     result's ``records`` contain the batches only if they all happen to be in the last window. The
     batches end at the result's ``next_position``.
 
-    ``known(most)`` returns the position of a batch that is below ``limit_offset`` and starts at or
-    before byte ``most``, or 0 if no such batch is known. The headers before that position are
-    skipped.
+    ``known`` is a function that takes a byte position. It returns the position of a batch that
+    starts there or earlier and is below ``limit_offset``, or 0 if it knows no such batch. The
+    headers before that batch are skipped.
     """
     chunk: Buffer = b""
     chunk_at = at = position
@@ -234,8 +234,8 @@ def find_timestamp(
                 return found
         position += size
         if next_offset > start_offset:
-            # A large batch counts as only one chunk, because only one chunk was read to get its
-            # header.
+            # A large batch uses up only one chunk's worth of the byte limit, because only one chunk
+            # was read to get its header.
             most_bytes -= min(size, _TIME_CHUNK_BYTES)
             if most_bytes <= 0:
                 return next_offset
@@ -291,8 +291,8 @@ def newest_in_file(
     """Return the largest timestamp of the records from ``start_offset`` on, or -1.
 
     Only the batch that contains ``start_offset`` is decoded. For later batches, the header is
-    enough. The function stops after ``most`` batches, and also returns the byte position at which
-    it stopped.
+    enough. ``most`` is the maximum number of batches to look at. The function also returns the byte
+    position at which it stopped.
     """
     newest = -1
     for _ in range(most):

@@ -112,9 +112,9 @@ def _header_problem(header: BatchHeader, next_offset: int, gaps: bool) -> str | 
 def find_valid_batch(read: Reader, size: int, position: int, next_offset: int) -> int | None:
     """Search for a valid batch at or after byte ``position``, and return its position or None.
 
-    A candidate has magic 2, and a base offset that is at least ``next_offset`` and fits into the
-    same segment. The upper four bytes of such an offset are known, so the search looks for those. A
-    candidate is valid if its checksum matches.
+    The search considers only candidates whose magic byte is 2, and whose base offset is at least
+    ``next_offset`` and fits into the same segment. The upper four bytes of such an offset are
+    known, so the search looks for those bytes. A candidate is valid if its checksum matches.
     """
     uppers = sorted({next_offset >> 32, (next_offset + MAX_RELATIVE_OFFSET) >> 32})
     heads = b"|".join(re.escape(upper.to_bytes(4, "big")) for upper in uppers)
@@ -180,13 +180,14 @@ def is_damage(
     Everything below the recovery point was synced, so an invalid batch there is always damage.
 
     A batch was written completely if it is below the high watermark, or if a valid batch follows
-    it. It was then at least in the page cache, so it survives a crash of the process. It might not
-    survive a crash of the host (``page_cache_lost``), but after such a crash the broker is not
-    allowed to lead until it has caught up.
+    it. Such a batch has at least reached the page cache, so it survives a crash of the process. It
+    might not survive a crash of the host (``page_cache_lost``), but after such a crash the broker
+    is not allowed to lead until it has caught up.
 
     If only the process crashes, its last write may be incomplete (``cut_short``), but the bytes
-    that were written are correct. A batch that is complete but invalid was changed by something
-    else, and may have been acknowledged since the last high watermark checkpoint.
+    that were written are correct. So a batch that is complete but invalid was changed by something
+    other than the crash. That batch counts as damage even above the checkpointed high watermark,
+    because it may have been acknowledged since that checkpoint.
     """
     if next_offset < recovery_point:
         return True

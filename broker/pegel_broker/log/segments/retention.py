@@ -26,11 +26,11 @@ def expired_segments(
     retention_ms: int,
     retention_bytes: int,
 ) -> int:
-    """Return how many of the oldest ``segments`` to remove, up to the high watermark.
+    """Return how many of the oldest ``segments`` to remove. Removal stops at the high watermark.
 
     A segment is removed if its newest record is older than ``retention_ms``, if the log would still
     have at least ``retention_bytes`` without the segment, or if the segment is below the log start
-    offset. A value of -1 means that there is no limit.
+    offset. If either retention limit is -1, that limit does not apply.
     """
     excess = sum(s.size for s in segments) - retention_bytes if retention_bytes >= 0 else -1
     count = 0

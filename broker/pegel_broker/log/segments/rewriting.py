@@ -91,7 +91,7 @@ class SegmentReader:
 
 
 class SegmentWriter:
-    """Writes the segment that will replace the neighbouring segments in ``replaced``.
+    """Writes the segment that will replace a run of neighbouring old segments (``replaced``).
 
     The event loop may use ``segment`` once ``finish`` has returned.
     """
@@ -149,8 +149,8 @@ class SegmentWriter:
         last. Holding the old files open keeps that work out of the read queue.
 
         Args:
-            aborted: the aborted transactions whose markers are in the segment, if they differ from
-                those in the file of the first replaced segment.
+            aborted: the aborted transactions whose markers are in the new segment. Pass None if the
+                transaction index of the first old segment needs no change.
         """
         assert self._file is not None
         self._file.sync()

@@ -37,11 +37,12 @@ class Segment:
     """The state of one segment. Only the event loop uses it, apart from the two file handles.
 
     ``size`` counts every byte appended, and ``written`` counts the bytes known to be in the file.
-    ``index`` exists until the segment is full and its files are complete. After that, the index
-    files are searched instead.
+    The in-memory index (``index``) exists until the segment is full and its files are complete.
+    After that, the index files are searched instead.
 
-    ``writer`` belongs to the directory's write queue. ``reader`` is opened by the read queue, and
-    is used by both that queue and the event loop.
+    The file handle for appends (``writer``) belongs to the directory's write queue. The handle for
+    reads (``reader``) is opened by the read queue, and is used by both that queue and the event
+    loop.
 
     A truncation sets ``cut_at`` to the offset from which it removes everything. The part that
     remains gets a new ``Segment`` object.
@@ -143,12 +144,15 @@ def sync_path(disk: Disk, path: str) -> None:
 
 
 def write_tail(disk: Disk, path: str, saved: int, data: bytes, *, sync: bool) -> None:
-    """Keep the first ``saved`` bytes of the file, and replace the rest with ``data``."""
+    """Keep the start of the file, and replace the rest with ``data``.
+
+    ``saved`` is the number of bytes to keep.
+    """
     file = disk.open(path, create=True)
     try:
         size = file.size()
         if size < saved:
-            # This should never happen, because the ``saved`` bytes were synced.
+            # This should never happen, because the bytes that are to be kept were synced.
             raise OSError(f"{path} has {size} bytes where {saved} were written")
         if size > saved:
             file.truncate(saved)
@@ -197,7 +201,7 @@ Unsaved = tuple[int, bytes, int, bytes]
 def take_unsaved(index: SegmentIndex) -> Unsaved:
     """Return the index entries that are not in the files yet, and mark them as saved.
 
-    The result has a file position and the entries to write there, for each of the two indexes.
+    For each of the two indexes, the result has a file position and the entries to write there.
     """
     taken = (
         index.saved_offsets,
@@ -234,14 +238,15 @@ def save_aborted(disk: Disk, segment: Segment, entries: bytes) -> None:
         file.sync()
     finally:
         file.close()
-    # Sync the file's directory entry now, because a later snapshot relies on the file.
+    # Sync the file's directory entry now, because a producer snapshot that is written later relies
+    # on the file.
     disk.sync_directory(segment.folder)
 
 
 def remove_segment_files(disk: Disk, segment: Segment) -> None:
     """Remove the segment's files.
 
-    The ``.log`` goes first, because the others mean nothing without it.
+    The ``.log`` file is removed first, because the other files mean nothing without it.
     """
     for suffix in (LOG_SUFFIX, OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX):
         remove_if_there(disk, segment.path(suffix))
@@ -260,7 +265,7 @@ def remove_snapshots(disk: Disk, folder: str, offsets: Iterable[int]) -> None:
 class IndexFile:
     """Searches an index file by bisection, reading one entry at a time.
 
-    A missing file counts as empty: the search in the segment then starts at its beginning.
+    A missing file counts as empty: in that case, the segment is searched from its beginning.
     """
 
     def __init__(self, disk: Disk, path: str) -> None:

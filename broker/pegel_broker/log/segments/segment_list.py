@@ -61,12 +61,12 @@ class SegmentList:
             self.snapshots.append(offset)
 
     def take_superseded_snapshots(self, high_watermark: int) -> list[int]:
-        """Drop the snapshots that the last three segments no longer need; return their offsets.
+        """Drop the unneeded snapshots within the last three segments, and return their offsets.
 
-        The newest snapshot stays, and so do those at the start of a segment. Two snapshots below
-        the high watermark stay as well, because a truncation needs a snapshot below its target
-        offset. A truncation does not go below the high watermark unless the new leader has lost
-        records.
+        The newest snapshot stays, and so do those at the start of a segment. The two newest
+        snapshots at or below the high watermark stay as well, because a truncation needs a snapshot
+        below its target offset. A truncation does not go below the high watermark unless the new
+        leader has lost records.
         """
         snapshots, last = self.snapshots, self.all[-3:]
         first = bisect_right(snapshots, last[0].base_offset)
@@ -97,7 +97,7 @@ class SegmentList:
         return self._take_snapshots(new.base_offset + 1, end)
 
     def _take_snapshots(self, start: int, end: int) -> list[int]:
-        """Remove and return the snapshots from ``start`` to before ``end``."""
+        """Remove and return the snapshots at offsets from ``start`` to ``end - 1``."""
         within = slice(bisect_left(self.snapshots, start), bisect_left(self.snapshots, end))
         stale = self.snapshots[within]
         del self.snapshots[within]

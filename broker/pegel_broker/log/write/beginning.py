@@ -10,7 +10,7 @@ from pegel_broker.log.write.writing import LogWriter
 
 
 def may_begin_at(state: LogState, base_offset: int, next_offset: int) -> bool:
-    """Whether the log is empty, and its start offset lies within the batch with these offsets."""
+    """Whether the log is empty and its start offset lies within the given batch's offsets."""
     (first, *others) = state.segments.all
     return not first.size and not others and base_offset < state.log_start_offset < next_offset
 

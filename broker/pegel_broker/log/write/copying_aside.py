@@ -22,7 +22,7 @@ CHUNK_BYTES = 1 << 20
 def copy_aside(
     disk: Disk, segments: Sequence[Segment], offset: int, partial: str, target: str
 ) -> None:
-    """Copy the batches that reach ``offset`` or beyond into the new folder ``target``, durably.
+    """Copy the batches that end at or after ``offset`` to the new folder ``target``; sync them.
 
     Args:
         segments: the segment that contains ``offset``, and all later segments.

@@ -36,8 +36,8 @@ from pegel_broker.log.segments.segment import (
 class Cut:
     """Truncates a log's files, removing each batch whose last offset is at least ``offset``.
 
-    Nothing else may change the log meanwhile. The other attributes describe the log, as in
-    ``LogState``.
+    Nothing else may change the log meanwhile. The attributes other than ``offset`` describe the
+    log, as in ``LogState``.
     """
 
     offset: int

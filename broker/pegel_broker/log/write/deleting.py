@@ -20,9 +20,10 @@ def remove_directory(
     *,
     keeps_files: bool,
 ) -> None:
-    """Rename the log's directory once its queued file operations are done; complete ``done``.
+    """Rename the log's directory once the log's queued file operations have finished.
 
-    The renamed directory is then removed, unless ``keeps_files`` is true.
+    The future ``done`` completes after the rename. The renamed directory is then removed, unless
+    ``keeps_files`` is true.
     """
     directory = checkpoints.directory
     disk = directory.disk

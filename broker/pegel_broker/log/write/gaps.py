@@ -13,10 +13,11 @@ from pegel_broker.log.state import LogState
 
 
 def note_gaps(state: LogState, directory: LogDirectory) -> None:
-    """Before a log gets its first gap in the offsets, write the file that says it may have gaps.
+    """Write the file which says that the log may have offset gaps, before the first gap appears.
 
     The file is written in the write queue, so it is written before any later append. A damaged log
-    is left unchanged: it may be missing offsets that it should have.
+    does not get the file, because the damage may consist of missing offsets, which the file would
+    make look legitimate.
     """
     if not state.has_gaps or not state.ready or state.offline is not None:
         return

@@ -61,7 +61,7 @@ class LogStart:
         self._on_log_start()
 
     def remove_below_start(self) -> int:
-        """Remove segments that are entirely below the log start offset. Returns how many."""
+        """Remove segments that are entirely below the log start offset, and return their number."""
         state = self._state
         reached = state.segments.number_of(state.log_start_offset)
         count = min(reached, self._removable())
@@ -70,9 +70,9 @@ class LogStart:
         return count
 
     def apply_retention(self, now_ms: int) -> int:
-        """Remove segments that exceed the retention limits. Returns how many.
+        """Remove segments that exceed the retention limits, and return their number.
 
-        This includes the active segment if it is old enough.
+        Even the active segment is removed if it is old enough.
         """
         state, config = self._state, self._state.config
         if state.offline is not None or state.deleted or state.truncation is not None:

@@ -27,8 +27,8 @@ def replace_segments(
     """Replace the segments in memory now, and their files later; see ``LogState.replacement``.
 
     The files are replaced in the read queue, so reads that are already queued see the old files,
-    and later reads see the new files. ``aborted`` must be what was passed to
-    ``SegmentWriter.finish``.
+    and later reads see the new files. The aborted transactions (``aborted``) must be the ones that
+    were passed to ``SegmentWriter.finish``.
     """
     segments = state.segments
     next_base = segments.all[segments.all.index(old[-1]) + 1].base_offset

@@ -29,8 +29,9 @@ from pegel_broker.log.segments.segment import (
 )
 from pegel_broker.log.state import LogState
 
-# A log is saved once the cost of recovering its tail reaches this value (see ``BATCH_COST``). That
-# happens after 32 MiB, or after 2,000 small batches.
+# A log's tail is what was appended since its last save. The log is saved again once the cost of
+# recovering the tail reaches this value (see ``BATCH_COST``). That happens after 32 MiB, or after
+# 2,000 small batches.
 TAIL_COST = 32 << 20
 # Each save writes a snapshot of all producers. If that snapshot is large, the next save waits until
 # the tail's recovery cost is this multiple of the snapshot's size. That keeps the bytes written by
@@ -43,7 +44,7 @@ class SavePoint:
     """The state of a log when it ended at ``offset`` and its active segment had ``size`` bytes.
 
     Attributes:
-        unsaved: what the segment's index files lack.
+        unsaved: the index entries that are not in the segment's index files yet.
         aborted: the aborted transactions whose markers are in the segment.
         closes: whether the segment is full, so that nothing more is appended to it.
     """
@@ -82,15 +83,16 @@ class SavePoint:
 
         Call this in a disk queue, once the batches below ``offset`` are written.
 
-        Returns the packed producers.
+        Returns the producer state, packed into the snapshot that was written.
 
         Each file is synced before the next is written, because recovery relies on this order: an
         index entry implies that its batch is synced, and the snapshot implies that the aborted
         transactions below its offset are synced.
 
-        Returns None if the segment is still active and has no file. For a closed segment the
-        snapshot is written even without a file: retention may have removed the segment while the
-        save waited for disk space, and then only the snapshot has its producers.
+        Returns None if the segment is still active and has no file. If the segment is closed, the
+        snapshot is written even if the segment has no file. Retention may have removed the segment
+        while the save was waiting for disk space, in which case the snapshot is the only record of
+        that segment's producers.
         """
         segment = self.segment
         if not disk.exists(segment.path()):
@@ -106,10 +108,10 @@ class SavePoint:
 
 
 class LogSaver:
-    """Saves one log, and calls ``on_saved(point)`` once everything below that point is synced.
+    """Saves one log, and calls ``on_saved(point)`` once everything up to a save point is synced.
 
     Attributes:
-        unwritten: save points that wait for their batches to be written, in order.
+        unwritten: the save points whose batches are not all written yet, oldest first.
     """
 
     __slots__ = ("_checkpoints", "_due_at", "_on_saved", "_state", "_writing", "unwritten")
@@ -131,10 +133,10 @@ class LogSaver:
     # --- when ---
 
     def on_loaded(self) -> None:
-        """Request a save if the unsaved tail is long, or if a closed segment was never saved.
+        """Request a save if much of the log is unsaved, or if a closed segment was never saved.
 
-        The save of a closed segment matters because compaction waits for the recovery point to pass
-        the segment, and retention needs the producer snapshot.
+        A closed segment has to be saved for two reasons: compaction waits until the recovery point
+        is past the segment, and retention needs the producer snapshot.
         """
         self.consider()
         state, segments = self._state, self._state.segments
@@ -148,7 +150,7 @@ class LogSaver:
             self.consider()
 
     def consider(self) -> None:
-        """Request a save from ``SaveTurns`` if the tail is long."""
+        """Request a save from ``SaveTurns`` if much has been appended since the last save."""
         self._due_at = self._worthwhile_cost()
         if self._state.tail_cost >= self._due_at:
             # Raise the threshold, so that the next append does not request a save again.
@@ -232,7 +234,7 @@ class LogSaver:
         producers = self._state.producers
         producers.expire_verifications(until_ms)
         # Keep a reference to the current store, because a truncation may give the log a new store
-        # before the packing is done.
+        # before the producers have been packed into a new snapshot.
         store = producers.store
         if len(store):
             pack = partial(store.freeze().packed, expire_until_ms=until_ms)

@@ -25,7 +25,7 @@ from pegel_broker.log.write.writing import LogWriter
 
 
 class LogTruncation:
-    """Carries out ``truncation``.
+    """Carries out one truncation of a log.
 
     ``state.truncation`` stays set until the truncation is done or the log has failed.
     """
@@ -57,7 +57,7 @@ class LogTruncation:
             replacement.add_done_callback(lambda _done: self._keep_copy())
 
     def _keep_copy(self) -> None:
-        """Copy the batches aside if that was requested, and truncate only afterwards."""
+        """If a copy was requested, copy the batches to a separate folder before truncating them."""
         state, truncation, directory = self._state, self._truncation, self._directory
         if not truncation.keeps_copy or state.truncation is not truncation:
             self._lower_checkpoints()
@@ -92,8 +92,10 @@ class LogTruncation:
         if state.truncation is not truncation:  # The log was deleted or has failed in the meantime.
             return
         segments = state.segments
-        # The new log end is not known yet, because the truncation offset may be within a batch.
-        # ``floor`` and ``saved`` are chosen so that they cannot be above the new log end.
+        # The new log end is not known yet, because the truncation offset may be within a batch. So
+        # use two offsets that cannot be above the new log end. The first (``floor``) is the base
+        # offset of the segment that is cut. The second (``saved``) is the offset of the newest
+        # snapshot that the truncation keeps, or ``floor`` if that is higher.
         floor = saved = 0
         if not truncation.fully and truncation.offset > segments.first_offset:
             floor = segments.all[segments.number_of(truncation.offset)].base_offset

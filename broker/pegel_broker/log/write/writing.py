@@ -29,7 +29,8 @@ class LogWriter:
 
     Attributes:
         tail: the newest batches, including all that are not in the files yet.
-        saver: completes the files of full segments, and limits how much recovery has to read.
+        saver: the object that writes the log's indexes and producer snapshots. It completes the
+            files of full segments, and limits how much of the log has to be read during recovery.
     """
 
     __slots__ = (
@@ -95,7 +96,7 @@ class LogWriter:
     def append(self, segment: Segment, base_offset: int, batch: memoryview, size: int) -> None:
         """Add a batch to the active segment.
 
-        Batches of one event loop turn are written together.
+        Batches that are added in the same iteration of the event loop are written together.
         """
         self.tail.append(base_offset, batch)
         self._directory.accept(self, base_offset, size)
@@ -108,7 +109,10 @@ class LogWriter:
         self.saver.on_appended(size)
 
     def write_at_once(self) -> None:
-        """Write pending appends on the event loop if that is quick, because a client is waiting."""
+        """Write pending appends on the event loop, provided that the write is quick.
+
+        Call this if a client may be waiting for the write.
+        """
         if self._pending_bytes <= AT_ONCE_BYTES and not self._state.config.flushes:
             self._directory.write_at_once()
 
@@ -124,7 +128,7 @@ class LogWriter:
         self._directory.stats.rolled += 1
 
     def _on_saved(self, point: SavePoint) -> None:
-        """Advance the recovery point after a save.
+        """Advance the recovery point once the files of a save point are written and synced.
 
         Retention may have removed the saved segment in the meantime.
         """
@@ -203,7 +207,7 @@ class LogWriter:
                 future.set_result(None)
 
     def _advance_recovery_point(self, offset: int) -> None:
-        """Note that everything below ``offset`` is synced, unless a truncation is in progress."""
+        """Note that everything below ``offset`` is synced. Does nothing during a truncation."""
         if offset > self._state.recovery_point and self._state.truncation is None:
             self._state.recovery_point = offset
             self._checkpoints.mark(RECOVERY_POINT_FILE)
@@ -270,7 +274,7 @@ class LogWriter:
         call()
 
     def set_ready(self) -> None:
-        """Note that the log's directory exists now, and write what was appended before."""
+        """Note that the log's directory exists now, and write the batches appended so far."""
         self._state.ready = True
         note_gaps(self._state, self._directory)
         self._checkpoints.mark_epochs(self._state)
