@@ -103,7 +103,7 @@ class ReplicaManager:
         # This limit enforces the setting leader.replication.throttled.rate.
         self.leader_limit = RateLimit()
         self.clients = ClientActivity(clock)
-        # The following components are shared by several other components.
+        # Several components share the following objects.
         metadata = self._metadata = MetadataCache(node_id, broker_epoch, options.static_configs)
         partitions = self._partitions = LocalReplicas(metadata)
         lease = self._lease = Lease()
@@ -197,7 +197,7 @@ class ReplicaManager:
         return self._partitions.sorted()
 
     def unsorted(self) -> list[LocalReplica]:
-        """Return an atomic snapshot of the hosted replicas, which other threads may read."""
+        """Return an atomic snapshot of the hosted replicas. Other threads may call this."""
         return self._partitions.unsorted()
 
     def missing_replica_error(self, topic: str, partition: int) -> ErrorCode:
@@ -208,7 +208,10 @@ class ReplicaManager:
         return self._metadata.are_all_in_sync(topic, partition)
 
     def log_ends(self, wanted: Iterable[Wanted]) -> tuple[LogEnd, ...]:
-        """Return the log ends of leaderless partitions, for controller elections (KIP-966)."""
+        """Return the log ends of leaderless partitions, so that the controller can elect leaders.
+
+        See KIP-966.
+        """
         return log_ends(self._partitions, wanted)
 
     # -- the lease
@@ -236,11 +239,11 @@ class ReplicaManager:
     def hand_over(
         self, asked: Iterable[tuple[UUID, int, int]]
     ) -> tuple[tuple[UUID, int, int], ...]:
-        """Stop accepting writes for the ``asked`` partitions, to hand over their leadership.
+        """Stop accepting writes for the given partitions, in order to hand over their leadership.
 
-        Each partition is given as (topic id, partition, leader epoch). Returns every partition that
-        this broker has given up and that has no new leader yet. The caller keeps reporting each one
-        to the controller until its leader epoch has ended.
+        Each entry of ``asked`` is (topic id, partition, leader epoch). Returns every partition that
+        this broker has given up and that has no new leader yet. The caller keeps reporting each
+        such partition to the controller until the partition's leader epoch has ended.
         """
         for topic_id, number, epoch in asked:
             replica = self._partitions.get_by_id(topic_id, number)
@@ -267,7 +270,7 @@ class ReplicaManager:
         await self._catch_up([(h, h.log.log_end_offset) for h in self.unsorted()], timeout)
 
     async def count_all(self, asked: Iterable[tuple[str, int]]) -> None:
-        """Wait briefly for followers, so that the high watermarks cover records with acks=1."""
+        """Wait briefly until the high watermarks cover the records written with acks=1."""
         found = [self._partitions.get(*key) for key in asked]
         await self._catch_up([(h, h.alone_until) for h in found if h is not None], COUNTED_WITHIN)
 
@@ -285,13 +288,14 @@ class ReplicaManager:
     def may_serve(self, replica: LocalReplica) -> bool:
         """Whether this leader may serve requests.
 
-        If the lease has expired, each response also needs a successful ``confirmation``.
+        If the lease has expired, other brokers also have to confirm this broker's leadership before
+        each response (see ``confirmation``).
         """
         has_lease = self._lease.may_write(replica.core.state, self.clock.monotonic())
         return has_lease or self._without_lease.may_go_on(replica)
 
     def may_act(self, replica: LocalReplica) -> bool:
-        """Whether this leader may act without a request, for example to expire a member.
+        """Whether this leader may act without a request, for example to expire a group member.
 
         Such an action requires a valid lease or a recent confirmation by the in-sync replicas.
         Either one shows that the replica still leads, and that this process has not been paused for
@@ -322,7 +326,7 @@ class ReplicaManager:
     # -- slow brokers
 
     def slow_brokers(self) -> tuple[SlowBroker, ...]:
-        """The brokers that keep holding up the writes to partitions led here."""
+        """The brokers that repeatedly delay writes to the partitions that this broker leads."""
         return tuple(self._pace.slow_brokers().items())
 
     @property
@@ -368,7 +372,8 @@ class ReplicaManager:
     def apply_extension(self, image: MetadataImage) -> None:
         """Apply metadata in which only an add-on's state has changed.
 
-        The add-on's ``append_check`` has to see the new state.
+        This is needed because the add-on's check of client batches (``append_check``) has to see
+        the new state.
         """
         self._metadata.image = image
 
@@ -470,7 +475,7 @@ class ReplicaManager:
     def delete_records(
         self, topic: str, partition: int, offset: int, timeout_ms: int
     ) -> DeleteRecordsResult | asyncio.Future[DeleteRecordsResult]:
-        """Delete records below ``offset`` (-1: the high watermark) on every live replica."""
+        """Delete records below ``offset`` on every live replica; -1 means the high watermark."""
         return self._record_deletion.delete_records(topic, partition, offset, timeout_ms)
 
     # -- statistics of responses

@@ -12,7 +12,8 @@ class ReplicationOptions:
 
     Times are in seconds unless the name says otherwise. Two defaults differ from Kafka's.
 
-    First, fetches wait longer, because returning earlier without data only costs wake-ups.
+    First, fetches wait longer for data, because an earlier empty response would only cause needless
+    wake-ups.
 
     Second, followers fetch four times as much from each partition. With Kafka's 1 MB, the extra
     round trips raise the brokers' total load by a fifth. With acks=1, followers also fall so far

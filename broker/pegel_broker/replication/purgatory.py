@@ -12,8 +12,8 @@ from typing import Any, TypeVar
 
 from pegel.runtime.ticks import EARLY_MAX
 
-# Finished operations are removed from the heap once there are more than this many, and they
-# outnumber the operations that are still waiting.
+# Finished operations are removed from the heap once there are more than this many of them and they
+# also outnumber the operations that are still waiting.
 _SWEEP_AT = 1_024
 
 T = TypeVar("T")
@@ -21,7 +21,7 @@ T = TypeVar("T")
 
 @dataclass(slots=True, eq=False)
 class DelayedOperation:
-    """An operation that waits. ``on_timeout`` runs once, unless ``done`` was set before."""
+    """A waiting operation. At the deadline, ``on_timeout`` runs unless ``done`` is already set."""
 
     deadline: float
     done: bool = field(default=False, init=False)
@@ -113,7 +113,7 @@ class Purgatory:
         """Note that an operation is done. Call this for each one that ends before its deadline.
 
         The operation stays in the heap until its deadline, or until enough finished operations have
-        piled up to remove them together.
+        piled up for a bulk removal.
         """
         self._finished += 1
         if self._finished > _SWEEP_AT and self._finished * 2 > len(self._heap):

@@ -78,7 +78,10 @@ class FetchItem(NamedTuple):
 
 
 class FetchPlan(NamedTuple):
-    """One fetch, with its session resolved. ``replica_id`` is -1 for a consumer."""
+    """The parameters of one fetch, after its fetch session has been looked up.
+
+    ``replica_id`` is -1 for a consumer.
+    """
 
     items: Sequence[FetchItem]
     max_wait_ms: int
@@ -100,7 +103,7 @@ class PartitionFetchResult:
     largest epoch common to both logs, and the offset at which that epoch ends here (KIP-595).
 
     ``aborted`` lists the producer id and first offset of each aborted transaction in these records,
-    for ``read_committed`` consumers. It comes from ``find_aborted``.
+    for ``read_committed`` consumers. The function ``find_aborted`` supplies this list.
     """
 
     error: ErrorCode = ErrorCode.NONE

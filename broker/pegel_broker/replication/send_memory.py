@@ -16,10 +16,10 @@ from __future__ import annotations
 MAX_ANSWER_MEMORY_BYTES = 4 << 20
 # Each connection reads this many bytes from a file at a time. With this size, a fetch costs no more
 # CPU than reading and writing everything at once. With half this size, a fetch would cost an eighth
-# more CPU. Using sendfile would halve the cost, but it blocks the event loop, and so all other
-# clients, whenever the data is not in the page cache.
+# more CPU. Using sendfile would halve the cost, but whenever the data is not in the page cache, it
+# would block the event loop and with it all other clients.
 PIECE_BYTES = 512 << 10
-# The bytes that a connection reads at a time once ``MAX_NODE_MEMORY_BYTES`` is reached.
+# The number of bytes that a connection reads at a time once ``MAX_NODE_MEMORY_BYTES`` is reached.
 LEAST_PIECE_BYTES = 16 << 10
 # The memory limit for the responses on all connections of a node together. Once it is reached,
 # every connection reads pieces of ``LEAST_PIECE_BYTES``.
@@ -38,8 +38,9 @@ class SendMemory:
     def take_piece(self, size: int) -> memoryview:
         """Return a buffer of ``size`` bytes, reusing an earlier buffer if possible.
 
-        The kernel usually accepts a whole piece at once, so the next piece can use the same buffer.
-        Allocating fresh memory would take as long as copying the data.
+        A response is sent in pieces. The kernel usually accepts a whole piece at once, so the next
+        piece can use the same buffer. Allocating fresh memory would take as long as copying the
+        data.
         """
         if self.is_full:
             return memoryview(bytearray(size))
@@ -47,7 +48,7 @@ class SendMemory:
         return (spare or memoryview(bytearray(max(size, PIECE_BYTES))))[:size]
 
     def give_back(self, piece: memoryview) -> None:
-        """Take back a buffer from ``take_piece`` that is no longer in use."""
+        """Keep a buffer for reuse. It must come from ``take_piece`` and no longer be in use."""
         if len(piece.obj) == PIECE_BYTES:  # type: ignore[arg-type]
             self._spare = memoryview(piece.obj)
 

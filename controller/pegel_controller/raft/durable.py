@@ -11,6 +11,8 @@ from pegel_controller.raft.ready import HardState, Ready
 class Durable:
     """Tracks each ``Ready`` of one node, from the moment it is handed out until it is synced.
 
+    A ``Ready`` is a batch of output from the Raft node, including changes to write to disk.
+
     Up to ``index``, the synced log is the same as the log in memory. While entries are being
     replaced, ``index`` stays below them, even if the disk already had identical entries. The reason
     is that a crash could come after the truncation is written but before the new entries are.
@@ -23,9 +25,8 @@ class Durable:
         self._end = last_index
         # The lowest index whose entry was replaced since the last Ready.
         self._cut: int | None = None
-        # This has a pair for each ``Ready`` that is not synced yet. The pair holds the time at
-        # which the node returned that ``Ready``, and the lowest log index that the ``Ready``
-        # replaces.
+        # One pair for each ``Ready`` that is not synced yet. The pair holds the time at which the
+        # node returned that ``Ready``, and the lowest log index that the ``Ready`` replaces.
         self._handed: deque[tuple[float, int | None]] = deque()
 
     def copy(self) -> Durable:

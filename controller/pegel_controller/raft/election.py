@@ -42,8 +42,8 @@ class Election:
     def on_vote_saved(self, took: float, now: float) -> None:
         """Restart the election timeout after this node's vote has been synced.
 
-        Messages that depend on the vote could not be sent until now. ``took`` is the number of
-        seconds that the sync took.
+        The timeout starts afresh because messages that depend on the vote could not be sent until
+        now. ``took`` is the number of seconds that the sync took.
         """
         if took > 0 and self._role.leader_id is None:
             self._timeouts.on_vote_saved(took)
@@ -57,7 +57,8 @@ class Election:
             self._role.follow(server.term, None, now)
             return
         if server.is_empty and not pre_vote:
-            # This server is helping to form the cluster, so its directory cannot lack any entries.
+            # This server is helping to form the cluster, so there are no earlier entries that its
+            # data directory could have lost.
             server.is_new = False
         state = self._role.stand(now, pre_vote=pre_vote)
         # A server does not vote for itself in a pre-vote. So a pre-vote request can be sent without
@@ -139,15 +140,16 @@ class Election:
         up_to_date = server.log.is_up_to_date(request.last_index, request.last_term)
         forms = server.is_empty and server.may_form and request.last_index == 0
         if forms and not request.pre_vote:
-            # The cluster is still being formed, so this log cannot lack any entries.
+            # The cluster is still being formed, so there are no earlier entries that this server
+            # could have lost.
             server.is_new = False
         if request.directory == ANY_DIRECTORY:
             up_to_date &= forms or server.may_vote_for_any()
         elif request.directory != server.directory:
             # The candidate's voter set lists a different directory id for this server. So the
             # candidate knows that this server may have lost entries, and will not take this vote as
-            # proof that its own log is complete. The logs therefore need not be compared. The
-            # candidate relies only on this server voting at most once per term.
+            # proof that the candidate's log is complete. The logs therefore need not be compared.
+            # The candidate relies only on the fact that this server votes at most once per term.
             up_to_date = True
         if request.last_index == 0 and not server.may_form:
             # The candidate is trying to form a new cluster, but the cluster exists already.
@@ -181,7 +183,8 @@ class Election:
             self._role.follow_term(response.term, now)
             return
         # Adopt the voter's commit index, because it shows whether a change of the voters is
-        # committed. That in turn determines which memberships need a quorum (``deciding``).
+        # committed. That in turn determines in which voter sets this server needs a quorum
+        # (``deciding``).
         if self._is_of_this_cluster(response):
             if server.log.term_at(response.commit_index) == response.commit_term:
                 server.log.commit_to(response.commit_index)
@@ -210,8 +213,8 @@ class Election:
     def _lacks_committed(self, response: VoteResponse) -> bool:
         """Whether this server's log lacks an entry that a voter knows to be committed.
 
-        A server with such a log normally cannot win an election. But it could win if a voter's
-        directory was restored from an old copy and has lost entries that it had acknowledged.
+        A server with such a log normally cannot win an election. But it could win if a voter has
+        lost acknowledged entries because the voter's data directory was restored from an old copy.
         """
         server, index = self._server, response.commit_index
         if not response.directory or not server.memberships.newest.directories:

@@ -23,10 +23,10 @@ SNAPSHOT_BYTES_MAX = 1 << 30
 class Following:
     """Handles a leader's messages: appends entries, and installs complete snapshots.
 
-    The leader's messages may show that this server has lost entries that it had acknowledged,
-    because its data directory was restored from an old copy or the end of its log is missing. The
-    directory then gets a new id. As with an empty directory, the server then has no vote until it
-    has caught up.
+    This server may have lost entries that it had acknowledged, because its data directory was
+    restored from an old copy or the end of its log is missing. If the leader's messages reveal such
+    a loss, the directory gets a new id. Like a server with an empty directory, this server then has
+    no vote until it has caught up.
     """
 
     def __init__(self, server: ServerState, role: Role, random: Random) -> None:
@@ -69,7 +69,10 @@ class Following:
         self._acknowledge(sender, request, matched)
 
     def _lacks_confirmed(self, request: AppendRequest) -> bool:
-        """Whether this log lacks entries that the server acknowledged with this directory id."""
+        """Whether this log lacks entries that this server has already acknowledged.
+
+        Only acknowledgements that were sent with the current directory id count.
+        """
         confirmed = request.confirmed_index
         return request.previous_index <= confirmed or self._server.log.last_index < confirmed
 
@@ -121,7 +124,8 @@ class Following:
         """Reject a snapshot from another cluster, because it would replace committed entries.
 
         Raises:
-            RaftError: ``snapshot`` is from a cluster that was formed separately with the same id.
+            RaftError: ``snapshot`` is from a cluster that was formed separately with the same
+                cluster id.
         """
         committed = self._server.memberships.at(self._server.log.commit_index)
         ours, theirs = committed.log_id, snapshot.membership.log_id

@@ -67,4 +67,4 @@ class RaftStatus:
     directory: bytes  # the id of this node's directory
     # The newest membership. The voters and learners above are taken from it.
     membership: Membership
-    is_voter: bool  # whether the voter set gives this node's directory a vote
+    is_voter: bool  # whether this node is a voter with its current directory id

@@ -107,7 +107,8 @@ class LogView:
         """Return the term and index that the leader should back off to after a mismatch.
 
         The hint lets the leader skip a whole term per round trip (Raft paper, section 5.3). If this
-        log is too short, the term is 0 and the index is the one after its end.
+        log is too short, the returned term is 0, and the returned index is the one that follows the
+        log's last entry.
         """
         term = self.term_at(previous_index)
         if term is None:
@@ -120,7 +121,7 @@ class LogView:
         return term, index
 
     def between(self, after: int, last: int) -> list[Entry]:
-        """All entries after the index ``after``, up to ``last``."""
+        """Return the entries whose index is greater than ``after`` and at most ``last``."""
         assert after + 1 >= self.first_index
         return self._entries[after + 1 - self.first_index : last + 1 - self.first_index]
 

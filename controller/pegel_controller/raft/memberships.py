@@ -26,11 +26,11 @@ class Memberships:
         return twin
 
     def deciding(self, commit_index: int) -> tuple[Membership, ...]:
-        """Return the memberships that decide. A decision needs a quorum in each of them.
+        """Return the memberships in which an election or a commit needs a quorum.
 
-        The result always includes ``newest``. While ``newest`` is not known to be committed, the
-        result also includes the previous membership if the number of voters changed from two to
-        three, from three to two, or from two to one (see ``quorum.py``).
+        The result always includes the newest membership. If that membership changed the number of
+        voters from two to three, from three to two, or from two to one, the result also includes
+        the previous membership until the change is known to be committed (see ``quorum.py``).
         """
         if self.newest_index > commit_index:
             before = self.at(self.newest_index - 1)

@@ -28,10 +28,11 @@ class VoteRequest:
     If ``pre_vote`` is true, the candidate only asks whether it would get the vote, and no server
     increases its term (Ongaro, 2014, section 9.6).
 
-    ``transfer`` is set by a candidate whose leader told it to take over. A voter that still hears
-    from a leader grants its vote only if ``transfer`` is set. ``directory`` is the directory id
-    that the candidate's voter set has for this voter, or empty if any directory may vote.
-    ``is_formed`` is true if the candidate knows of committed entries.
+    ``transfer`` is set if the leader has told the candidate to take over. A voter that still hears
+    from a leader grants its vote only if ``transfer`` is set. ``directory`` is the id of the
+    recipient's data directory according to the candidate's voter set. It is empty if the recipient
+    may vote whatever its directory id is. ``is_formed`` is true if the candidate knows of committed
+    entries.
     """
 
     term: int
@@ -50,7 +51,8 @@ class VoteResponse:
     ``directory`` is the id of the voter's directory, and ``is_formed`` says that the voter knows of
     an existing cluster.
 
-    The voter knows that the entry at ``commit_index``, of term ``commit_term``, is committed.
+    ``commit_index`` and ``commit_term`` are the index and term of the latest entry that the voter
+    knows to be committed.
     """
 
     term: int
@@ -66,8 +68,9 @@ class VoteResponse:
 class AppendRequest:
     """A request to append entries after ``previous_index``, or a heartbeat if there are none.
 
-    ``directory`` is the directory id in the follower's latest response, and ``confirmed_index`` is
-    the last entry that this directory has acknowledged to this leader.
+    ``directory`` is the id of the follower's data directory, as given in the follower's latest
+    response. ``confirmed_index`` is the highest index that the follower has acknowledged to this
+    leader under that id.
     """
 
     term: int
@@ -85,7 +88,8 @@ class AppendResponse:
     """A follower's answer.
 
     If ``success`` is true, ``index`` is the last entry that is known to match the leader's log.
-    Otherwise ``index`` and ``conflict_term`` tell the leader where to retry (``conflict_hint``).
+    Otherwise ``index`` and ``conflict_term`` tell the leader where to retry (see
+    ``LogView.conflict_hint``).
 
     ``directory`` is the id of the follower's directory.
     """
@@ -165,7 +169,7 @@ _ENTRIES = [field.name for field in fields(AppendRequest)].index("entries")
 
 
 def _numbers_of(message_type: type[Message]) -> Callable[[list[Any]], tuple[Any, ...]]:
-    """Return a function that selects a message's numeric fields, to check them all together."""
+    """Return a function that extracts a message's numeric fields, for checking in one go."""
     declared = enumerate(_FIELDS[message_type], start=1)
     places = [place for place, (_, annotation) in declared if annotation == "int"]
     # Repeat the first position, because itemgetter returns a tuple only if it gets at least two

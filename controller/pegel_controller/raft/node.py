@@ -37,14 +37,14 @@ from pegel_controller.raft.voters import ANY_DIRECTORY, Membership, new_director
 class RaftNode:
     """One server's consensus state (Ongaro, 2014). Times are seconds of a monotonic clock.
 
-    ``voters`` is the membership of a new cluster. A membership from a snapshot or the log takes
-    precedence. ``hard_state``, ``snapshot`` and ``entries`` were recovered from the disk, so they
-    are durable.
+    ``voters`` is the membership of a new cluster. If a snapshot or the log contains a membership,
+    that one takes precedence. ``hard_state``, ``snapshot`` and ``entries`` were recovered from the
+    disk, so they are durable.
 
     If ``may_form`` is true and the disk is empty, this server may help to form a new cluster. A
     server that is known to have belonged to a cluster waits to hear from that cluster instead.
-    ``new_log_id`` is the id that this server gives to a log without an id. If ``new_log_id`` is
-    empty, a random id is used.
+    ``new_log_id`` is the id that this server, as leader, assigns to the cluster's log if the log
+    has none yet. If ``new_log_id`` is empty, a random id is used.
     """
 
     def __init__(
@@ -124,11 +124,17 @@ class RaftNode:
 
     @property
     def membership(self) -> Membership:
-        """The newest membership in the log. It applies even before its commit (section 4.1)."""
+        """The newest membership in the log.
+
+        It takes effect even before it is committed (Ongaro, 2014, section 4.1).
+        """
         return self._server.memberships.newest
 
     def membership_at(self, index: int) -> Membership:
-        """Return the membership that applies at ``index``. A snapshot at that index stores it."""
+        """Return the membership that applies at ``index``.
+
+        This is the membership to store in a snapshot taken at that index.
+        """
         return self._server.memberships.at(index)
 
     @property
@@ -160,7 +166,7 @@ class RaftNode:
     # -- time and messages
 
     def next_deadline(self) -> float:
-        """The latest time at which ``tick`` must be called."""
+        """The time by which ``tick`` must be called."""
         state = self._role.state
         if isinstance(state, Leader):
             return min(state.heartbeat_at, state.transfer_deadline)
@@ -177,10 +183,10 @@ class RaftNode:
     def _on_leader_tick(self, leader: Leader, now: float) -> None:
         if now >= leader.transfer_deadline:
             if leader.transfer_sent:
-                # The leadership transfer has timed out. Its target may still campaign in the next
-                # term, and voters would elect the target even during this leader's lease. So this
-                # leader starts an election for that term itself, which rules out the late campaign
-                # before any new lease begins.
+                # The leadership transfer has timed out. The intended successor may still campaign
+                # in the next term, and voters would elect it even during this leader's lease. So
+                # this leader starts its own election for that term. By the time a new lease begins,
+                # the successor's late campaign can no longer succeed.
                 self._role.follow(self.term, None, now)
                 self._election.campaign(now, pre_vote=False, transfer=True)
                 return
@@ -190,7 +196,7 @@ class RaftNode:
             self._name_directories(now)
 
     def _name_directories(self, now: float) -> None:
-        """If this server leads and a voter's directory id is due to change, append that change."""
+        """As leader, append a new membership if the directory id of a voter needs updating."""
         leader, server, options = self._role.state, self._server, self._options
         if not isinstance(leader, Leader) or leader.transfer_to is not None or not server.directory:
             return
@@ -234,7 +240,7 @@ class RaftNode:
                 self._election.on_timeout_now(sender, message, now)
 
     def on_cluster_exists(self, now: float) -> None:
-        """Note that a node of an existing cluster has connected. This rules out a new cluster."""
+        """Give up forming a new cluster, because a node of an existing cluster has connected."""
         self._now = now
         self._election.on_cluster_exists(now)
 
@@ -276,7 +282,9 @@ class RaftNode:
         return self._server.append_own(EntryKind.COMMAND, data)
 
     def propose_membership(self, voters: Sequence[int], learners: Sequence[int], now: float) -> int:
-        """Change at most one voter. A new voter is added with the directory id that it reports.
+        """Propose a membership that adds or removes at most one voter.
+
+        A new voter is added with the directory id that it has reported.
 
         Raises:
             NotLeaderError: this node does not lead, or is transferring its leadership.
@@ -328,13 +336,17 @@ class RaftNode:
         return None
 
     def read_index(self, now: float) -> int:
-        """Request a read. Its token later appears in ``Ready.reads``. Raises NotLeaderError."""
+        """Request a read, and return a token that later identifies the result in ``Ready.reads``.
+
+        Raises NotLeaderError if this node does not lead.
+        """
         self._now = now
         return self._rounds.read(self._leader())
 
     def transfer_leadership(self, to: int | None, now: float) -> int:
-        """Start a transfer to ``to``, or else to the most advanced voter. Return the target.
+        """Start to transfer the leadership, and return the target.
 
+        The target is the node ``to``, or the voter with the longest matching log if ``to`` is None.
         The transfer is abandoned after the minimum election timeout.
         """
         self._now = now
@@ -353,8 +365,8 @@ class RaftNode:
         if isinstance(state, Leader):
             if unknown_voters(self.membership, without_ids=()):
                 # Record the voters' directory ids now, rather than at the next tick. A voter that
-                # did not help to form the cluster cannot be elected until its id is recorded. Until
-                # then, that voter could not take over if this leader died.
+                # did not help to form the cluster cannot be elected until its id is recorded. In
+                # the meantime, it could not take over if this leader died.
                 self._name_directories(self._now)
             self._flush(state)
         return self._server.take_ready(self._now)
@@ -373,7 +385,7 @@ class RaftNode:
             self._role.follow(server.term, None, self._now)
 
     def on_persisted(self, ready: Ready, now: float) -> None:
-        """Note that ``ready`` is synced. Readys must be reported in order, oldest first."""
+        """Record that ``ready`` is synced. Call this for each ``Ready`` in order, oldest first."""
         self._now = now
         disk = self._server.disk
         voted = (disk.term, disk.vote)
@@ -383,7 +395,7 @@ class RaftNode:
         self._replication.advance_commit()
 
     def on_applied(self, index: int) -> None:
-        """Note that the state machine has applied ``index``.
+        """Note that the state machine has applied the entries up to ``index``.
 
         This has no effect if a newer snapshot was installed meanwhile.
         """

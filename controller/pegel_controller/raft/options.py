@@ -27,8 +27,8 @@ class RaftOptions:
     peer_lost_stagger: float = 0.060
     hurry_retry_min: float = 0.030
     hurry_retry_max: float = 0.090
-    # After a voter's data directory was replaced, the server has to report the new directory id for
-    # this many seconds before it may vote again.
+    # After a voter's data directory was replaced, the server may vote again only once it has been
+    # reporting the same new directory id for this many seconds.
     replacement_wait: float = 1.0
     # A sole voter with an empty log waits this many seconds before it forms a cluster, in case a
     # node of an existing cluster connects.

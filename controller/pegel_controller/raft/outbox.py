@@ -13,8 +13,8 @@ COMMITTED_MAX = 200
 class Outbox:
     """Collects effects for the next Ready.
 
-    Messages in ``now`` may be sent at once. Messages in ``after_sync`` must wait until the Ready is
-    durable.
+    Messages in the list ``now`` may be sent at once. Messages in the list ``after_sync`` must wait
+    until the Ready is durable.
     """
 
     def __init__(self, hard: HardState, last_index: int, applied_index: int) -> None:
@@ -23,8 +23,8 @@ class Outbox:
         self.reads: list[ReadResult] = []
         self._snapshot: Snapshot | None = None
         self._truncate_from: int | None = None
-        # These attributes record how far earlier Readys went: the last entry to persist, the last
-        # entry to apply, and the hard state.
+        # These attributes record what has already been handed out in a ``Ready``: the last entry to
+        # persist, the last entry to apply, and the latest ``HardState``.
         self._entries_to = last_index
         self._applied_to = applied_index
         self._hard = hard
@@ -80,8 +80,9 @@ class Outbox:
         hard = (
             HardState(term, vote, commit, directory, is_new, knows_cluster) if changed else handed
         )
-        # When a membership entry is committed, the commit index has to be synced. After a restart,
-        # the commit index determines which memberships need a quorum (``deciding``).
+        # When a membership entry is committed, the commit index has to be synced. The reason is
+        # that after a restart, the commit index determines which memberships need a quorum
+        # (``deciding``).
         renewed = changed and any(entry.kind is EntryKind.MEMBERSHIP for entry in unapplied)
         result = Ready(
             hard_state=hard if changed else None,

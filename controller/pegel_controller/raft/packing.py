@@ -14,8 +14,9 @@ _packer = msgpack.Packer()
 def pack(value: object) -> bytes:
     """Encode ``value`` like ``msgpack.packb``, but reuse the packer.
 
-    ``packb`` allocates a new packer of a quarter of a megabyte each time. Call this function only
-    on the event loop's thread, because msgpack's pure Python fallback is not thread-safe.
+    Each call to ``packb`` creates a new packer, which allocates a quarter of a megabyte. Call this
+    function only on the event loop's thread, because msgpack's pure Python fallback is not
+    thread-safe.
 
     Raises:
         TypeError, ValueError, OverflowError: msgpack cannot represent the value.

@@ -19,16 +19,17 @@ class ProgressState(Enum):
 class Progress:
     """The leader's view of one follower.
 
-    ``match_index < next_index``, and ``match_index`` never decreases within a term.
+    Invariants: ``match_index < next_index``, and ``match_index`` never decreases within a term.
 
-    Each ``Progress`` is valid for only one of the follower's directory ids. If the follower reports
-    another id, the leader starts a new ``Progress``.
+    Each ``Progress`` is valid only as long as the follower's data directory keeps its id. If the
+    follower reports another id, the leader starts a new ``Progress``.
     """
 
     next_index: int
     match_index: int = 0
     state: ProgressState = ProgressState.PROBE
-    # True while a probe or a snapshot chunk is unanswered. The next heartbeat allows a retry.
+    # True while a probe or a snapshot chunk is unanswered. The next heartbeat clears the flag,
+    # which allows a retry.
     waiting: bool = False
     # The time at which the follower's latest message arrived.
     heard_at: float = float("-inf")
@@ -39,7 +40,7 @@ class Progress:
     commit_sent: int = 0
     snapshot_index: int = 0
     snapshot_offset: int = 0
-    # For each unacknowledged append, the index of its final entry and its size.
+    # For each unacknowledged append, the index of the final entry and the size of the append.
     inflight: deque[tuple[int, int]] = field(default_factory=deque)
     inflight_bytes: int = 0
     # The directory id in the follower's latest response, or None if it has not answered yet.

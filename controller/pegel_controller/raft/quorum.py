@@ -31,7 +31,7 @@ class VoteResult(Enum):
 
 
 def quorum_size(voter_count: int) -> int:
-    """Return the smallest group size at which any two groups of voters must overlap."""
+    """Return the size of a majority: the smallest size at which any two groups must overlap."""
     assert voter_count > 0
     return voter_count // 2 + 1
 
@@ -51,8 +51,8 @@ def quorum_index(
 ) -> int:
     """Return the highest log index that a quorum of ``voters`` has reached.
 
-    A voter that is missing from ``match_index`` counts as 0. ``remembering`` lists the voters whose
-    directory id matches the voter set. If it is None, all of them match.
+    A voter that is missing from ``match_index`` counts as 0. The argument ``remembering`` lists the
+    voters that still have the directory id recorded in the voter set. None stands for all voters.
     """
     return int(_reached(voters, match_index, remembering, 0))
 
@@ -62,7 +62,7 @@ def quorum_time(
     heard_at: Mapping[int, float],
     remembering: Collection[int] | None = None,
 ) -> float:
-    """Return the most recent time since which a quorum has been heard from.
+    """Return the latest time T such that a quorum of voters was heard from at T or later.
 
     Returns -inf if no quorum has been heard from yet.
     """

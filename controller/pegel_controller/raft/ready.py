@@ -24,8 +24,8 @@ class HardState:
     this server had acknowledged.
 
     ``is_new`` is true if this directory may have replaced an earlier directory of the same server.
-    It may then lack entries that the server had acknowledged. ``is_new`` is None only during
-    recovery, if the stored log does not record the flag.
+    In that case, the directory may lack entries that the server had acknowledged. ``is_new`` is
+    None only during recovery, if the stored log does not record the flag.
 
     ``knows_cluster`` is true if this server learned of an existing cluster while its own log was
     empty.
@@ -59,7 +59,8 @@ class Snapshot:
     def encode(self, start: int = 0, size: int = sys.maxsize) -> bytes:
         """Return the encoded snapshot, or ``size`` bytes of it from ``start`` on.
 
-        The index and the term are not included, because each chunk carries them.
+        The index and the term are not included, because each ``SnapshotChunk`` message carries
+        them.
         """
         head, end = self.head(), start + size
         return head[start:end] + self.data[max(0, start - len(head)) : max(0, end - len(head))]
@@ -96,7 +97,7 @@ class ReadResult:
 
 @immutable
 class Ready:
-    """One batch of effects. Handle each Ready completely, and in the order of their creation.
+    """One batch of effects. Handle the batches in order of creation, each one completely.
 
     1. Send ``messages``, which need no sync. Some only show that a server is alive, such as
     responses to heartbeats. The rest are a leader's appends and snapshot chunks, which are safe to
@@ -105,8 +106,8 @@ class Ready:
 
     2. Restore ``snapshot``, apply ``committed`` in order, and call ``on_applied(index)``. A quorum
     has synced these entries. It does not matter if this node's disk still lacks them, because a
-    crash also loses the applied state. Resolve ``reads`` once their index is applied. If more is
-    committed than one Ready holds, take the next Ready soon.
+    crash also loses the applied state. Resolve each of the ``reads`` once the log is applied up to
+    its index. If more entries are committed than one Ready holds, take the next Ready soon.
 
     3. Make the following durable, in this order: ``snapshot`` (then drop log entries up to its
     index), ``truncate_from`` (drop the entries from that index on), ``entries``, and

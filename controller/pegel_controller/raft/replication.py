@@ -38,8 +38,8 @@ class Replication:
         # If this process was paused, it could not hear from its followers. In that case, ignore
         # their silence until the next heartbeat.
         stood_still = now > leader.heartbeat_at + options.heartbeat_interval
-        # Only this method advances ``heartbeat_at``. If the extra heartbeats that confirm reads did
-        # so too, they could keep postponing the check for silent followers.
+        # Only this method advances ``heartbeat_at``. Extra heartbeats are sent to confirm reads,
+        # and if those advanced it too, they could keep postponing the check for silent followers.
         leader.heartbeat_at = next_tick(now, options.heartbeat_interval)
         heard_at = quorum_time(
             server.memberships.newest.voters, heard, self._rounds.remembering(leader)
@@ -233,7 +233,7 @@ class Replication:
             return
         index = self._rounds.reached(leader, held)
         # An entry of an older term is committed only together with an entry of the current term
-        # (section 5.4.2).
+        # (Raft paper, section 5.4.2).
         if index > commit and server.log.term_at(index) == server.term:
             server.log.commit_to(index)
             self._rounds.release_reads(leader)
@@ -241,7 +241,7 @@ class Replication:
     # -- membership and transfers
 
     def on_membership(self, leader: Leader, now: float) -> None:
-        """Adjust the followers' progress after another membership has taken effect."""
+        """Update the set of tracked followers after a new membership has taken effect."""
         known, next_index = leader.progress, self._server.log.last_index + 1
         leader.progress = {
             peer: known.get(peer) or Progress(next_index, heard_at=now)

@@ -37,7 +37,7 @@ class Role:
 
     @property
     def leader_id(self) -> int | None:
-        """The leader of this server's term, as far as it knows."""
+        """The leader of the current term, as far as this server knows."""
         if isinstance(self.state, Leader):
             return self._server.node_id
         return self.state.leader_id if isinstance(self.state, Follower) else None
@@ -75,7 +75,7 @@ class Role:
         self._become(Follower(deadline))
 
     def follow_term(self, term: int, now: float) -> None:
-        """Enter the newer term of a response, unless this server still hears from its leader.
+        """Adopt a higher term seen in a response, unless this server still hears from its leader.
 
         The response may be old, and the leader's lease may still rely on this server. If this
         server entered the newer term, it could vote for another candidate during that lease.
@@ -99,8 +99,9 @@ class Role:
         if not pre_vote:
             server.enter_term(server.term + 1)
             server.vote = server.node_id
-        # Term 0 selects the short timeout. A cluster that is being formed needs that timeout even
-        # if a split vote has raised the term, because there is no leader to wait for.
+        # Passing term 0 selects a shorter election timeout. A cluster that is being formed needs
+        # the shorter timeout even if a split vote has raised the term, because there is no leader
+        # to wait for.
         term = 0 if server.is_empty else server.term
         deadline = self._timeouts.deadline(term, now, votes=not pre_vote)
         state = (PreCandidate if pre_vote else Candidate)(
@@ -118,5 +119,5 @@ class Role:
         for peer in server.peers():
             leader.progress[peer] = Progress(first, heard_at=now)
         # Append a no-op entry, because entries of earlier terms can only be committed together with
-        # an entry of the leader's own term (section 5.4.2).
+        # an entry of the leader's own term (Raft paper, section 5.4.2).
         server.append_own(EntryKind.NO_OP, b"")

@@ -18,8 +18,8 @@ ROUNDS_MAX = 64
 class Rounds:
     """A leader's rounds of heartbeats.
 
-    A round is one numbered heartbeat to every follower. If a quorum answers a round, no other
-    server was leader when the round was sent.
+    In each round, the leader sends one heartbeat with the round's number to every follower. If a
+    quorum answers a round, no other server was leader when the round was sent.
     """
 
     def __init__(self, server: ServerState, options: RaftOptions) -> None:
@@ -49,18 +49,18 @@ class Rounds:
         }
 
     def _confirmed(self, leader: Leader) -> int:
-        """The newest round that a quorum has answered."""
+        """The number of the newest heartbeat round that a quorum has answered."""
         seen = {peer: progress.acknowledged_sequence for peer, progress in leader.progress.items()}
         seen[self._server.node_id] = leader.sequence
         return self.reached(leader, seen)
 
     def lease_valid(self, leader: Leader, now: float) -> bool:
-        """Whether a quorum has answered a recent round, so that no other leader can exist yet."""
+        """Whether a quorum has answered recent heartbeats, so no other leader can exist yet."""
         if leader.transfer_to is not None:
             return False
-        # A voter that has answered a round votes for no other server until the minimum election
-        # timeout has passed since the round began. Each voter measures that time with its own
-        # clock, so allow for clock drift.
+        # A voter that has answered a heartbeat votes for no other server for at least the minimum
+        # election timeout, counted from when the heartbeat was sent. Each voter measures that time
+        # with its own clock, so allow for clock drift.
         lease = self._options.election_timeout_min / CLOCK_DRIFT
         return now < self._lease_start(leader) + lease
 
@@ -71,9 +71,9 @@ class Rounds:
         return leader.round_sent_at.get(self._confirmed(leader), float("-inf"))
 
     def read(self, leader: Leader) -> int:
-        """Request a read and return its token. ``release_reads`` later answers with that token."""
-        # Only a round that begins after the request proves that this node was still the leader when
-        # the request arrived.
+        """Request a read, and return the token that ``release_reads`` later puts in the result."""
+        # Only heartbeats that are sent after the request can prove that this node was still the
+        # leader when the request arrived.
         token = leader.sequence + 1
         leader.reads.append(PendingRead(token, self._server.log.commit_index))
         leader.round_pending = True

@@ -33,9 +33,9 @@ ANSWER_REMEMBERED = 5.0
 class RaftRunner:
     """Runs one Raft node: its timer, its write-ahead log and its messages.
 
-    ``voters`` is the first configuration, which maps node ids to host and port. An existing log
-    takes precedence. For ``may_form`` and ``new_log_id``, see ``RaftNode``. All methods must be
-    called on one event loop.
+    ``voters`` maps the ids of the initial voters to their host and port. If a log exists already,
+    its membership takes precedence. For ``may_form`` and ``new_log_id``, see ``RaftNode``. All
+    methods must be called on one event loop.
 
     ``on_fatal`` is called once if the disk fails or the state machine raises an exception. The node
     has then stopped, and must not be trusted to have stored anything since the failure. A full disk
@@ -117,7 +117,7 @@ class RaftRunner:
         """Return when this leader last resumed after a pause of at least a heartbeat interval.
 
         Returns ``now`` if the leader has only just resumed. Callers use this so that they do not
-        mistake this process's own pause for silence of the other nodes.
+        mistake this process's own pause for silence from the other nodes.
         """
         node = self._node
         late = node is not None and now > node.next_deadline() + self._options.heartbeat_interval
@@ -232,7 +232,9 @@ class RaftRunner:
     # -- requests
 
     def propose_nowait(self, data: bytes) -> int:
-        """Append an entry and return its index at once. ``apply`` later reports the commit.
+        """Append an entry and return its index at once.
+
+        Once the entry is committed, it is passed to the state machine's ``apply``.
 
         Raises:
             NotLeaderError: this node does not lead.
@@ -263,7 +265,7 @@ class RaftRunner:
         Returns the index of the membership entry once it is committed.
 
         Raises:
-            NotLeaderError, RaftClosedError: as ``propose``.
+            NotLeaderError, RaftClosedError: for the same reasons as in ``propose``.
             RaftError: the change is not allowed, or another one is still in progress.
         """
         node = self._require()
@@ -369,9 +371,9 @@ class RaftRunner:
         if now >= self._node.next_deadline():
             self._awake_since = self.awake_since(now)
             self._node.tick(now)
-            # A leader can send heartbeats and commit entries without its own disk. If that disk
-            # hangs, the leader therefore has to step down by itself. Otherwise it would lead
-            # forever, with a log that exists only in memory and is never compacted.
+            # A leader can send heartbeats and commit entries without waiting for its own disk. If
+            # that disk hangs, the leader therefore has to step down by itself. Otherwise it would
+            # lead forever, with a log that exists only in memory and is never compacted.
             if self._syncing and now - self._sync_began > self._options.disk_stall_max:
                 self._node.step_down(now)
             self._pump()
@@ -380,7 +382,7 @@ class RaftRunner:
     # -- effects
 
     def _schedule_pump(self) -> None:
-        """Handle the core's effects after this event loop turn, so that they are batched."""
+        """Handle the Raft node's output after this turn of the event loop, in one batch."""
         if self._scheduled_pump is None:
             self._scheduled_pump = self._loop.call_soon(self._pump)
 
@@ -407,7 +409,7 @@ class RaftRunner:
                 # failed entry.
                 self._die(error)
                 raise
-            # More entries are committed than fit into one Ready.
+            # Run again if more entries are committed than fit into one Ready.
             if self._applied_index < self._node.log.commit_index:
                 self._schedule_pump()
         self._report_leadership()
@@ -467,8 +469,9 @@ class RaftRunner:
             self._applied_index = ready.committed[-1].index
             self.stats.on_applied(self._applied_index, self._world.clock.monotonic())
             self._node.on_applied(ready.committed[-1].index)
-        # Pass the runner's applied index, not that of the core. When the core installs a snapshot,
-        # its applied index jumps ahead before the state machine has restored the snapshot.
+        # Pass the runner's applied index, not that of the ``RaftNode``. When that node installs a
+        # snapshot, its applied index jumps ahead before the state machine has restored the
+        # snapshot.
         self._waiting.on_reads(ready.reads, self._applied_index, self.leader_id)
         self._snapshots.take_if_due(self._node)
 

@@ -36,8 +36,9 @@ class ServerState:
         # Whether this server may help to form a new cluster while its log is empty.
         self.may_form = may_form and not hard.knows_cluster
         self._knows_cluster = hard.knows_cluster
-        # Whether this directory was created empty, perhaps in an existing cluster. If so, the
-        # server's log and votes do not count until the voter set lists this directory's id.
+        # Whether this server's data directory was created empty, possibly after the cluster had
+        # been formed. If so, the server's log and votes do not count until the voter set lists this
+        # directory's id.
         self.is_new = bool(hard.is_new)
         self.term = hard.term  # The term never decreases.
         # The candidate that this server voted for in ``term``. A new term resets it.
@@ -62,7 +63,7 @@ class ServerState:
 
     @property
     def deciding(self) -> tuple[Membership, ...]:
-        """Return the memberships that decide, newest first. A decision needs a quorum in each."""
+        """Return the memberships in which an election or a commit needs a quorum, newest first."""
         return self.memberships.deciding(self.log.commit_index)
 
     # -- directories
@@ -89,9 +90,10 @@ class ServerState:
     def _has_vote(self, membership: Membership) -> bool:
         """Whether ``membership`` allows this server to vote with its current directory.
 
-        A directory that was created empty (``is_new``) has the vote only if ``membership`` lists
-        its id. There are two exceptions: the log is still empty, so the cluster may just be
-        forming, or the directory has no id.
+        If the data directory was created empty (``is_new``), the server may vote only if
+        ``membership`` lists the directory's id. This rule does not apply if the directory has no
+        id. Nor does it apply while the log is still empty, because the cluster may only just be
+        forming.
         """
         if self.is_new and self.directory and not self.is_empty:
             return self.directory in membership.directories
@@ -99,7 +101,7 @@ class ServerState:
 
     @property
     def is_leaving(self) -> bool:
-        """Whether a membership change that may still be uncommitted has removed this voter.
+        """Whether this voter was removed by a membership change that might not be committed yet.
 
         Such a server still has to campaign. The reason is that it may be the only server with that
         change in its log, and then no other server can be elected (Ongaro, 2014, section 4.2.2).
@@ -113,14 +115,14 @@ class ServerState:
         """Whether a candidate may count this server's vote without knowing its directory id.
 
         Candidates count such votes if their voter set has no directory ids yet. That is unsafe if
-        this directory has replaced a lost one, because this directory may lack entries that the
-        server had acknowledged before the loss.
+        this server's data directory has replaced a lost one, because the new directory may lack
+        entries that the server had acknowledged before the loss.
         """
         named = self.memberships.newest
         if self.is_new and self.directory:
             return self.directory in named.directories
-        # A candidate without directory ids cannot know whether another directory holds this
-        # server's vote now. So this server checks that itself.
+        # A candidate without directory ids cannot know whether the voter set now lists a different
+        # directory id for this server. So this server has to check that itself.
         return self.node_id not in named.voters or named.is_voter(self.node_id, self.directory)
 
     def holds_vote(self, voter: int, directory: bytes | None) -> bool:
@@ -156,7 +158,7 @@ class ServerState:
         return entry.index
 
     def merge(self, entries: Sequence[Entry]) -> None:
-        """Add a leader's entries as ``LogView.merge`` does, which may raise ``RaftError``."""
+        """Add a leader's entries by calling ``LogView.merge``, which may raise ``RaftError``."""
         truncated, appended = self.log.merge(entries)
         if truncated is not None:
             self._on_truncated(truncated)
@@ -176,9 +178,10 @@ class ServerState:
         self._take_snapshot(snapshot)
 
     def install(self, snapshot: Snapshot) -> None:
-        """Install a leader's snapshot. Keep the later entries if they match the snapshot.
+        """Install a leader's snapshot.
 
-        Those entries must not be dropped, because this node may have acknowledged some of them.
+        If the log matches the snapshot, the entries after the snapshot are kept. They must not be
+        dropped, because this node may have acknowledged some of them.
         """
         matches = self.log.term_at(snapshot.index) == snapshot.term
         if matches:

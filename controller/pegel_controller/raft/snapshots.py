@@ -62,7 +62,7 @@ class Snapshots:
             self._task.cancel()
 
     async def close(self, node: RaftNode | None) -> None:
-        """Before closing, take the snapshot that ``wanted_from`` asks for, if that is still due.
+        """Before closing, take any snapshot that was requested (``wanted_from``) and is still due.
 
         This matters because the node might be restarted with an older release, and that release
         must not see the entries that this snapshot replaces.
@@ -74,7 +74,10 @@ class Snapshots:
                 await self._storage.save_snapshot([*pieces], snapshot_of)
 
     def take_if_due(self, node: RaftNode) -> None:
-        """Begin a snapshot if one is due. The state machine must be at ``node``'s applied index."""
+        """Begin a snapshot if one is due.
+
+        The state machine must have applied exactly the entries up to ``node.applied_index``.
+        """
         if self._task is None and self._is_due(node):
             self._task = self._loop.create_task(self._build_and_save(node, *self._begin(node)))
 
@@ -93,8 +96,8 @@ class Snapshots:
             or behind >= options.snapshot_after_entries
             or self.applied_bytes >= options.snapshot_after_bytes
         )
-        # Wait until the current term is synced, because a snapshot must not have a later term than
-        # the stored hard state.
+        # Wait until the current term is synced, because a snapshot must not have a higher term than
+        # the one that is stored on disk.
         return (
             is_worth_it
             and behind > 0

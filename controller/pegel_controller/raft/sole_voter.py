@@ -60,13 +60,14 @@ def continue_alone(
 ) -> None:
     """Make ``node_id`` the only voter, and mark every entry in its log as committed.
 
-    This breaks Raft's promise on purpose: entries that only the lost voters had are given up. The
-    node elects itself once it starts.
+    This is for recovery after the other voters were lost. It deliberately breaks Raft's guarantee
+    for committed entries: any entries that only those voters had are given up. The node elects
+    itself once it starts.
 
     Args:
         found: the result of ``log.recover()``, which must not be empty.
-        commands: entries that are appended before the membership, so that a crash cannot leave the
-            new voter set in the log without them.
+        commands: additional entries to append. They are written before the new voter set, so that a
+            crash cannot leave the log with the voter set but without these entries.
     """
     end, hard = log_end(found), found.hard_state
     assert end is not None

@@ -11,7 +11,7 @@ from pegel_controller.raft.progress import Progress
 class Follower:
     deadline: float  # The time at which this server will campaign.
     leader_id: int | None = None
-    heard_at: float = float("-inf")  # when the leader was last heard
+    heard_at: float = float("-inf")  # when the leader was last heard from
 
 
 @dataclass(slots=True)
@@ -41,10 +41,10 @@ class Leader:
     first_index: int  # The index of the no-op entry with which this leader began its term.
     elected_at: float
     heartbeat_at: float
-    # The progress of every other server, by node id.
+    # The progress of every other server, keyed by node id.
     progress: dict[int, Progress] = field(default_factory=dict)
-    # The number of the latest heartbeat round. Once a quorum has answered a round, the round proves
-    # that this node was still the leader.
+    # The number of the latest heartbeat round. If a quorum answers a round, this node was still the
+    # leader when it sent those heartbeats.
     sequence: int = 0
     round_sent_at: dict[int, float] = field(default_factory=dict)
     reads: list[PendingRead] = field(default_factory=list)

@@ -25,7 +25,8 @@ _log = logging.getLogger("pegel.controller")
 Step = Callable[[], None]
 T = TypeVar("T")
 
-# Seconds between attempts to reserve disk space again, after a full disk has used up the reserve.
+# When the disk fills up, the space that was reserved for the log is released. The storage then
+# tries to reserve it again at intervals of this many seconds.
 ROOM_RETRY = 10.0
 # At least this many bytes of disk space must remain free after a large snapshot is saved, so that
 # log entries can still be written.
@@ -33,7 +34,7 @@ SNAPSHOT_MARGIN = 1024 * 1024
 
 
 class RaftStorage:
-    """Makes Readys durable, in order.
+    """Writes the changes in each ``Ready`` to disk and syncs them, in order.
 
     A full disk does not count as a failure: writing continues once there is space. When the disk
     first fills up, the storage releases the space that it has reserved for this case.
@@ -84,7 +85,7 @@ class RaftStorage:
             return work()
 
     def stop(self) -> None:
-        """Save nothing more."""
+        """Stop saving changes."""
         self._stopped = True
         if self._room_timer is not None:
             self._room_timer.cancel()
@@ -114,7 +115,7 @@ class RaftStorage:
     # -- Readys
 
     def remember_commit(self, batch: Sequence[Ready]) -> None:
-        """Remember a new commit index. It is saved with the next entries, or on closing."""
+        """Remember a new commit index. It is saved with the next entries, or on ``close``."""
         for ready in batch:
             self._unsaved_commit = ready.hard_state or self._unsaved_commit
 
@@ -179,7 +180,7 @@ class RaftStorage:
     # -- disk space
 
     def _on_shortage(self, error: OSError | None) -> None:
-        """Handle an ``error`` that blocks log writes for now. None means that writes work again."""
+        """Handle an error that temporarily blocks log writes. None means that writes work again."""
         if error is None:
             _log.info("the metadata log can be written again")
         elif lacks_room(error) and self._holds_room:

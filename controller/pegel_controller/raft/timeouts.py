@@ -44,10 +44,11 @@ class ElectionTimeouts:
         )
 
     def on_leader_heard(self, term: int, silence: float, now: float) -> float:
-        """Return the election deadline after a leader has ended a silence of ``silence`` seconds.
+        """Return the election deadline after a message from the leader.
 
-        On a busy host, a leader may pause again and again. So after a silence that the leader
-        recovered from, this server allows that much extra time before it campaigns.
+        ``silence`` is the number of seconds since the leader's previous message. On a busy host, a
+        leader may pause again and again. So if the leader comes back after a long silence, this
+        server extends its election timeout by the length of that silence, up to a limit.
         """
         options = self._options
         if silence > max(2 * options.heartbeat_interval, self.lull(now)):
@@ -63,8 +64,8 @@ class ElectionTimeouts:
     def on_leader_lost(self, rank: int, now: float) -> float:
         """Return an early election deadline, because the leader is known to be dead.
 
-        ``rank`` is this server's position among the remaining voters. Each rank gets a later
-        deadline, because simultaneous candidates would split the votes.
+        ``rank`` is this server's position among the remaining voters. The higher the rank, the
+        later the deadline, because simultaneous candidates would split the votes.
         """
         options = self._options
         delay = self._random.uniform(options.peer_lost_delay_min, options.peer_lost_delay_max)
@@ -75,8 +76,8 @@ class ElectionTimeouts:
         """Return the election deadline after refusing a candidate that lacks entries.
 
         If the leader is known to be dead, the voters campaign one after another, in order of node
-        id. The refused candidate cannot get this server's vote, so this server starts its own
-        campaign one turn earlier.
+        id. The refused candidate cannot get this server's vote, so this server moves up one place
+        in that order.
         """
         if now >= self._hurry_until:
             return deadline

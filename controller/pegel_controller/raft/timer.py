@@ -17,9 +17,9 @@ class DeadlineTimer:
 
     Postponing the deadline does not move the timer, so ``on_due`` may be called too early.
 
-    After a stall, the call is delayed until the event loop has had a chance to read its sockets.
-    uvloop runs due timers before it reads, so a peer could otherwise count as silent while its
-    message is waiting in a socket.
+    If the event loop was stalled, the call is delayed until the loop has had a chance to read its
+    sockets. This is needed because uvloop runs expired timers before it reads. Without the delay, a
+    peer could count as silent while its message is waiting in a socket.
     """
 
     def __init__(self, monotonic: Callable[[], float], on_due: Callable[[], None]) -> None:

@@ -12,10 +12,10 @@ from pegel_controller.raft.states import Leader
 
 @dataclass(frozen=True, slots=True)
 class FollowerView:
-    """What a leader knows about one other server. Times are the leader's monotonic seconds.
+    """What a leader knows about one other server.
 
-    ``lacks_vote_since`` is the time at which a voter began to report a directory id that does not
-    match the voter set.
+    Times are in seconds of the leader's monotonic clock. ``lacks_vote_since`` is the time at which
+    a voter began to report a directory id that does not match the voter set.
     """
 
     match_index: int

@@ -20,12 +20,13 @@ _NOT_NAMED = frozenset({ANY_DIRECTORY, NO_DIRECTORY})
 def next_directories(
     membership: Membership, caught_up: Mapping[int, bytes], settled: Collection[int]
 ) -> Membership:
-    """Return ``membership``, with each pending change of a directory id advanced by one step.
+    """Return the membership after the next step in updating the voters' directory ids.
 
     Args:
         caught_up: the directory id of each voter that has every committed entry.
-        settled: voters that have reported the same directory id for some time. The old directory
-            loses its vote only after this delay, in case its disk was merely mounted late.
+        settled: voters that have reported the same directory id for some time. A voter's old
+            directory id is removed only after this delay, in case the disk with that directory is
+            merely being mounted late.
     """
     changed = {}
     for voter, directory in caught_up.items():
@@ -59,7 +60,8 @@ def unknown_voters(membership: Membership, without_ids: Collection[int]) -> list
     id is recorded. If every quorum needs one of these voters, no other leader can be elected.
 
     Args:
-        without_ids: servers whose release does not have directory ids.
+        without_ids: servers that run a release without directory ids. They are left out of the
+            result.
     """
     if membership.directories and _NOT_NAMED.isdisjoint(membership.directories):
         return []

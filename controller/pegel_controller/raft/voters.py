@@ -13,8 +13,8 @@ from pegel_controller.raft.errors import RaftError
 # A voter with this placeholder as its directory id may vote regardless of which directory it has.
 # Logs that were written by releases without directory ids have this value.
 ANY_DIRECTORY = b""
-# A voter has this placeholder as its directory id while its directory is being replaced. The old
-# directory may no longer vote, and the new directory may not vote yet.
+# A voter has this placeholder as its directory id while its directory is being replaced. During
+# that time, the server is not allowed to vote with either the old directory or the new one.
 NO_DIRECTORY = bytes(16)
 
 
@@ -25,11 +25,13 @@ def new_directory(random: Random) -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class Membership:
-    """The sorted servers of one configuration. Learners replicate the log but do not vote.
+    """The voters and learners of the cluster, each sorted by node id.
+
+    Learners replicate the log but do not vote.
 
     ``directories`` holds the ids of the voters' directories, in the order of ``voters``. If it is
-    empty, each voter has ``ANY_DIRECTORY``. ``log_id`` identifies the metadata log, so a cluster
-    that was formed again has a different id. An empty ``log_id`` means that the id is unknown.
+    empty, each voter has ``ANY_DIRECTORY``. ``log_id`` identifies the metadata log. If a cluster is
+    formed anew, its log gets a different id. An empty ``log_id`` means that the id is unknown.
     """
 
     voters: tuple[int, ...]
@@ -48,7 +50,7 @@ class Membership:
         return server in self.voters and self.directory_of(server) in (ANY_DIRECTORY, directory)
 
     def with_directories(self, changed: Mapping[int, bytes]) -> Membership:
-        """Return this membership with other directory ids for some of the servers."""
+        """Return a copy in which the voters listed in ``changed`` have new directory ids."""
         directories = tuple(changed.get(v, self.directory_of(v)) for v in self.voters)
         return replace(self, directories=directories if any(directories) else ())
 

@@ -12,7 +12,10 @@ from pegel_controller.raft.ready import ReadResult
 
 
 class Waiting:
-    """The calls that wait for Raft. Each has a future, which fails if its event cannot happen."""
+    """The calls that are waiting for Raft.
+
+    Each call has a future, which fails if the awaited event can no longer happen.
+    """
 
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
@@ -30,9 +33,10 @@ class Waiting:
         return future
 
     def read(self, token: int) -> asyncio.Future[None]:
-        """Return a future that completes when the read is confirmed and its index is applied.
+        """Return a future that completes when the read may be served.
 
-        Reads with the same ``token`` share one future.
+        That is once a quorum has confirmed this node's leadership, and the log is applied up to the
+        read's index. Reads with the same ``token`` share one future.
         """
         future = self._read_tokens.get(token)
         if future is None:
@@ -71,8 +75,8 @@ class Waiting:
     def on_leadership_lost(self, term: int, leader_id: int | None, *, leads_again: bool) -> None:
         """Fail the proposals that this node cannot complete, because it has lost its leadership.
 
-        ``term`` is the current term. If this node is the leader again, its proposals from this term
-        are kept, because it may still commit them.
+        ``term`` is the current term. If this node is the leader again, the proposals from the
+        current term are kept, because this node may still commit them.
         """
         error = NotLeaderError(leader_id)
         for index, (proposed_in, future) in sorted(self._proposals.items()):

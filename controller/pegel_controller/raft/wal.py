@@ -33,7 +33,8 @@ DIRECTORY_FILE = "directory.id"
 _SEGMENT_SUFFIX = ".wal"
 _SNAPSHOT_SUFFIX = ".snapshot"
 _FORMAT_VERSION = 1
-# The fields are the magic, the CRC-32C of everything after the checksum, the index and the term.
+# The fields are the magic bytes, the CRC-32C of everything after the checksum, the index and the
+# term.
 _SNAPSHOT_HEADER = struct.Struct(">4sIQQ")
 _SNAPSHOT_MAGIC = b"PGS1"
 
@@ -76,7 +77,9 @@ class WriteAheadLog:
         self._last_indexes: dict[int, int] = {}
 
     def recover(self) -> Recovered:
-        """Read everything back, truncate a torn tail, and open the log for appending.
+        """Read the stored state, and open the log for appending.
+
+        If a crash has left an incomplete write at the end of the log (a torn tail), it is cut off.
 
         Raises:
             RaftError: there is damage other than a torn tail. The message gives its location.
@@ -117,7 +120,7 @@ class WriteAheadLog:
             index = found.snapshot.index
             self.append(index + 1, (), None, sync=True, compacted=index)
         for name in names:
-            # A crash has interrupted the writing of this file.
+            # Remove any snapshot file that a crash has left half-written.
             if name.endswith(f"{_SNAPSHOT_SUFFIX}.tmp"):
                 self._disk.remove(self._path(name))
         return found
@@ -300,8 +303,8 @@ class WriteAheadLog:
             raise RaftError(f"{path} is truncated at {len(data)} bytes")
         magic, crc, index, term = _SNAPSHOT_HEADER.unpack_from(data)
         body = data[_SNAPSHOT_HEADER.size :]
-        # Snapshots are written to a temporary file and then renamed, so a wrong checksum is damage
-        # and not a torn write. Never fall back to an older snapshot.
+        # Snapshots are written to a temporary file and then renamed, so a wrong checksum indicates
+        # damage rather than a torn write. Never fall back to an older snapshot.
         if magic != _SNAPSHOT_MAGIC or crc32c(body, crc32c(data[8:24])) != crc:
             raise RaftError(f"{path} is damaged: its checksum does not match")
         return Snapshot.decode(index, term, body)
@@ -357,7 +360,8 @@ def _behind_snapshot(
 ) -> list[Entry]:
     """Return the entries after the snapshot, or none if the log contradicts the snapshot.
 
-    A crash may come after a leader's snapshot was saved, but before the log was truncated.
+    Such a contradiction arises if the node crashed after a leader's snapshot was saved, but before
+    the log was truncated.
     """
     if not entries:
         return []

@@ -46,7 +46,8 @@ def _record_end(data: bytes, offset: int) -> int | None:
 def scan(data: bytes, name: str, *, last_segment: bool) -> tuple[list[bytes], int]:
     """Return a segment's payloads and the size of its valid part.
 
-    Any data after the valid part is a torn tail.
+    Any data after the valid part is a torn tail, which is an incomplete write that a crash has left
+    behind.
 
     A torn tail is allowed only at the end of the last segment, and only if no complete record
     follows it. Damage anywhere else could affect data that was synced, and therefore acknowledged.

@@ -59,12 +59,12 @@ ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX = 2.0, 10.0
 KEEP_ALIVE_INTERVAL = 1.0
 BACK_OFF_MIN = 0.010
 BACK_OFF_MAX = 0.250
-# Seconds to delay a partition after an error. An error usually means that the leader and this
-# broker have different metadata. The delay doubles with each further error, because the leader may
-# still have to apply changes to thousands of partitions.
+# Seconds to delay the next fetch of a partition after an error. An error usually means that the
+# leader and this broker have different metadata. The delay doubles with each further error, because
+# the leader may still have to apply changes to thousands of partitions.
 PARTITION_BACK_OFF = 0.020
 PARTITION_BACK_OFF_MAX = 0.500
-# Seconds to delay a partition if the local disk is full.
+# Seconds to delay the next fetch of a partition if the local disk is full.
 NO_ROOM_BACK_OFF = 1.0
 # While this follower's disk is full, fetches that return nothing are at least this many seconds
 # apart. The follower has to pause by itself, because leaders running release 0.2.0 answer such
@@ -82,8 +82,8 @@ THROTTLED_REQUEST_TIMEOUT = 2.0
 # reassignment takes effect within this time.
 REST_MAX = 1.0
 REST_MIN = 0.001
-# The maximum number of batches from a response that are appended in one turn of the event loop.
-# Appending this many small batches takes about 5 ms.
+# The maximum number of fetched batches to append in one turn of the event loop. Appending this many
+# small batches takes about 5 ms.
 TAKEN_AT_ONCE = 200
 # A throttled fetcher appends fewer batches per turn of the event loop, because no producer is
 # waiting for those batches.
@@ -111,19 +111,20 @@ class ThrottledFetchers:
     turn: asyncio.Lock
     pace: ReassignmentPace
     clients: ClientActivity
-    # This function returns three totals: the sum of the log end offsets being copied, the number of
-    # records still to be copied, and the number of brokers that are receiving replicas.
+    # This function returns three totals: the sum of the log end offsets of the replicas being
+    # copied, the number of records still to be copied, and the number of brokers that are receiving
+    # replicas.
     copy_progress: Callable[[], tuple[int, int, int]]
     on_caught_up: Callable[[LocalReplica], None]
 
 
 class ReplicaFetcher:
-    """Replicates partitions led by ``leader_id`` until ``close``.
+    """Replicates the partitions that broker ``leader_id`` leads, until ``close`` is called.
 
     ``throttled`` is None for a regular fetcher. It is set if the fetcher copies throttled replicas,
     which are those that a reassignment adds and those under a replication quota (KIP-73).
     ``has_room`` returns whether this broker's disk can take more records. While the disk is full,
-    the fetcher reports that by asking for ``NO_ROOM_BYTES``.
+    the fetcher tells the leader so by sending ``NO_ROOM_BYTES`` as its byte limit.
     """
 
     def __init__(
@@ -164,7 +165,7 @@ class ReplicaFetcher:
         self._changed = asyncio.Event()  # This event is set when there may be something to fetch.
         # The response to the request in flight.
         self._answer: asyncio.Future[_Answer] | None = None
-        # The response to the second request, which was sent to interrupt the request in flight.
+        # The response to an extra request that was sent to interrupt the request in flight.
         self._interrupting_answer: asyncio.Future[_Answer] | None = None
         self._may_wait = True  # Whether the leader may delay its response to the request in flight.
         # Seconds for which the leader may delay its response to the request in flight.
@@ -201,8 +202,8 @@ class ReplicaFetcher:
             # because the log end offset is about to change.
             following.truncating = True
             truncation.done.add_done_callback(lambda _: self._on_truncated(key, following))
-        # The leader may hold the request in flight for a while. Interrupt it, so that the new
-        # partition is fetched without that delay.
+        # The leader may be delaying its response to the current request. Interrupt the request, so
+        # that the new partition does not have to wait.
         self._interrupt_soon()
 
     def _interrupt_soon(self) -> None:
@@ -287,7 +288,7 @@ class ReplicaFetcher:
             back_off = min(2 * back_off, BACK_OFF_MAX)
 
     async def _pause_without_room(self) -> None:
-        """Sleep for the rest of the minimum interval between fetches while the disk is full."""
+        """Sleep until the next fetch is due. Fetches are spaced out while the disk is full."""
         interval = min(NO_ROOM_FETCH_INTERVAL, self._options.fetch_wait_max_ms / 1000)
         remaining = self._round_began + interval - self._clock.monotonic()
         if remaining > 0:
@@ -370,7 +371,7 @@ class ReplicaFetcher:
     async def _wait_for_quota(self, limit: RateLimit) -> None:
         """Wait until the KIP-73 quota, which all fetchers share, allows another fetch.
 
-        Batches are fetched whole, so one round may use up several minutes' worth of the quota.
+        Batches are fetched whole, so a single fetch may use up several minutes' worth of the quota.
         """
         while self._followed.partitions:
             rest = limit.wait(self._clock.monotonic())
@@ -414,7 +415,7 @@ class ReplicaFetcher:
         self._round_began = self._clock.monotonic()
         # One future stands for all outcomes, and is completed by whichever comes first: the
         # response, a failure, the timeout or an interruption. Waiting for several futures would
-        # need a task, and that task would be the most expensive part of a round.
+        # need a task, and that task would be the most expensive part of this method.
         answer, self._interrupting_answer = self._interrupting_answer, None
         if answer is None:
             answer = self._loop.create_future()
@@ -486,7 +487,7 @@ class ReplicaFetcher:
             _settle(self._answer, None)
 
     def _interrupt_request(self) -> None:
-        """Make the leader respond to the request in flight now, with what it has.
+        """Make the leader respond to the request in flight now, with the records it has so far.
 
         This is done by sending another request. A session has one request at a time, so the leader
         answers the waiting request as soon as the next one arrives. The interrupting request names
@@ -508,8 +509,9 @@ class ReplicaFetcher:
         begins = followed.begins_session
         topics, forgotten = followed.next_request()
         # The leader may delay its response only once all changed partitions have been sent to it.
-        # Until then, requests follow each other without waiting. A session's first request must not
-        # be delayed either. It could not be interrupted, because the session has no id yet.
+        # Until then, requests follow each other without waiting. The response to a session's first
+        # request must not be delayed either, because that request cannot be interrupted: the
+        # session has no id yet.
         self._may_wait = not followed.dirty and not begins
         wait = self._options.fetch_wait_max_ms if self._throttled is None else THROTTLED_WAIT_MS
         wait = wait if self._may_wait else 0
@@ -545,8 +547,9 @@ class ReplicaFetcher:
         """Process one partition of a response. Return True if records remain for another call.
 
         Args:
-            end: the expected log end offset. This is the log end at the time of the request or, if
-                a part of the records was already processed, the log end after that part.
+            end: the expected log end offset. On the first call, this is the log end at the time of
+                the request. On later calls, it is the log end after the records that were processed
+                so far.
         """
         replica = following.replica
         state = replica.core.state
@@ -709,7 +712,7 @@ class ReplicaFetcher:
         replica = following.replica
         log, core = replica.log, replica.core
         if not restart and offset < core.high_watermark:
-            # Only an unclean leader election may lose committed records.
+            # Committed records are being removed, which only an unclean leader election may cause.
             self._stats.high_watermark_backwards += 1
             _log.warning(
                 Event(

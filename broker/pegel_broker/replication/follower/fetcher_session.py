@@ -32,7 +32,7 @@ _MAY_FETCH = attrgetter("may_fetch")
 
 @dataclass(slots=True)
 class FetchedPartition:
-    """One partition that is being fetched, and the values of the latest request for it.
+    """One partition that is being fetched, and what the latest request asked for.
 
     Attributes:
         asked: the values that were sent most recently. They are the fetch offset, the leader epoch,
@@ -56,7 +56,7 @@ class FetchedPartition:
 
 
 class FetcherSession:
-    """One fetcher's partitions and fetch session. ``max_bytes`` applies to each partition.
+    """One fetcher's partitions and fetch session. ``max_bytes`` is the limit per partition.
 
     Attributes:
         partitions: all partitions that are being replicated.
@@ -91,9 +91,10 @@ class FetcherSession:
 
     @property
     def may_fetch(self) -> bool:
-        """Whether at least one partition can be fetched: it is not being truncated or delayed.
+        """Whether there is at least one partition that can be fetched.
 
-        If none can, the fetcher must wait, because a leader answers an empty request at once.
+        A partition cannot be fetched while it is delayed or being truncated. If no partition can be
+        fetched, the fetcher must wait, because a leader answers an empty request at once.
         """
         return any(map(_MAY_FETCH, self.partitions.values()))
 
@@ -123,8 +124,8 @@ class FetcherSession:
         """Stop fetching a partition for now, or discard what the leader sent for it.
 
         The next request removes the partition from the session. When fetching resumes, the
-        partition is sent again even if its fetch offset is unchanged. Otherwise the leader would
-        assume that this follower has the discarded records.
+        partition is listed in a request again, even if its fetch offset is unchanged. Otherwise the
+        leader would assume that this follower has the discarded records.
         """
         following = self.partitions.get(key)
         if following is not None and following.asked is not None:

@@ -102,7 +102,7 @@ class ReplicaFetchers:
             fetcher.remove(replica)
 
     def on_no_room(self) -> None:
-        """Tell the leaders that this broker's disk is full, so that they do not wait for it."""
+        """Report a full disk to the leaders, so that they do not wait for this broker."""
         for fetcher in self._fetchers.values():
             fetcher.on_no_room()
 

@@ -30,7 +30,7 @@ from pegel_broker.replication.results import ACKS_ALL, ACKS_LEADER, PartitionPro
 
 
 class Appender:
-    """Appends batches if this broker is allowed to, and notifies followers and the ISR manager."""
+    """Appends batches if this broker may do so, then notifies followers and the ISR manager."""
 
     def __init__(
         self,
@@ -52,7 +52,7 @@ class Appender:
         self._stats = stats
 
     def check_for(self, config: LogConfig) -> AppendCheck[Any] | None:
-        """Return the add-on's check of client batches, or None if it does not cover this topic."""
+        """Return the check that an add-on applies to this topic's batches, or None if none does."""
         check = self._check
         return check if check is not None and check.covers(config) else None
 
@@ -61,11 +61,13 @@ class Appender:
         return self._refusal(replica, ACKS_LEADER, now) is None
 
     def acks_instead_of_one(self, now: float) -> int:
-        """Return the acks to apply to a write with acks=1: 1 with a lease, and all without one.
+        """Return the acks that a write with acks=1 actually gets.
+
+        The result is 1 while this broker holds its lease, and "all" otherwise.
 
         With acks=all, a former leader cannot acknowledge anything once another broker has taken
-        over. The former leader would have to wait for all in-sync replicas, but one of them is the
-        new leader and has stopped fetching.
+        over. The former leader would have to wait for all in-sync replicas, but one of them is now
+        the leader and has stopped fetching.
         """
         return ACKS_LEADER if self._lease.holds(now) else ACKS_ALL
 
@@ -74,8 +76,8 @@ class Appender:
     ) -> AppendResult | PartitionProduceResult:
         """Append the batch if this broker is allowed to, or else return the error.
 
-        The checks and the append happen without an ``await`` in between. The caller must not
-        ``await`` between reading ``now`` and this call either.
+        The checks and the append happen without an ``await`` in between. Likewise, the caller must
+        not ``await`` between reading the clock for ``now`` and calling this method.
         """
         refusal = self._refusal(replica, acks, now)
         if refusal is None and (self._retried_batches or replica.core.is_new(now)):
@@ -106,7 +108,7 @@ class Appender:
     ) -> PartitionProduceResult:
         """Count a batch that the log has refused, and return the producer's result.
 
-        ``records`` may be invalid: do not trust the header.
+        ``records`` might be invalid, so its header must not be trusted.
         """
         replica.stats.too_large += error.code == ErrorCode.MESSAGE_TOO_LARGE
         if isinstance(error, MissingKeyError):
@@ -117,10 +119,10 @@ class Appender:
     def append_for_all(self, replica: LocalReplica, records: memoryview) -> tuple[ErrorCode, int]:
         """Append a coordinator's batch, as with acks=all.
 
-        The coordinator waits for the high watermark itself.
+        It is up to the coordinator to wait until the high watermark has passed the batch.
 
-        Batches that a coordinator writes for a transactional producer have no sequence numbers.
-        Their transaction must have been verified.
+        Batches that a coordinator writes for a transactional producer have no sequence numbers. The
+        caller must already have verified the producer's transaction.
 
         Returns the offset after the batch, or an error.
         """
@@ -152,7 +154,7 @@ class Appender:
     def append_restored(
         self, replica: LocalReplica, records: memoryview, now: float
     ) -> AppendResult | PartitionProduceResult:
-        """Append batches from a backup at their own offsets, as with acks=all."""
+        """Append batches from a backup at their original offsets, as with acks=all."""
         return self._write(replica, partial(replica.log.append_restored, records), now)
 
     def _write(

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import asyncio
 
-# Seconds that one turn of the event loop may spend on checks. Ordinary requests need far less, so
-# their batches do not go to the worker thread, where a check costs more.
+# Seconds that one turn of the event loop may spend on checking batches. Further batches go to the
+# worker thread, where a check costs more. Ordinary requests stay far below this limit.
 TURN_SECONDS = 0.02
 # Once checks have taken this many seconds, a callback is scheduled that resets the budget in the
 # next turn of the event loop. The threshold spares small requests the cost of that callback.
@@ -17,9 +17,9 @@ _NOTICEABLE_SECONDS = 0.002
 
 
 class CheckBudget:
-    """Tracks the time spent on checks in this turn of the event loop.
+    """Tracks the time spent on checking batches in this turn of the event loop.
 
-    A small amount may be carried over from earlier turns.
+    The total may include a little time from earlier turns.
 
     ``is_spent`` means that further batches have to go to the worker thread until the next turn.
     """

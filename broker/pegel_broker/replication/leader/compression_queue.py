@@ -43,8 +43,8 @@ WAITING_BYTES_MAX = 64 << 20
 # shrunk by half. Rejecting batches would not slow down producers with acks=0, which never see the
 # error.
 CROWDED_BYTES = 16 << 20
-# The maximum number of batches from one connection that are submitted to the thread at a time. If
-# the limit were one, the thread would have to wait for the event loop after each batch.
+# The maximum number of batches from one connection that are submitted to the worker thread at a
+# time. If the limit were one, the thread would have to wait for the event loop after each batch.
 BATCHES_PER_TURN = 4
 _NOT_APPENDED = 2**63 - 1
 
@@ -85,8 +85,9 @@ class CompressionQueue:
         self._appender = appender
         self._retried_batches = retried_batches
         self.lines: dict[LocalReplica, deque[_Waiting]] = {}
-        # This maps each sender to the partitions whose first batch has to be checked on the thread.
-        # The first ``BATCHES_PER_TURN`` of those batches have been submitted to the thread.
+        # For each sender, the partitions whose queue starts with an unchecked batch from that
+        # sender. Up to ``BATCHES_PER_TURN`` of each sender's batches, counted from the front, have
+        # already been submitted to the worker thread.
         self._unchecked: dict[str | int, deque[LocalReplica]] = {}
         self._bytes = 0
         self._awaiting_room: list[Callable[[], None]] = []
@@ -102,7 +103,7 @@ class CompressionQueue:
         timeout_ms: int,
         peer: str = "",
     ) -> DelayedProduce | PartitionProduceResult:
-        """Queue a batch. The operation completes when the batch is acknowledged.
+        """Queue a batch. The returned operation completes when the batch is acknowledged.
 
         ``checked`` is the result of ``check_if_quick``. None means that the worker thread has to
         check the batch.
@@ -207,8 +208,8 @@ class CompressionQueue:
         operation, acks = waiting.operation, waiting.acks
         if operation.done and not _is_idempotent(waiting.records):
             # The request has timed out and the client will retry, so drop the batch. An idempotent
-            # producer's batch is not dropped, because the log might then mistake the next batch for
-            # the producer's first. Appending it is harmless: the retry is recognized as a
+            # producer's batch is still appended, because otherwise the log might mistake the next
+            # batch for the producer's first one. This is harmless: the retry is recognized as a
             # duplicate.
             return
         appended: AppendResult | PartitionProduceResult

@@ -35,13 +35,15 @@ def fetch(
     *,
     is_first: bool = True,
 ) -> T | asyncio.Future[T]:
-    """Read every item. If there is too little data and no error, wait in the purgatory.
+    """Read the requested partitions, and wait for more data if there is too little and no error.
 
-    ``respond`` builds the response from the results, which are in the order of the items.
+    ``respond`` builds the response from the results, which are in the order of ``plan.items``. A
+    fetch that has to wait is kept in the purgatory.
 
-    The leader may delay sending records with acks=1 to its followers, so records can be
-    acknowledged but not yet visible to consumers. If ``is_first`` is true, a consumer's fetch waits
-    briefly until those records are replicated, and then reads again with ``is_first`` false.
+    The leader may hold back records that were written with acks=1 before it sends them to its
+    followers. Such records can be acknowledged but not yet visible to consumers. If ``is_first`` is
+    true, a consumer's fetch waits briefly until those records are replicated, and then calls this
+    function again with ``is_first=False``.
     """
     reader = (FollowerReader if plan.replica_id >= 0 else ConsumerReader)(source, plan)
     results: Results = []
@@ -79,7 +81,7 @@ async def _fetch_counted(
 class DelayedFetch(FetchWaiter):
     """A fetch in the purgatory.
 
-    Only the items that have changed are read again. Unchanged items keep their results.
+    Only the partitions that have changed are read again. Unchanged partitions keep their results.
     """
 
     __slots__ = (

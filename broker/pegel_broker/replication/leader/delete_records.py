@@ -39,8 +39,8 @@ class RecordDeletion:
 
         Returns a future if some replicas have yet to delete the records. Replicas on dead brokers
         are not waited for: they adopt the leader's log start offset when they return. As in Kafka,
-        segments that lie wholly below the offset are deleted at once, and the deleted part of the
-        next segment is only hidden.
+        segments that lie wholly below the offset are deleted at once, whereas in the segment that
+        contains the offset, the earlier records are only hidden.
         """
         replica = self._partitions.get(topic, partition)
         if replica is None:

@@ -40,8 +40,8 @@ class SessionError(Exception):
 class SessionPartition:
     """The latest request for one partition of a session, and the latest response about it.
 
-    ``number`` stays the same while the partition is in the session. An offset of -2 means that no
-    response has reported that offset yet.
+    ``number`` identifies the partition within the session, and stays the same while the partition
+    is in the session. An offset of -2 means that no response has reported that offset yet.
     """
 
     number: int
@@ -114,9 +114,10 @@ class FetchSession:
 class SessionRequest(NamedTuple):
     """A fetch request together with its session. ``session`` is None if there is no session.
 
-    ``named`` holds the partitions that the request itself lists. An incremental request lists only
-    the partitions that changed. ``named_numbers`` holds their numbers in the session, and
-    ``forgotten_numbers`` holds the numbers of the partitions that the request removed.
+    ``named`` holds the partitions that the request itself lists. In an incremental request, these
+    are only the partitions that changed. ``named_numbers`` holds the numbers that the session has
+    assigned to them, and ``forgotten_numbers`` holds the numbers of the partitions that the request
+    removed.
     """
 
     named: Sequence[FetchItem]
@@ -129,8 +130,8 @@ class SessionRequest(NamedTuple):
     def items(self) -> Sequence[FetchItem]:
         """Every partition of the session.
 
-        Building the list takes time for each partition. Followers may have thousands of partitions,
-        so ``FollowerFetch`` serves them without this list.
+        The time to build the list grows with the number of partitions. Followers may have thousands
+        of partitions, so ``FollowerFetch`` serves them without this list.
         """
         if self.session is None or not self.incremental:
             return self.named
@@ -161,7 +162,7 @@ class SessionRequest(NamedTuple):
 
 
 class FetchSessionCache:
-    """The fetch sessions of a broker, at most ``max_sessions``.
+    """Holds up to ``max_sessions`` fetch sessions for a broker.
 
     If the cache is full, a new session evicts one that was unused for ``STALE_AFTER`` seconds. If
     no session is that old, a follower's new session may evict the least recently used session of a
@@ -215,7 +216,10 @@ class FetchSessionCache:
     def _open(
         self, items: Sequence[FetchItem], follower: bool, by_id: bool, now: float
     ) -> FetchSession | None:
-        """Create a session, or return None if there is no room. A fetch also works without one."""
+        """Create a session, or return None if there is no room.
+
+        A fetch can also be served without a session.
+        """
         if len(self._sessions) >= self._max_sessions and not self._evict(follower, now):
             return None
         session_id = self._random.randint(1, MAX_SESSION_ID)

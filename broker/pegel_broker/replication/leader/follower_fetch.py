@@ -48,8 +48,8 @@ from pegel_broker.replication.results import FetchItem, FetchPlan, Found, Partit
 _log = logging.getLogger("pegel.broker")
 
 FULL_ROUND_SECONDS = 20.0
-# The longest time for which a fetch is held if the previous response was not empty. The value is
-# the default of Kafka's replica.fetch.wait.max.ms.
+# After a non-empty response, the next fetch waits for data for at most this many seconds. The value
+# is the default of Kafka's replica.fetch.wait.max.ms.
 NEWS_WAIT_SECONDS = 0.5
 # The maximum number of sessions that a follower can have. Each of its fetchers needs one, and may
 # have left another behind when it reconnected.
@@ -90,7 +90,7 @@ class FollowerFetches:
         self._heard_at = {f: at for f, at in self._heard_at.items() if self.knows(f)}
 
     def on_heard(self, follower: int) -> None:
-        """Note that a follower has sent a fetch that belongs to no follower session."""
+        """Record that a follower has sent a fetch outside the sessions that this class manages."""
         self._heard_at[follower] = self._source.clock.monotonic()
 
     def heard_at(self) -> dict[int, float]:
@@ -108,7 +108,10 @@ class FollowerFetches:
         return found
 
     def round_trip(self, follower: int) -> float:
-        """Return the shortest time from a response to the follower's next fetch; 0 if unknown."""
+        """Return the shortest time between a response and the follower's next fetch.
+
+        The result is 0 if no such time has been measured yet.
+        """
         watches = self._by_follower.get(follower, {}).values()
         shortest = min((watch.round_trip for watch in watches), default=float("inf"))
         return 0.0 if shortest == float("inf") else shortest
@@ -116,7 +119,7 @@ class FollowerFetches:
     def fetch(
         self, plan: FetchPlan, request: SessionRequest, respond: Callable[[Found], T]
     ) -> T | asyncio.Future[T]:
-        """Serve an incremental fetch from a follower for which ``knows`` is true.
+        """Serve an incremental fetch from a follower, which must be a broker of the cluster.
 
         ``respond`` is called with the new results to build the response, either now or once there
         is enough data.
@@ -198,14 +201,14 @@ class FollowerFetch(FetchWaiter):
         self._replicas: dict[int, LocalReplica] = {}
         # The partitions to read for the next response, in the order in which they changed.
         self._changed = {known.number: None for known in session.partitions.values()}
-        # These partitions were not marked as changed, and are being read only as part of the
-        # periodic full read. They should have nothing new.
+        # These partitions were not marked as changed, and are being read only because all
+        # partitions are read periodically. They should have nothing new.
         self._unmarked: set[int] = set()
         # The partitions whose records were sent to the follower, but whose new fetch offset the
         # follower has not reported yet. With thousands of partitions, the follower needs several
         # requests to report them all.
         self._sent: dict[int, None] = {}
-        # The results that were read since the previous response and contain no records.
+        # The results without records that have been collected since the previous response.
         self._results: dict[int, PartitionFetchResult] = {}
         self._wait: _Wait | None = None
         # The response to the waiting request. It is sent the moment it is complete, so that this
@@ -213,7 +216,7 @@ class FollowerFetch(FetchWaiter):
         self._response: PromptFuture | None = None
         # The time of the latest response, or infinity while a request waits.
         self.heard_at = float("-inf")
-        # The shortest time so far from a response to the follower's next fetch, in seconds.
+        # The shortest time so far between a response and the follower's next fetch, in seconds.
         self.round_trip = float("inf")
         self._scheduled = False
         self._at_once = False
@@ -270,7 +273,7 @@ class FollowerFetch(FetchWaiter):
     ) -> T | asyncio.Future[T]:
         """Serve a fetch, reading the partitions that it lists and those marked as changed.
 
-        Wait if there is too little data and no error.
+        If there is too little data and no error, the fetch waits for more data.
         """
         self._mark(request)
         if self._wait is not None:
@@ -359,7 +362,7 @@ class FollowerFetch(FetchWaiter):
                 continue
             replica = self._replicas.get(number)
             if replica is None or not isinstance(replica.core.state, Leader):
-                replica = self._watch(number, known.item)  # it may be a new replica object now
+                replica = self._watch(number, known.item)  # the replica object may have changed
             if number in self._unmarked:
                 result = self._read_unmarked(reader, known, replica)
             else:
@@ -390,7 +393,10 @@ class FollowerFetch(FetchWaiter):
     def _read_unmarked(
         self, reader: FollowerReader, known: SessionPartition, replica: LocalReplica | None
     ) -> PartitionFetchResult:
-        """Read a partition for the periodic full read, which should find nothing new."""
+        """Read an unchanged partition during the periodic read of all partitions.
+
+        The read should find nothing new.
+        """
         self._unmarked.discard(known.number)
         item = known.item
         before = item.fetch_offset if replica is None else replica.core.end_at(self.follower)
@@ -400,7 +406,7 @@ class FollowerFetch(FetchWaiter):
         return result
 
     def _on_missed(self, replica: LocalReplica | None, item: FetchItem) -> None:
-        """Count and log a change that was missed until the periodic full read found it."""
+        """Count and log a change that was missed until the periodic read of all partitions."""
         self._stats.missed_wakeups += 1
         name = f"{item.topic or item.topic_id}-{item.partition}"
         _log.warning(
@@ -413,7 +419,7 @@ class FollowerFetch(FetchWaiter):
         )
 
     def _hold(self, size: int, results: dict[int, PartitionFetchResult]) -> bool:
-        """Try to delay these records, to send them with later ones; return True if delayed.
+        """Try to delay these records so that later ones can join them. Return True on success.
 
         Records are delayed only if they are small, if they reach the log end, and if nobody is
         waiting for them.
@@ -429,7 +435,7 @@ class FollowerFetch(FetchWaiter):
         )
 
     def _may_wait(self, number: int) -> bool:
-        """Whether nobody is waiting for this partition's records, so they may be sent later.
+        """Whether this partition's records may be sent later because nobody is waiting for them.
 
         A follower outside the ISR gets its records at once, because it has to catch up before it
         can join.
@@ -449,7 +455,7 @@ class FollowerFetch(FetchWaiter):
     def _answer(self, results: dict[int, PartitionFetchResult]) -> Found:
         """Return the results that are new to the follower.
 
-        Partitions with more to send stay marked.
+        Partitions that have more to send remain marked as changed.
         """
         found: Found = []
         self._quiet, sent = True, False

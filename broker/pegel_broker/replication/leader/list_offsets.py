@@ -53,8 +53,9 @@ def list_offset(
         limit = log.log_end_offset
     elif read_committed:
         limit = log.last_stable_offset(limit)
-    # A new leader does not know yet how far the previous leader's high watermark had advanced. Its
-    # own high watermark may therefore be below offsets that consumers have already read (KIP-207).
+    # A new leader does not know yet how far the previous leader's high watermark had advanced. The
+    # new leader's high watermark may therefore be below offsets that consumers have already read
+    # (KIP-207).
     settled = debugging or core.is_settled
     if timestamp == LATEST:
         if not settled:

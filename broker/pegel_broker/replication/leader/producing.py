@@ -85,8 +85,9 @@ class ProduceRequests:
             checked = self._check_if_quick(replica, records)
         now = self._clock.monotonic()
         if checked is None or replica in self._compression_queue.lines:
-            # Refuse the batch now instead of queueing it. A producer with acks=0 learns of an error
-            # only when its connection is closed, and everything that it sends until then is lost.
+            # If the append would be refused, refuse the batch now instead of queueing it. A
+            # producer with acks=0 learns of an error only when its connection is closed, and
+            # everything that it sends until then is lost.
             if acks == ACKS_NONE and not self._appender.accepts_writes(replica, now):
                 return PartitionProduceResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
             return self._compression_queue.add(replica, records, checked, acks, timeout_ms, peer)

@@ -25,8 +25,8 @@ from pegel_broker.replication.send_memory import SendMemory
 from pegel_controller.metadata import MetadataImage
 
 _ALL = 2**31
-# While a consumer waits at the log end, the leader sends each record to the followers at once. One
-# fetch has that effect for at most this many seconds, even if it asks to wait longer.
+# While a consumer waits at the log end, the leader sends each record to the followers at once. A
+# consumer's fetch counts as waiting for at most this many seconds, even if it asks to wait longer.
 LONGEST_LOOK = 60.0
 # The reads from disk that are still in progress, keyed by the index of their result.
 Pending = dict[int, asyncio.Future[ReadResult]]
@@ -37,7 +37,7 @@ Numbered = TypeVar("Numbered", list[PartitionFetchResult], dict[int, PartitionFe
 class ReadContext:
     """What every ``FetchReader`` on this broker needs.
 
-    ``limit`` is leader.replication.throttled.rate (KIP-73).
+    ``limit`` enforces the setting leader.replication.throttled.rate (KIP-73).
     """
 
     clock: Clock
@@ -75,8 +75,8 @@ class FetchReader:
         # consumer has reached the high watermark, but the leader has newer, acknowledged records
         # that it had not yet sent to the followers.
         self.held: list[LocalReplica] = []
-        # The replicas for which this fetch's offset is lower than an offset that the follower has
-        # acknowledged before.
+        # The replicas on which the follower is now fetching from a lower offset than it has
+        # previously acknowledged.
         self.contradicted: list[LocalReplica] = []
         self.pending: Pending = {}
 
@@ -123,7 +123,7 @@ class FetchReader:
         limit: int,
         all_in_memory: bool = False,
     ) -> None:
-        """Add the records below ``limit`` to ``result``, or set its error if the read fails."""
+        """Add the records below offset ``limit`` to ``result``, or an error if the read fails."""
         room = min(item.max_bytes, self.plan.max_bytes - self.size)
         if room <= 0 and self.size:
             result.next_offset = item.fetch_offset
@@ -227,8 +227,8 @@ class FollowerReader(FetchReader):
                 self._add_records(number, item, replica.log, result, limit=item.fetch_offset)
             elif in_sync or not replica.throttled_as_leader:
                 # In-sync followers always get the newest batches from memory, because producers
-                # wait for them. This holds even if slow consumers have used up the memory that is
-                # allowed for responses.
+                # wait for those followers. This holds even if slow consumers have used up the
+                # memory that is allowed for responses.
                 self._add_records(
                     number,
                     item,
@@ -246,7 +246,8 @@ class FollowerReader(FetchReader):
         self._acknowledge(item, replica, in_sync=in_sync)
         if core.high_watermark > committed:
             result.high_watermark = result.last_stable_offset = core.high_watermark
-            # Consumers that read from this follower are waiting for the new high watermark.
+            # Respond at once if there may be consumers that read from a follower. Those consumers
+            # are waiting for the new high watermark.
             self.urgent |= replica.is_read_elsewhere()
         return result
 
@@ -281,7 +282,7 @@ class FollowerReader(FetchReader):
 
 
 def _not_found(image: MetadataImage, item: FetchItem) -> PartitionFetchResult:
-    """Return the error for a partition that this broker lacks, and its leader (KIP-951)."""
+    """Return the error for a partition that this broker lacks, naming the leader (KIP-951)."""
     name = item.topic
     if not name:
         topic = image.topics_by_id.get(item.topic_id)

@@ -28,12 +28,13 @@ from pegel.protocol.record_batch.batch import (
 from pegel_broker.log.validation import CheckedBatch
 from pegel_broker.replication.results import PartitionProduceResult
 
-# After one batch was rejected, at most this many later batches are rejected because of it. Clients
-# have at most five batches in flight, so if more arrive, the gap in sequence numbers has another
-# cause.
+# When a producer's batch is rejected, at most this many of the producer's later batches are
+# rejected as a consequence. Clients have at most five batches in flight, so if more arrive, the gap
+# in sequence numbers has another cause.
 BEHIND_MAX = 4
-# The maximum number of rejected batches that are remembered for all partitions together. The oldest
-# is forgotten first, because producers that moved to another leader do not come back.
+# The maximum number of rejected batches that are remembered for all partitions together. Beyond
+# this limit, the oldest is forgotten: its producer has probably moved to another leader and will
+# not come back.
 REMEMBERED_MAX = 10_000
 
 Place = tuple[str, int]  # topic and partition

@@ -47,7 +47,8 @@ async def ask_nobody(broker: int, _request: Message, _timeout: float) -> Message
 class _Confirmation(NamedTuple):
     """A request that waits until all ``brokers`` have confirmed that this broker is live.
 
-    ``question`` is the number of the earliest query whose answers count (see ``Witnesses``).
+    The queries to other brokers are numbered (see ``Witnesses``). Only answers to query number
+    ``question`` or a later one count as confirmations.
     """
 
     question: int
@@ -106,7 +107,10 @@ class WithoutLease:
         return values["unclean.leader.election.enable"] is True
 
     def is_confirmed(self, replica: LocalReplica, now: float) -> bool:
-        """Whether ``may_go_on`` is true, and the ISR has recently confirmed this broker as live."""
+        """Whether the ISR has recently confirmed that this broker is live.
+
+        The replica must also be allowed to accept writes without a lease (``may_go_on``).
+        """
         state = replica.core.state
         return (
             isinstance(state, Leader)
@@ -161,7 +165,8 @@ class WithoutLease:
         """Stop asking other brokers for confirmations if this broker was fenced.
 
         The waiting confirmations must fail now. This broker may get a new lease later, but that
-        lease would not prove that the broker was still the leader when they were requested.
+        lease would not prove that the broker was still the leader when the confirmations were
+        requested.
         """
         if self._is_replaced():
             self.stop_asking(has_lease=False)
@@ -208,7 +213,7 @@ class WithoutLease:
                     await self._question_wanted.wait(ROUND_SECONDS)
 
     def _is_listed(self, answer: DescribeClusterResponse) -> bool:
-        """Whether the answer lists this very process, and not another with its broker id."""
+        """Whether the answer lists this very process, not another one with the same broker id."""
         own = self._metadata.image.brokers.get(self._metadata.node_id)
         return own is not None and any(
             (listed.broker_id, listed.host, listed.port) == (own.node_id, own.host, own.port)
@@ -235,7 +240,7 @@ class WithoutLease:
             _settle(self._waiting.popleft(), is_confirmed=is_confirmed)
 
     def _fail_stuck_writes(self) -> None:
-        """Fail the produce requests that wait for a replica that will not confirm their records.
+        """Fail waiting produce requests if a replica is not going to confirm their records.
 
         The error must not be NOT_LEADER_OR_FOLLOWER: the records may yet be committed.
         """

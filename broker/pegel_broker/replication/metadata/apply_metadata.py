@@ -66,7 +66,8 @@ class MetadataApplier:
         self._clock = clock
         self._on_offline = on_offline
         self._closed = False
-        # The numbers of created and of changed replicas. They are logged once no change is pending.
+        # How many replicas were created, and how many were changed. These counts are logged when no
+        # more changes are pending.
         self._made = self._changed = 0
         # The logs that belong to no replica and are still to be deleted.
         self._strays: deque[PartitionLog] | None = None
@@ -80,9 +81,9 @@ class MetadataApplier:
         are always applied immediately, because the coordinators look up those replicas. A large
         number of changes is spread over several turns of the event loop.
 
-        If configs change too, existing replicas are updated at once. Otherwise a lower
-        ``min.insync.replicas`` could be combined with an older ISR, and the high watermark could
-        pass replicas that may still be elected.
+        If the delta also changes configs, existing replicas are updated at once. If their update
+        were deferred, a lower ``min.insync.replicas`` could be combined with an older ISR, and the
+        high watermark could move past the log ends of replicas that may still be elected.
         """
         if self._closed:  # the logs are about to close
             return
@@ -132,7 +133,7 @@ class MetadataApplier:
             self._update_replica(key)
 
     def _open_pending(self, rest: float = 0.0) -> None:
-        """Schedule the next slice of pending changes to be applied after ``rest`` seconds."""
+        """Set a timer to apply the next group of pending changes in ``rest`` seconds."""
         if self._next_slice is None and self._pending_replicas:
             self._next_slice = asyncio.get_running_loop().call_later(rest, self._make_slice)
 
@@ -191,7 +192,7 @@ class MetadataApplier:
         self._roles.apply(replica, state, one_of_many=one_of_many)
 
     def _host(self, topic: str, topic_id: UUID, number: int, state: PartitionState) -> LocalReplica:
-        """Create a replica and its log, which is opened or created on the disk's queue.
+        """Create a replica, and queue the disk operation that opens or creates its log.
 
         Raises:
             LogError: the log cannot be created.

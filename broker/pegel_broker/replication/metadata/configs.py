@@ -30,12 +30,12 @@ class TopicConfigs:
         self._leader_limit = leader_limit
 
     def apply_minimums(self, delta: MetadataDelta) -> None:
-        """Apply only ``min.insync.replicas``, before the new partition states.
+        """Apply only ``min.insync.replicas``. Call this before applying the new partition states.
 
         One delta may raise the minimum and then remove replicas from the ISR. Under the new
         minimum, the removed replicas remain eligible leaders, so the high watermark must not pass
-        their log ends. If the smaller ISR were applied first, the old minimum would let the high
-        watermark do so.
+        their log ends. If the smaller ISR were applied first, the high watermark could pass those
+        log ends under the old minimum.
 
         This method does not advance the high watermark, because a lower minimum must not be
         combined with the old ISR.
@@ -44,7 +44,7 @@ class TopicConfigs:
             replica.min_insync_replicas = self._metadata.min_insync_replicas(replica.core.topic)
 
     def apply(self, delta: MetadataDelta) -> None:
-        """Apply all other configs, after the new partition states."""
+        """Apply the remaining configs. Call this after applying the new partition states."""
         if _concerns_brokers(delta):
             self._set_limits()
         for replica in self._concerned(delta):

@@ -17,7 +17,7 @@ _log = logging.getLogger("pegel.broker")
 
 
 class ReplicaRoles:
-    """Starts and stops what a leader or follower needs: fetchers, ISR checks, waiting requests."""
+    """Updates fetchers, ISR checks and waiting requests when a replica's role changes."""
 
     def __init__(self, clock: Clock, fetchers: ReplicaFetchers, isr: AlterPartitionManager) -> None:
         self._clock = clock
@@ -29,8 +29,9 @@ class ReplicaRoles:
     ) -> None:
         """Apply the committed state of the partition.
 
-        If ``one_of_many`` is true, a role change is logged only at DEBUG level. Logging a line for
-        each of thousands of replicas would take longer than the changes themselves.
+        If many replicas are changing together (``one_of_many``), a role change is logged only at
+        DEBUG level. Logging a line for each of thousands of replicas would take longer than the
+        changes themselves.
         """
         core, log = replica.core, replica.log
         before, throttled = core.state, replica.throttled

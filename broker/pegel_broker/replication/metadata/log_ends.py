@@ -13,9 +13,10 @@ from pegel_controller.rpc.recovery_messages import LogEnd, Wanted
 def log_ends(partitions: LocalReplicas, wanted: Iterable[Wanted]) -> tuple[LogEnd, ...]:
     """Return the end of each requested log, leaving out the logs that can still change.
 
-    A log can no longer change if there is no leader in the requested epoch, and all appends and
-    truncations from earlier epochs have reached its files. The controller asks again later for logs
-    that are left out. A failed log is not reported, because its records cannot be served.
+    A log can no longer change once the partition has no leader in the requested epoch, and all
+    appends and truncations from earlier epochs have been written to the log's files. The controller
+    asks again later for logs that are left out. A failed log is not reported, because its records
+    cannot be served.
     """
     found = []
     for topic_id, number, epoch in wanted:

@@ -20,7 +20,7 @@ from pegel_controller.metadata.quorum_recovery import predates_recovery
 
 _log = logging.getLogger("pegel.broker")
 
-# This value stands for the topic id of a log whose ``partition.metadata`` file was only partly
+# A log has this placeholder as its topic id if its ``partition.metadata`` file was only partly
 # written.
 _TORN = UUID(int=0)
 

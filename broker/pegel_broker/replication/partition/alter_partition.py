@@ -38,9 +38,10 @@ FAILURE_DELAY = 1.0
 # The maximum number of partitions that are checked in one turn of the event loop and sent in one
 # request.
 CONSIDERED_AT_ONCE = 500
-# At most this many ISR changes of one request are logged individually.
+# The maximum number of ISR changes per request that are logged individually.
 TOLD_MAX = 50
-# After these errors, the ISR change was certainly not made, even if no metadata update follows.
+# These errors prove that the ISR change was not made, so there is no need to wait for a metadata
+# update.
 _DEFINITE = {ErrorCode.INELIGIBLE_REPLICA, ErrorCode.INVALID_REQUEST}
 
 T = TypeVar("T")
@@ -51,9 +52,10 @@ class AlterPartitionManager:
     """Proposes ISR changes for the partitions that this broker leads.
 
     After an unexpected error, the manager logs the error, pauses, and skips the affected partition
-    this time. A proposal may safely be repeated or lost, because a proposed replica counts as in
-    sync until the proposal has certainly failed. Letting the error end the task would be worse: no
-    ISR would change until the node restarts, and acks=all would wait for a follower that is gone.
+    until its next check. It is safe to repeat or lose a proposal, because a replica that is
+    proposed for the ISR counts as in sync until the proposal is known to have failed. It would be
+    worse to let the error end the background task: no ISR would change until the node restarts, and
+    acks=all would wait for a follower that is gone.
     """
 
     def __init__(
@@ -102,9 +104,9 @@ class AlterPartitionManager:
         self._wake.set()
 
     def on_brokers_changed(self) -> None:
-        """Remove the replicas of ineligible brokers from the ISRs of the partitions in use.
+        """Remove fenced or stopping brokers from the ISRs of the partitions that are in use.
 
-        The controller removes these replicas too. But with thousands of partitions it needs several
+        The controller removes these brokers too. But with thousands of partitions it needs several
         steps, and writes with acks=all would have to wait until the last step.
         """
         brokers = self._metadata.image.brokers
@@ -125,7 +127,10 @@ class AlterPartitionManager:
             self.consider(replica)
 
     def on_room(self, follower: int, *, has_room: bool) -> None:
-        """Note whether a follower's disk has room. Producers must not wait for a full follower."""
+        """Record whether a follower's disk has room.
+
+        Producers must not have to wait for a follower whose disk is full.
+        """
         full = self._links.full
         if has_room:
             full.discard(follower)
@@ -135,7 +140,7 @@ class AlterPartitionManager:
                 self._consider_if_waiting(replica, full)
 
     def on_slow_follower(self) -> None:
-        """Check the ISRs after a follower was found to be slow: producers must not wait for it."""
+        """Check the ISRs, so that producers need not wait for a follower that has become slow."""
         for replica in self._lagging:
             self._consider_if_waiting(replica, self._links.slow)
 
@@ -337,8 +342,8 @@ class AlterPartitionManager:
             )
         )
         core.on_isr_refused(core.state.epoch, definite=result.error in _DEFINITE)
-        # If the proposal was dropped, the replica that it would have added no longer holds back the
-        # high watermark, which may advance now.
+        # If the proposal was dropped, the high watermark may be able to advance, because it no
+        # longer waits for the replica that was proposed for the ISR.
         replica.advance()
 
 

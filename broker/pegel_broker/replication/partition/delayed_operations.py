@@ -44,16 +44,16 @@ class DelayedProduce(DelayedOperation):
             on_done(self.result)
 
     def on_timeout(self) -> None:
-        # The batch is in the log and may yet be replicated, so the client must retry it and not
-        # drop it.
+        # The batch is in the log and may yet be replicated, so the client must retry the batch
+        # instead of dropping it.
         self.complete(ErrorCode.REQUEST_TIMED_OUT)
 
 
 class DelayedListOffsets(DelayedOperation):
-    """A request for the log end offset that waits until the followers have reached ``end``.
+    """An operation, such as ListOffsets, that waits for the followers to reach offset ``end``.
 
-    ``future`` completes when the followers have those records, or at the deadline. Until then the
-    operation stays in the list ``waiting``.
+    ``future`` completes when the followers have all records below that offset, or at the deadline.
+    Until then the operation stays in the list ``waiting``.
     """
 
     __slots__ = ("_waiting", "end", "future")
@@ -98,7 +98,7 @@ class DelayedDeleteRecords(DelayedOperation):
 
 
 class FetchWaiter(DelayedOperation):
-    """A fetch that waits for data. ``signal`` reports which of the fetch's items has changed.
+    """A fetch that waits for data. ``signal`` is called when one of its partitions changes.
 
     ``follower`` is the id of the fetching replica, or -1 for a consumer.
     """

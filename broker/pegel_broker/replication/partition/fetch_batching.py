@@ -31,7 +31,7 @@ class FetchBatching:
         self._timer: asyncio.TimerHandle | None = None
 
     def hold(self, on_over: Callable[[], None]) -> bool:
-        """Delay the follower's records until ``on_over`` is called.
+        """Try to delay the follower's records, and call ``on_over`` when the delay ends.
 
         If the previous records were sent long enough ago, nothing is delayed and the result is
         False.

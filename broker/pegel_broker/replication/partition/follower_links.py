@@ -16,9 +16,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-# A follower that was removed from the ISR for silence once may rejoin as soon as it has caught up.
-# After a second removal, the follower has to wait this many seconds first. The wait doubles with
-# each further removal, up to ``replica.lag.time.max.ms``.
+# The first time a follower is removed from the ISR for being silent, it may rejoin as soon as it
+# has caught up. After a second removal, the follower has to wait this many seconds first. The wait
+# doubles with each further removal, up to ``replica.lag.time.max.ms``.
 REJOIN_PAUSE_MIN = 2.0
 # If a follower is not removed again for this many seconds, its earlier removals are forgotten.
 FORGIVEN_AFTER = 600.0
@@ -86,5 +86,5 @@ class FollowerLinks:
         return link is not None and (link.silent or now < link.rejoins_at)
 
     def on_given_up(self, follower: int) -> None:
-        """Note that a partition has removed this follower from its ISR because of its silence."""
+        """Record that this follower was removed from a partition's ISR for being silent."""
         self._links[follower].given_up = True

@@ -19,26 +19,27 @@ from pegel.runtime.plurals import counted
 # Hold-ups are remembered for this many seconds. A hold-up occurs when producers have to wait too
 # long for one replica.
 WINDOW = 30.0
-# A broker counts as slow only if it has caused at least this many hold-ups, spread over at least
-# this many seconds.
+# A broker counts as slow only if it has caused at least ``HOLD_UPS_MIN`` hold-ups, spread over at
+# least ``SPAN_MIN`` seconds.
 HOLD_UPS_MIN = 6
 SPAN_MIN = 2.0
 # A broker counts as slow only if its hold-ups make up at least this share of the time during which
 # there were writes.
 SHARE_MIN = 0.25
-# A leader reports itself as slow only if its own hold-ups reach this larger share of the time. A
-# stalled leader cannot see whether its followers stalled too, so the controller has to confirm the
-# report. The share is larger because the controller has less evidence than a leader has about a
-# follower.
+# A leader reports itself as slow only if its own hold-ups reach this share of the time. A stalled
+# leader cannot see whether its followers stalled too, so the controller has to confirm the report.
+# This share is larger than ``SHARE_MIN`` because the controller has less evidence to go on than a
+# leader that judges one of its followers.
 OWN_SHARE_MIN = 0.5
-# A broker counts as slow only if its hold-ups add up to at least this many times the median total
-# of the other brokers.
+# A broker counts as slow only if the total duration of its hold-ups is at least this many times the
+# median of the other brokers' totals.
 CONTRAST = 4.0
 # Seconds for which a slow broker has to keep up before it stops counting as slow. Each relapse
 # doubles the time, so that the ISR does not flap.
 STEADY_MIN = 10.0
 STEADY_MAX = 320.0
-# After this many seconds without being slow, earlier episodes no longer count.
+# Once a broker has not been slow for this many seconds, becoming slow again is no longer treated as
+# a relapse.
 FORGIVEN_AFTER = 600.0
 
 
@@ -46,8 +47,8 @@ FORGIVEN_AFTER = 600.0
 class _HoldUp:
     """A wait for one replica that lasted longer than the threshold.
 
-    ``busy_before`` is the total time during which there had been writes before the wait began (see
-    ``on_busy``).
+    The leader keeps a running total of the time during which there are writes (see ``on_busy``).
+    ``busy_before`` is the value of that total at the start of the wait.
     """
 
     began: float
@@ -70,7 +71,7 @@ class HoldUps:
     """The hold-ups that one leader has seen, for each broker.
 
     A hold-up occurs when producers have to wait too long for one replica. The leader's own hold-ups
-    are the waits for its disk, and the times in which its process was stopped.
+    are waits for its disk and periods in which its process was stalled.
     """
 
     def __init__(self, node_id: int) -> None:
@@ -86,14 +87,14 @@ class HoldUps:
         self._busy += seconds
 
     def on_watched(self, now: float, broker: int) -> None:
-        """Note that producers wait for ``broker``.
+        """Record that producers are waiting for ``broker``.
 
         A broker that seems slow is compared only with brokers that producers recently waited for.
         """
         self._records.setdefault(broker, _Record()).watched_at = now
 
     def on_overloaded(self, now: float, seconds: float) -> None:
-        """Note that this process was delayed by its own workload, which does not make it slow."""
+        """Record a delay caused by this process's own workload. It does not count as slowness."""
         self._overloads.append((now, seconds))
         self._forget_old(now)
 
@@ -129,7 +130,7 @@ class HoldUps:
         }
 
     def held_up_by(self, now: float, broker: int) -> float:
-        """The total of the broker's hold-ups in the last ``WINDOW``, in seconds."""
+        """Return for how many seconds the broker delayed writes in the past ``WINDOW`` seconds."""
         self._forget_old(now)
         return self._total(broker) if broker in self._records else 0.0
 
@@ -173,7 +174,8 @@ class HoldUps:
 def _latest_series(hold_ups: deque[_HoldUp], now: float) -> list[_HoldUp]:
     """Return the latest hold-ups that together reach ``HOLD_UPS_MIN`` and ``SPAN_MIN``.
 
-    The series is as short as possible, oldest first. It is empty if there are not enough hold-ups.
+    The list is as short as possible, and starts with the oldest hold-up. It is empty if there are
+    not enough hold-ups.
     """
     series: list[_HoldUp] = []
     for hold_up in reversed(hold_ups):

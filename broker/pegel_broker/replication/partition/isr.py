@@ -32,10 +32,9 @@ class ReplicaProgress:
     ) -> None:
         """Update the follower's progress after its fetch at ``offset``.
 
-        Suppose that ``offset`` has reached the log end that the leader had at the follower's
-        previous fetch. The follower then counts as caught up at the time of that previous fetch,
-        even if the log has grown since. As in Kafka, this keeps the followers of busy partitions in
-        the ISR.
+        If the follower now has all the records that the leader had during the previous fetch, it
+        counts as having been caught up at the time of that fetch, even if the log has grown since.
+        As in Kafka, this keeps the followers of busy partitions in the ISR.
         """
         if offset >= leader_end:
             self.caught_up_at = max(self.caught_up_at, now)
@@ -59,7 +58,10 @@ class ReplicaProgress:
 def may_be_in_sync(
     image: MetadataImage, partition: tuple[UUID, int], broker_id: int, broker_epoch: int
 ) -> bool:
-    """Whether the controller would admit this replica, given the broker epoch of its fetch."""
+    """Whether the controller would admit this replica to the ISR.
+
+    ``broker_epoch`` is the epoch that the follower sent in its fetch.
+    """
     broker = image.brokers.get(broker_id)
     return (
         broker is not None

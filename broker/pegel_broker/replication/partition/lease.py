@@ -41,8 +41,8 @@ class Lease:
     def retire(self) -> None:
         """Accept no more writes, ever. Call this before asking the controller for new leaders.
 
-        Otherwise the old and the new leader would both accept acks=1 until this broker learns of
-        the election.
+        Otherwise the old and the new leader would both accept writes with acks=1 until this broker
+        learns of the election.
         """
         self._retired = True
         self.resign()
@@ -76,7 +76,10 @@ class Lease:
             self._handed_over[topic_id, partition.partition] = partition, epoch
 
     def handed_over(self) -> tuple[tuple[UUID, int, int], ...]:
-        """Return topic id, partition and epoch of each handover that has no new leader yet."""
+        """Return the partitions that this broker has given up and that have no new leader yet.
+
+        Each entry is (topic id, partition, leader epoch).
+        """
         for key, (partition, epoch) in list(self._handed_over.items()):
             state = partition.state
             if not isinstance(state, Leader) or state.epoch != epoch:

@@ -22,7 +22,8 @@ from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 
 THRESHOLD_KEY = "replica.slow.threshold.ms"
-# The minimum number of seconds between two samples. The usual interval is half the threshold.
+# The minimum number of seconds between two samples. The usual interval is half of
+# ``replica.slow.threshold.ms``.
 INTERVAL_MIN = 0.010
 # The maximum number of partitions that are examined for one sample.
 SAMPLED_MAX = 100
@@ -42,13 +43,14 @@ class ReplicaPace:
 
     Args:
         process_time: returns the processor time that this process has used, in seconds.
-        links: this class keeps ``links.slow`` up to date.
+        links: the state of the links to the followers. This class keeps ``links.slow`` up to date.
         round_trip: returns the shortest round trip to a follower so far, in seconds.
         on_found: called when a broker has become slow.
 
     Attributes:
-        written: the partitions with appends since the last sample. After an append, the caller adds
-            the partition and calls ``begin`` unless ``is_sampling`` is true.
+        written: the partitions with appends since the last sample. After an append, the caller must
+            add the partition here and, if no sample is scheduled yet (``is_sampling``), call
+            ``begin``.
         held_up_by: for how many seconds each slow broker has recently held up writes here. The
             dictionary is replaced and never changed, so other threads may read it.
     """
@@ -111,7 +113,7 @@ class ReplicaPace:
         self._hold_ups.on_gone(self._clock.monotonic(), broker)
 
     def _threshold(self) -> float:
-        """Return the threshold in seconds; 0 if no broker is ever to count as slow."""
+        """Return ``replica.slow.threshold.ms`` in seconds. If it is 0, no broker counts as slow."""
         return self._metadata.number_now(THRESHOLD_KEY) / 1000
 
     def _update(self) -> None:
@@ -120,7 +122,7 @@ class ReplicaPace:
         slow = self._reported_by_others | self._found
         if slow and not self._threshold():
             self._found, slow = {}, {}
-        # A leader counts itself as slow only once the controller has confirmed its report.
+        # A leader counts itself as slow only once the controller has confirmed that finding.
         if own not in self._reported_by_others:
             slow.pop(own, None)
         self.held_up_by = {broker: self._hold_ups.held_up_by(now, broker) for broker in slow}
@@ -157,7 +159,7 @@ class ReplicaPace:
         """Account for a timer that fired late.
 
         If the process used the processor for most of the delay, it was overloaded. Otherwise it was
-        stalled, which counts as a hold-up by this broker.
+        stalled, and the delay is recorded as one that this broker has caused for producers.
         """
         if worked > seconds / 2:
             self._hold_ups.on_overloaded(now, seconds)

@@ -18,10 +18,10 @@ from pegel_controller.metadata.image import PartitionState
 
 _ALL_HEARD = FollowerLinks(float("inf"), 0.0)
 # For this many seconds after an election, clients may still be waiting for the previous leader's
-# response. This is the request timeout of Java clients; librdkafka may wait twice as long.
+# response. The value is the request timeout of Java clients; librdkafka may wait twice as long.
 NEW_SECONDS = 30.0
-# A slow follower stays in the ISR if fewer than this many replicas would remain, even if
-# min.insync.replicas is lower.
+# A slow follower is removed from the ISR only if at least this many replicas remain in it. This
+# applies even if min.insync.replicas is lower.
 COPIES_MIN = 2
 
 
@@ -42,7 +42,7 @@ class Leader:
     # The ISR that this leader has requested from the controller. It is reset to None once the
     # response or the metadata shows the outcome.
     proposed: tuple[int, ...] | None = None
-    # The regular number of replicas: a reassignment temporarily adds some (KIP-455).
+    # The regular number of replicas, without those that a reassignment adds temporarily (KIP-455).
     replication_factor: int = 0
     # The partition epoch in the latest metadata. An AlterPartition response may have a higher
     # epoch. In that case the metadata lags, and this leader might not know of earlier changes yet,
@@ -111,8 +111,8 @@ class Partition:
     ) -> bool:
         """Apply committed metadata. Returns whether the role or the leader epoch changed.
 
-        ``log_end_offset`` and ``high_watermark`` are those of the log; a new leader starts from
-        them.
+        ``log_end_offset`` and ``high_watermark`` come from the local log. If this replica becomes
+        the leader, it starts from these offsets.
         """
         state, epoch = self.state, metadata.leader_epoch
         if epoch < state.epoch:
@@ -137,7 +137,8 @@ class Partition:
                 replication_factor=metadata.replication_factor,
                 reported_partition_epoch=metadata.partition_epoch,
             )
-            # The requests that were waiting in the old leader epoch keep waiting.
+            # If this replica was the leader before, requests from the old epoch are still waiting,
+            # so carry over the state that concerns them.
             if isinstance(state, Leader):
                 leader.left_isr_at = state.left_isr_at
                 leader.left_isr_at.update((r, now) for r in state.isr if r not in metadata.isr)
@@ -167,8 +168,8 @@ class Partition:
     def _track_followers(self, now: float, leader: Leader) -> None:
         others = [replica for replica in leader.replicas if replica != self.node_id]
         known = leader.followers
-        # A follower that this leader does not know yet counts as caught up now, so it has the
-        # whole replica.lag.time.max.ms for its first fetch.
+        # A follower that this leader does not know yet is treated as if it had just caught up, so
+        # it has all of replica.lag.time.max.ms to send its first fetch.
         leader.followers = {r: known.get(r) or ReplicaProgress(caught_up_at=now) for r in others}
 
     def _commit_isr(
@@ -188,8 +189,8 @@ class Partition:
     ) -> ErrorCode:
         """Return an error unless this replica leads in the epoch that the client expects.
 
-        The epoch check follows KIP-320. If ``or_follower`` is true, a follower passes too, for
-        reads that a follower may serve (KIP-392).
+        The epoch check follows KIP-320. If ``or_follower`` is true, a follower passes the check
+        too. This is meant for reads that a follower may serve (KIP-392).
         """
         state = self.state
         if 0 <= current_leader_epoch != state.epoch:
@@ -225,9 +226,10 @@ class Partition:
     ) -> ErrorCode:
         """Record a follower's fetch, which confirms that all records below ``offset`` are written.
 
-        Returns UNKNOWN_LEADER_EPOCH if the partition has no such replica, because the metadata of
-        one side is stale. As in Kafka, returns NOT_LEADER_OR_FOLLOWER for a delayed request from
-        before the follower restarted, because the follower may have lost its log since.
+        Returns UNKNOWN_LEADER_EPOCH if the partition has no such replica, which means that the
+        leader or the follower has stale metadata. As in Kafka, a delayed request that the follower
+        sent before a restart gets NOT_LEADER_OR_FOLLOWER, because the follower may have lost its
+        log since then.
         """
         state = self.state
         if not isinstance(state, Leader):
@@ -247,10 +249,11 @@ class Partition:
         return UNKNOWN_END if progress is None else progress.log_end_offset
 
     def on_append(self, now: float, end_before: int) -> None:
-        """Note that the log has grown. Followers at the old log end were caught up until now.
+        """Record that the log has grown.
 
-        Their ``caught_up_at`` is updated here. So a follower need not list an idle partition in
-        every fetch just to show that it is still caught up.
+        Followers at the old log end were caught up until now, so their ``caught_up_at`` is updated.
+        Thanks to this update, a follower need not list an idle partition in every fetch just to
+        show that it is still caught up.
         """
         state = self.state
         if isinstance(state, Leader):
@@ -262,13 +265,13 @@ class Partition:
         """Advance the high watermark as far as possible. Returns whether it moved.
 
         The new value is the minimum of the offset that the leader has written (``stable_offset``)
-        and the log end offsets of the followers in the *maximal* ISR. A replica whose addition is
-        still in flight counts, because the controller may already have committed the addition and
-        may elect that replica. A replica that has not fetched from this leader yet has the log end
-        offset -1 and holds the high watermark back.
+        and the log end offsets of the followers in the *maximal* ISR. The maximal ISR also includes
+        replicas that this leader has asked to add, because the controller may already have
+        committed that change and may elect such a replica. A replica that has not fetched from this
+        leader yet has the log end offset -1 and holds the high watermark back.
 
-        The high watermark does not advance while fewer than ``min.insync.replicas`` are in sync, so
-        that the replicas that left the ISR most recently can be elected without losing records
+        The high watermark does not advance while fewer than ``min.insync.replicas`` are in sync.
+        That way, the replicas that left the ISR most recently can be elected without losing records
         (KIP-966).
         """
         state = self.state
@@ -329,13 +332,13 @@ class Partition:
         """Return the ISR to request from the controller.
 
         The result never includes replicas on ineligible brokers, because the controller would
-        reject such an ISR. If removing those replicas is the only change, it is requested only if
-        ``without_gone`` is true. The controller removes them anyway, though perhaps later.
+        reject such an ISR. A change that does nothing but remove those replicas is requested only
+        if ``without_gone`` is true. The controller removes them anyway, though perhaps later.
 
         ``links`` adds four rules, each of which applies only if at least ``min_insync_replicas``
         replicas remain in sync:
 
-        - A silent follower leaves earlier than one that lags.
+        - A silent follower leaves the ISR sooner than one that merely lags.
         - A follower whose disk is full leaves as soon as it lacks a record.
         - A follower with an unstable connection joins later.
         - A slow follower leaves when a producer waits for it (``is_awaited``) and stays out,
@@ -394,7 +397,10 @@ class Partition:
     def lag_of(
         self, now: float, leader_end: int, isr: tuple[int, ...], links: FollowerLinks = _ALL_HEARD
     ) -> str:
-        """Describe the lag of the replicas that ``isr`` leaves out, for the history."""
+        """Describe the lag of the replicas that ``isr`` leaves out.
+
+        The text is logged, and sent to the controller for the partition's history of changes.
+        """
         state = self.state
         assert isinstance(state, Leader)
         reported = []
@@ -472,8 +478,8 @@ class Partition:
         """Note that the request for a new ISR has failed.
 
         If ``definite`` is true, the change was certainly not made, and the proposal is dropped.
-        Otherwise the proposal counts until the metadata shows the outcome, so that the high
-        watermark cannot pass a replica that has just been added.
+        Otherwise the proposal stays in effect until the metadata shows the outcome, so that the
+        high watermark cannot pass a replica that has just been added.
         """
         state = self.state
         if isinstance(state, Leader) and state.epoch == leader_epoch and definite:

@@ -11,11 +11,11 @@ from collections import OrderedDict
 from collections.abc import Callable
 from uuid import UUID
 
-# Up to this many changes are applied immediately.
+# If there are at most this many changes to replicas, they are all applied immediately.
 FEW = 32
 # If there are more changes, this many replicas are created or removed per turn of the event loop,
-# which takes about a millisecond. The turns have to be short, because one heartbeat needs several
-# turns on both the broker and the controller.
+# which takes about a millisecond. The turns have to be short, or they would delay heartbeats, each
+# of which takes several turns on both the broker and the controller.
 SLICE = 8
 # Changing the role or ISR of an existing replica is this many times cheaper than creating a
 # replica.
@@ -47,8 +47,8 @@ class PendingReplicas:
         on_all_here: Callable[[], None] = lambda: None,
         on_failed: Callable[[Exception], None] = _raise,
     ) -> None:
-        # Popping from the front of a dict gets slower each time; OrderedDict does not have that
-        # problem.
+        # This is an OrderedDict because repeatedly popping from the front of a plain dict gets
+        # slower each time.
         self._waiting: OrderedDict[tuple[UUID, int], None] = OrderedDict()
         self._on_all_here = on_all_here
         self.on_failed = on_failed

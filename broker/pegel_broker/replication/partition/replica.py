@@ -35,8 +35,8 @@ from pegel_controller.metadata import PartitionState
 _log = logging.getLogger("pegel.broker")
 
 # Seconds for which a consumer may read from a follower before it asks the leader again. The value
-# is metadata.max.age.ms of Kafka's clients, which return to the leader when their metadata is this
-# old.
+# matches metadata.max.age.ms, because Kafka's clients return to the leader when their metadata is
+# this old.
 READ_ELSEWHERE_TIME = 300.0
 # A consumer that got a response is expected to fetch again within this many seconds.
 LOOKS_AGAIN_SECONDS = 0.2
@@ -122,7 +122,8 @@ class LocalReplica:
         # The offset after the latest batch that was written with acks=0 or 1. Such batches are
         # acknowledged before followers have them.
         self.alone_until = 0
-        # The requests for the log end offset that wait for the high watermark to advance.
+        # The operations, such as ListOffsets requests, that are waiting for the high watermark to
+        # advance.
         self.delayed_list_offsets: list[DelayedListOffsets] = []
         # Until this time, a consumer needs an up-to-date high watermark, so the leader sends all
         # records to the followers without delay.
@@ -134,14 +135,16 @@ class LocalReplica:
 
     @property
     def name(self) -> str:
-        """Return topic-partition, as in log messages and folder names."""
+        """Return "topic-partition", the form that is used in log messages and folder names."""
         return f"{self.core.topic}-{self.core.partition}"
 
     def is_in_use(self, now_ms: int) -> bool:
-        """Whether clients write to this partition. Metadata changes for such partitions go first.
+        """Whether clients are writing to this partition.
 
-        Waiting produce requests count as use too, because a producer that is waiting for a dead
-        replica sends nothing new.
+        Metadata changes are applied to such partitions first.
+
+        A partition also counts as in use while produce requests are waiting, because a producer
+        that is waiting for a dead replica sends nothing new.
         """
         return bool(self.acks_all) or self.log.changed_ms > now_ms - IN_USE_MS
 
@@ -160,7 +163,7 @@ class LocalReplica:
         self.adding, self.in_sync = node_id in state.adding, in_sync
 
     def set_throttled(self, node_id: int, values: Mapping[str, Value]) -> None:
-        """Apply ``leader.`` and ``follower.replication.throttled.replicas`` (KIP-73)."""
+        """Apply the configs ``{leader,follower}.replication.throttled.replicas`` (KIP-73)."""
         own = (self.core.partition, node_id)
         for side in ("leader", "follower"):
             entries = values[f"{side}.replication.throttled.replicas"]
@@ -221,9 +224,9 @@ class LocalReplica:
     def expedite_followers(self, seconds: float = 0.0) -> bool:
         """Stop holding records back from followers, because a consumer needs the high watermark.
 
-        Followers get their missing records now. For the next ``seconds`` and a little longer, each
-        new record is sent at once. Returns True if records that are already acknowledged (acks=0 or
-        1) may have been held back until this call.
+        Followers get their missing records now. Each new record is then sent at once, for a period
+        of ``seconds`` plus a short margin. Returns True if records that are already acknowledged
+        (acks=0 or 1) may have been held back until this call.
         """
         now, high_watermark = self.purgatory.loop.time(), self.core.high_watermark
         is_first = now >= self._awaited_until
@@ -236,8 +239,8 @@ class LocalReplica:
     def catch_up(self, deadline: float, end: int) -> asyncio.Future[None] | None:
         """Return a future that completes when all in-sync replicas have reached ``end``.
 
-        The future completes at the deadline at the latest. Returns None if the replicas have those
-        records already, or cannot get them.
+        If they have not reached that offset by the deadline, the future completes anyway. Returns
+        None if the replicas already have all records below ``end``, or cannot get them.
         """
         log = self.log.state
         # The log may have been truncated since the caller chose ``end``.
@@ -287,7 +290,7 @@ class LocalReplica:
             self.on_copied()
 
     def on_truncated(self, before: int, *, restarted: bool) -> None:
-        """React after the log was truncated at the point where it diverged from the leader's.
+        """Handle a truncation of the log at the point where it diverged from the leader's log.
 
         ``before`` is the log end offset before the truncation. ``restarted`` is true if the log was
         emptied and starts again at its current end offset.
@@ -378,19 +381,19 @@ class LocalReplica:
         self.wake_readers()
 
     def ask_again(self, follower: int, but_for: FetchWaiter | None = None) -> None:
-        """Wake the follower's other waiting fetches, because one fetch has lowered its offset.
+        """Wake the follower's other waiting fetches, because one fetch had an outdated offset.
 
         A fetch from an old connection may arrive after the fetches of the follower's new
-        connection, and set the follower's offset back. A follower reports each offset only once, so
-        the waiting fetches are read again to restore the newer offset. Otherwise the high watermark
-        would wait for records that the follower already has.
+        connection, and lower the offset that the leader has recorded for the follower. A follower
+        reports each offset only once, so the waiting fetches are read again to restore the newer
+        offset. Otherwise the high watermark would wait for records that the follower already has.
         """
         for waiter, item in list(self.watchers.items()):
             if waiter is not but_for and waiter.follower == follower:
                 waiter.signal(item, WakeUrgency.NOW)
 
     def wake_readers(self) -> None:
-        """Make every waiting fetch check again, because the leader or the epoch is new."""
+        """Make every waiting fetch read this partition again, after a leader or epoch change."""
         for waiter, item in list(self.watchers.items()):
             waiter.signal(item, WakeUrgency.NOW)
 

@@ -51,7 +51,7 @@ class LocalReplicas:
         return [self._by_name[key] for key in sorted(self._by_name)]
 
     def unsorted(self) -> list[LocalReplica]:
-        """Return an atomic snapshot of the replicas, which other threads may read."""
+        """Return an atomic snapshot of the replicas. Other threads may call this."""
         return list(self._by_name.values())
 
     def why_not(self, topic: str, partition: int) -> ErrorCode:

@@ -14,9 +14,9 @@ UNLIMITED = 2**63 - 1
 BURST_SECONDS = 1.0
 # Clients count as present for this many seconds after a request that wrote or read records.
 PRESENCE_SECONDS = 1.0
-# While clients are present, reassignments copy for only a share of the time, which lies between
-# these limits. If several brokers receive replicas at once, they divide that share among
-# themselves.
+# While clients are present, reassignments spend only a share of the time on copying records. The
+# share lies between ``SHARE_MIN`` and ``SHARE_MAX``. If several brokers receive replicas at once,
+# they divide that share among themselves.
 SHARE_MAX = 1 / 2
 SHARE_MIN = 1 / 8
 SHARE_STEP = 1 / 64
@@ -26,11 +26,11 @@ FLOOR_MIN = 1 / 64
 BUSY_FACTOR = 2.0
 BUSY_ANSWERS = 4
 QUICKEST_WINDOW_SECONDS = 30.0
-# The longest pause, in seconds, between two fetches of a reassignment, however long the fetches
-# take.
+# A reassignment pauses for at most this many seconds between two fetches, no matter how long the
+# fetches take.
 LONGEST_REST = 0.25
-# One fetch asks for about as much as the event loop can append in this many seconds. The shorter
-# time applies while clients are present, because clients need the same event loop.
+# One fetch asks for about as much data as the event loop can append in this many seconds. The
+# second, shorter value applies while clients are present, because clients need the same event loop.
 SLICE_SECONDS = 0.010
 SLICE_SECONDS_BESIDE_CLIENTS = 0.002
 SLICE_BYTES_MIN = 16 * 1024
@@ -41,8 +41,8 @@ REVIEW_SECONDS = 2.0
 class RateLimit:
     """A limit in bytes per second.
 
-    ``take`` may use more bytes than the limit allows. ``wait`` then returns how long the caller has
-    to pause to get back under the limit.
+    A caller may ``take`` more bytes than the limit allows. ``wait`` then returns how long the
+    caller has to pause to get back under the limit.
     """
 
     __slots__ = ("_balance", "_updated_at", "rate")
@@ -96,7 +96,7 @@ class ClientActivity:
         self._present_until = self._clock.monotonic() + PRESENCE_SECONDS
 
     def on_leader_has_clients(self, seconds: float) -> None:
-        """Treat the leader's clients like this broker's own clients for the next ``seconds``."""
+        """Treat the leader's clients like this broker's own for a period of ``seconds``."""
         if seconds > 0:
             self._present_until = max(
                 self._present_until, self._clock.monotonic() + min(seconds, PRESENCE_SECONDS)
@@ -110,14 +110,16 @@ class ClientActivity:
 class ReassignmentPace:
     """The automatic throttle that makes this broker's reassignments yield to clients.
 
-    Without clients a reassignment never pauses. With clients it works for a share of the time,
-    which adapts to the leader's response times, as in LEDBAT (RFC 6817). If responses take twice as
-    long as the fastest recent one, clients are probably waiting too, and the share is halved.
-    Otherwise the share grows again. A reassignment that spends most of its time keeping up with new
-    records would hardly ever complete, so it gets a larger share even if clients have to wait.
+    If there are no clients, a reassignment never pauses. While there are clients, the reassignment
+    copies records for only a share of the time. That share adapts to the leader's response times,
+    as in LEDBAT (RFC 6817). If responses take twice as long as the fastest recent one, clients are
+    probably waiting too, and the share is halved. Otherwise the share grows again. A reassignment
+    that spends most of its time keeping up with new records would hardly ever complete, so it gets
+    a larger share even if clients have to wait.
 
-    ``slice_bytes`` is how much one fetch may ask for: what the event loop can append within a few
-    milliseconds, whether a batch has one record or a thousand.
+    ``slice_bytes`` is the number of bytes that one fetch may ask for. It adapts so that the event
+    loop can append them within a few milliseconds, regardless of whether a batch has one record or
+    a thousand.
     """
 
     __slots__ = ("_floor", "_receivers", "_reviewed", "_reviewed_at", "_share", "slice_bytes")
@@ -139,8 +141,8 @@ class ReassignmentPace:
         """Adapt the pace after a fetch that returned plenty of data. Return the seconds to pause.
 
         Args:
-            took: the seconds that the fetch took, including the ``appending`` seconds that this
-                broker spent on appending the records.
+            took: the total number of seconds that the fetch took.
+            appending: how many of those seconds this broker spent on appending the records.
             busy: whether the leader took long to respond.
             clients: whether there are clients to make room for.
         """
@@ -165,8 +167,8 @@ class ReassignmentPace:
         Args:
             now: monotonic time in seconds.
             position: the sum of the log end offsets of all replicas being copied.
-            lag: records that are still to be copied.
-            receivers: brokers that are receiving replicas, including this one.
+            lag: the number of records that are still to be copied.
+            receivers: the number of brokers that are receiving replicas, including this one.
         """
         self._receivers = receivers
         if self._reviewed is not None:
@@ -179,9 +181,10 @@ class ReassignmentPace:
 class ResponseDelays:
     """Compares a leader's response times with its fastest recent response.
 
-    Only responses of about the same size are compared. Only the current time window and the
-    previous one count when the fastest response is determined. So if a leader becomes permanently
-    slower, its new response time becomes the baseline.
+    Only responses of about the same size are compared. Time is divided into windows of
+    ``QUICKEST_WINDOW_SECONDS``, and the fastest response is taken from the current window and the
+    previous one. So if a leader becomes permanently slower, its new response time becomes the
+    baseline.
     """
 
     __slots__ = ("_began_at", "_last", "_slow", "_this")
@@ -205,7 +208,9 @@ class ResponseDelays:
 
 
 def throttled_replicas(entries: Iterable[str]) -> frozenset[tuple[int, int]] | None:
-    """Parse ``*.replication.throttled.replicas`` into (partition, broker) pairs; None for ``*``.
+    """Parse ``*.replication.throttled.replicas`` into (partition, broker) pairs.
+
+    Returns None for the wildcard ``*``.
 
     Entries that are not of the form ``partition:broker`` are ignored, as in Kafka; they are
     validated when the config is set.

@@ -21,10 +21,11 @@ RECENT_SECONDS = 1.0
 
 
 class Witnesses:
-    """Collects other brokers' confirmations that this broker is live, if no controller responds.
+    """Collects confirmations from other brokers that this broker is live.
 
-    Each query to a broker has a number, ``question``. A positive answer confirms that this broker
-    was still the leader at all times before that query was sent.
+    These confirmations are needed while no controller responds. Each query to a broker has a
+    number, which the methods call ``question``. A positive answer confirms that this broker was
+    still the leader at all times before that query was sent.
 
     Attributes:
         silent: brokers that do not answer.
@@ -36,8 +37,8 @@ class Witnesses:
         self.silent: set[int] = set()
         self.objecting: set[int] = set()
         self._missed_rounds: dict[int, int] = {}
-        # For each broker, these hold the number of the latest query that the broker answered
-        # positively, and the time at which that query was sent.
+        # For each broker, these two dicts hold the number of the latest query that the broker
+        # answered positively, and the time at which that query was sent.
         self._confirmed: dict[int, int] = {}
         self._confirmed_at: dict[int, float] = {}
         self._last_round_at = float("-inf")
@@ -48,9 +49,9 @@ class Witnesses:
         self.silent = {b for b, missed in self._missed_rounds.items() if missed >= SILENT_ROUNDS}
         self.objecting &= self._missed_rounds.keys()
         # This broker is in the ISR too, so it records a confirmation from itself. That confirmation
-        # gets the time of the previous round, so after a pause of the process it is not recent
-        # until the next round. The broker thus has time to read the requests that arrived during
-        # the pause.
+        # is dated to the previous round of queries. So after the process was paused, there is no
+        # recent confirmation until the next round. The broker thus has time to read the requests
+        # that arrived during the pause.
         self._confirmed_at[self._node_id], self._last_round_at = self._last_round_at, now
 
     def on_answer(self, broker: int, question: int, asked_at: float, *, is_live: bool) -> None:
@@ -72,7 +73,10 @@ class Witnesses:
         return bool(self.objecting) or not self.silent.isdisjoint(brokers)
 
     def have_confirmed(self, brokers: Iterable[int], question: int) -> bool:
-        """Whether each of these brokers has confirmed the query ``question`` or a later one."""
+        """Whether each of these brokers has confirmed that this broker is live.
+
+        Only answers to query number ``question`` or a later one count.
+        """
         return all(self._confirmed.get(broker, -1) >= question for broker in brokers)
 
     def have_confirmed_recently(self, brokers: Iterable[int], now: float) -> bool:
