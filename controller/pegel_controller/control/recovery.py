@@ -54,8 +54,8 @@ class _Round:
     # This maps each replica to a pair: the broker epoch at the time of the replica's report, and
     # the reported log end.
     ends: dict[int, tuple[int, End]] = field(default_factory=dict)
-    # The time at which the first replica of the last known ELR became able to lead. It is None
-    # while that replica cannot lead.
+    # The election waits for the replica that is listed first in the last known ELR. This is the
+    # time at which that replica became able to lead, or None while it cannot lead.
     since: float | None = None
 
 

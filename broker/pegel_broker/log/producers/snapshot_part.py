@@ -108,9 +108,10 @@ def split(entries: bytes | memoryview, ids: array[int]) -> Iterator[SnapshotPart
 
 
 def encode_producer(producer_id: int, producer: Producer) -> bytes:
-    """Encode a producer. The timestamp of its last entry decides when the producer expires.
+    """Encode a producer as one entry for each of its batches.
 
-    If the producer's timestamp differs from that of its last batch, that batch gets a second entry.
+    The timestamp in the last entry decides when the producer expires. So if the producer was last
+    active at another time than its last batch, that batch is repeated with that time.
     """
     batches = producer.batches
     if not batches or batches[-1].timestamp != producer.last_timestamp:

@@ -76,7 +76,7 @@ class FileSlice:
         return self._file.fill_nowait(self._position + start, buffer)
 
     def read(self, start: int, size: int, done: Callable[[Buffer | SliceLostError], None]) -> None:
-        """Read ``size`` bytes in the read queue; ``done`` gets them, or the error.
+        """Queue a read of ``size`` bytes. ``done`` gets the bytes, or the error.
 
         Any error that is not temporary takes the directory offline.
         """

@@ -26,8 +26,9 @@ SPAN_MIN = 2.0
 # A broker counts as slow only if its hold-ups make up at least this share of the time during which
 # there were writes.
 SHARE_MIN = 0.25
-# A leader reports itself as slow only if its own hold-ups reach this share of the time. A stalled
-# leader cannot see whether its followers stalled too, so the controller has to confirm the report.
+# A leader reports itself as slow only if it was stalled for this share of the time during which
+# there were writes. A stalled leader cannot see whether its followers stalled too, so the
+# controller has to confirm the report.
 # This share is larger than ``SHARE_MIN`` because the controller has less evidence to go on than a
 # leader that judges one of its followers.
 OWN_SHARE_MIN = 0.5
