@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import io
 import json
 import os
+import selectors
 import signal
 import subprocess
 import sys
-import tarfile
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -17,21 +16,16 @@ import pytest
 
 from dev.support.load import PATIENCE, Load
 from pegel.runtime.free_ports import Ports
-from pegel_bench.chaos.releases import SERVER
+from pegel_bench.chaos.releases import PACKAGES, SERVER, Release, missing
 
 ROOT = Path(__file__).parents[2]
-PACKAGES = ("client", "controller", "broker")
 
 
 def sources_of(release: str, folder: Path) -> Path:
-    """The packages of this commit."""
-    command = ["git", "-C", str(ROOT), "archive", release, *PACKAGES]
-    try:
-        archive = subprocess.run(command, capture_output=True, check=True).stdout
-    except (OSError, subprocess.CalledProcessError) as error:
-        pytest.skip(f"this is no checkout with the history of {release}: {error}")
-    with tarfile.open(fileobj=io.BytesIO(archive)) as packed:
-        packed.extractall(folder, filter="data")
+    """Unpacks the packages of this commit into ``folder``, and returns that folder."""
+    if reason := missing(release):
+        pytest.skip(reason)
+    Release(release, folder)
     return folder
 
 
@@ -84,11 +78,23 @@ class Nodes:
         )
 
     def ready(self, n: int) -> None:
+        """Waits until the node serves. Has its own deadline, as nothing can cancel a thread."""
         output = self.running[n].stdout
         assert output is not None
-        line = output.readline()
-        assert line, (self.folder / f"{n}.log").read_text()[-2000:]
+        with selectors.DefaultSelector() as selector:
+            selector.register(output, selectors.EVENT_READ)
+            line = output.readline() if selector.select(PATIENCE) else ""
+        assert line, f"node {n} is not ready\n{self._last_words()}"
         assert json.loads(line)["id"] == n
+
+    def _last_words(self) -> str:
+        """The exit status and the end of the log of all nodes, as one may wait for the others."""
+        reports = []
+        for n, process in self.running.items():
+            log = self.folder / f"{n}.log"
+            end = log.read_text()[-2000:] if log.exists() else "no log"
+            reports.append(f"node {n}, exit status {process.poll()}: {end}")
+        return "\n".join(reports)
 
     def pause(self, n: int) -> None:
         self.running[n].send_signal(signal.SIGSTOP)

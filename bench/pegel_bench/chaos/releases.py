@@ -8,7 +8,8 @@ import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-PACKAGES = ("client", "controller", "broker")
+# The folders that a node imports from. Releases before 0.2.0 have no "tools".
+PACKAGES = ("client", "controller", "broker", "tools")
 # By data directory format: the released commit that wrote it. The manual lists them too.
 RELEASES = {"format-1": "3e2cf1d", "format-2": "067ad7f6", "format-3": "7e0b35a9"}
 # The latest release, 0.2.0. Its data directories have format 3.
@@ -16,14 +17,15 @@ LATEST = "e7b02192"
 _ROOT = Path(__file__).resolve().parents[3]
 
 
+def _git(*arguments: str) -> bytes:
+    command = ["git", "-C", str(_ROOT), *arguments]
+    return subprocess.run(command, check=True, capture_output=True).stdout
+
+
 def missing(commit: str) -> str:
     """Why a release is not available here; "" if it is."""
     try:
-        subprocess.run(
-            ["git", "-C", str(_ROOT), "cat-file", "-e", f"{commit}^{{commit}}"],
-            check=True,
-            capture_output=True,
-        )
+        _git("cat-file", "-e", f"{commit}^{{commit}}")
     except (OSError, subprocess.CalledProcessError):
         return f"needs a git checkout with the whole history (commit {commit})"
     return ""
@@ -47,8 +49,8 @@ class Release:
         self._packages = packages
         self._directory = directory
         if not directory.exists():
-            archive = ["git", "-C", str(_ROOT), "archive", commit, *packages]
-            packed = subprocess.run(archive, check=True, capture_output=True).stdout
+            present = _git("ls-tree", "--name-only", commit, *packages).decode().splitlines()
+            packed = _git("archive", commit, *present)
             directory.mkdir(parents=True)
             subprocess.run(["tar", "-x", "-C", str(directory)], check=True, input=packed)
 

@@ -13,10 +13,10 @@ import pytest
 
 import pegel
 from dev.support.load import PATIENCE
-from dev.support.upgrades import PACKAGES, ROOT, Nodes, sources_of
+from dev.support.upgrades import ROOT, Nodes, sources_of
 from pegel.protocol.shared_state import LOCKS
 from pegel.runtime.free_ports import Ports
-from pegel_bench.chaos.releases import RELEASES
+from pegel_bench.chaos.releases import PACKAGES, RELEASES
 from tests.system.process.shared_value import share_a_value
 
 pytestmark = [pytest.mark.process, pytest.mark.long]

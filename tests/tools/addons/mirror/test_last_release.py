@@ -11,7 +11,7 @@ import pytest
 import pegel
 from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
-from pegel_bench.chaos.releases import LATEST, PACKAGES, Release, missing
+from pegel_bench.chaos.releases import LATEST, Release, missing
 
 # The installed entry points name today's modules, so the commands are called directly.
 PROGRAM = """
@@ -37,7 +37,7 @@ def values(client: pegel.Client, topic: str, start: int = 0) -> list[bytes]:
 def test_each_release_continues_what_the_other_has_written(tmp_path: Path) -> None:
     if reason := missing(LATEST):
         pytest.skip(reason)
-    old = Release(LATEST, tmp_path / "release", (*PACKAGES, "tools")).environment()
+    old = Release(LATEST, tmp_path / "release").environment()
     program, place, written = [sys.executable, "-c", PROGRAM], str(tmp_path / "backup"), []
 
     def run(env, *words: str) -> str:
