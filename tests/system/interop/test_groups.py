@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import json
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -32,7 +31,6 @@ pytestmark = [pytest.mark.interop, pytest.mark.process]
 
 PATIENCE = 180.0
 PARTITIONS = 6
-JAVA = shutil.which("java") if CLASSPATH else None
 _JAVA_LINE = re.compile(r"Partition:(\d+)\tOffset:(\d+)")
 
 
@@ -122,9 +120,8 @@ class Scene:
 
     def join(self, library: str, instance: str | None = None) -> Member:
         if library == "java":
-            assert JAVA is not None
             command = [
-                JAVA,
+                "java",
                 "-XX:TieredStopAtLevel=1",
                 "-XX:+UseSerialGC",
                 "-Xmx256m",
@@ -251,10 +248,9 @@ def scene(cluster: LocalCluster) -> Iterator[Scene]:
             member.end(signal.SIGKILL)
 
 
-@pytest.mark.long
+@pytest.mark.java
 def test_all_clients_share_one_group_through_joins_leaves_and_crashes(scene: Scene) -> None:
-    libraries = [*LIBRARIES, *(["java"] if JAVA else [])]
-    members = {library: scene.join(library) for library in libraries}
+    members = {library: scene.join(library) for library in (*LIBRARIES, "java")}
     scene.all_is_read(list(members.values()))
     members.pop("kafka_python").end(signal.SIGTERM)
     scene.all_is_read(list(members.values()))
