@@ -395,9 +395,10 @@ class Admin(
                 broker, request, IncrementalAlterConfigsResponse, wait
             )
         else:
-            response = await self._cluster.ask_any(
-                request, IncrementalAlterConfigsResponse, timeout=wait, attempt_timeout=wait / 3
-            )
+            with self._needing_controller():
+                response = await self._cluster.ask_any(
+                    request, IncrementalAlterConfigsResponse, timeout=wait, attempt_timeout=wait / 3
+                )
         if not response.responses:
             raise left_out(_whose(kind, name))
         for result in response.responses:

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import functools
-from collections.abc import Callable, Coroutine, Iterable
+from collections.abc import Callable, Coroutine, Iterable, Iterator
+from contextlib import contextmanager
 from typing import Any, Concatenate, ParamSpec, TypeVar, cast
 
 from pegel.cluster.cluster import Cluster
 from pegel.errors import (
     BrokerError,
+    ConnectionFailedError,
     PegelError,
+    RequestTimeoutError,
     TopicNotFoundError,
     broker_error,
     is_better_reason,
@@ -76,6 +79,16 @@ class AdminBase:
 
     def _timeout(self, timeout: float | None) -> float:
         return self._cluster.options.request_timeout if timeout is None else timeout
+
+    @contextmanager
+    def _needing_controller(self) -> Iterator[None]:
+        """If no broker answers a request for the controller, name a likely cause in the error."""
+        try:
+            yield
+        except (ConnectionFailedError, RequestTimeoutError) as error:
+            if self._cluster.pool.greeted:
+                error.add_note("brokers do not answer this request while no controller is active")
+            raise
 
     async def _ask_controller(
         self,
@@ -145,7 +158,8 @@ class AdminBase:
                 pause = cluster.retry_pause(attempts)
                 await asyncio.sleep(max(0.0, min(pause, deadline - clock.monotonic())))
             attempts += 1
-        raise last
+        with self._needing_controller():
+            raise last
 
     async def _ask_broker(
         self, node_id: int, request: Message, response_type: type[M], timeout: float

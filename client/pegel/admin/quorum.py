@@ -146,7 +146,8 @@ class QuorumAdmin(AdminBase):
             voter_id=node_id,
             listeners=[Listener(name=CONTROLLER_LISTENER, host=host, port=port)],
         )
-        response = await self._cluster.ask_any(request, AddRaftVoterResponse, timeout=wait)
+        with self._needing_controller():
+            response = await self._cluster.ask_any(request, AddRaftVoterResponse, timeout=wait)
         if response.error_code:
             what = f"controller {node_id}"
             raise broker_error(response.error_code, what, response.error_message, needs="alter")
@@ -157,11 +158,12 @@ class QuorumAdmin(AdminBase):
         Raises:
             BrokerError: the removal was refused; the message says what is possible instead.
         """
-        response = await self._cluster.ask_any(
-            RemoveRaftVoterRequest(voter_id=node_id),
-            RemoveRaftVoterResponse,
-            timeout=self._timeout(timeout),
-        )
+        with self._needing_controller():
+            response = await self._cluster.ask_any(
+                RemoveRaftVoterRequest(voter_id=node_id),
+                RemoveRaftVoterResponse,
+                timeout=self._timeout(timeout),
+            )
         if response.error_code:
             what = f"controller {node_id}"
             raise broker_error(response.error_code, what, response.error_message, needs="alter")

@@ -104,11 +104,12 @@ class ReassignmentAdmin(AdminBase):
         Raises:
             BrokerError: for example, the broker is not registered.
         """
-        response = await self._cluster.ask_any(
-            UnregisterBrokerRequest(broker_id=node_id),
-            UnregisterBrokerResponse,
-            timeout=self._timeout(timeout),
-        )
+        with self._needing_controller():
+            response = await self._cluster.ask_any(
+                UnregisterBrokerRequest(broker_id=node_id),
+                UnregisterBrokerResponse,
+                timeout=self._timeout(timeout),
+            )
         if response.error_code:
             raise broker_error(
                 response.error_code, f"broker {node_id}", response.error_message, needs="alter"

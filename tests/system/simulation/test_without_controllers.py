@@ -16,6 +16,7 @@ from dev.simulation.cluster.transport import ANY_PORT
 from dev.support.replicas import batch
 from pegel.admin.events import BROKER_FENCED
 from pegel.admin.types import ConfigResourceType
+from pegel.errors import PegelError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup
 from pegel.protocol.partitioning import partition_for
@@ -123,6 +124,23 @@ def test_a_leader_that_has_stalled_for_longer_than_its_lease_refuses_nothing():
         assert not machine.node.replicas.holds_lease(machine.clock.monotonic())
         assert error_of(told, produce_at(told, leader, acks=1)) is ErrorCode.NONE
         assert told.leader == leader
+
+
+def test_a_change_that_times_out_names_the_controller_as_a_possible_cause():
+    with story() as told:
+        for node in told.cluster.nodes:
+            cut_off(told, node, CONTROLLER_PORT)
+        told.pass_time(3.0)
+        admin = told.client.admin
+        for change in (
+            lambda: admin.create_topic("other", timeout=10),
+            lambda: admin.alter_config("topic", "t", {"retention.ms": 1000}, timeout=10),
+            lambda: admin.add_controller(4, "n4", 9093, timeout=10),
+            lambda: admin.remove_controller(3, timeout=10),
+            lambda: admin.unregister_broker(3, timeout=10),
+        ):
+            with pytest.raises(PegelError, match="while no controller is active"):
+                told.run(change())
 
 
 def test_a_leader_that_was_replaced_while_it_stalled_acknowledges_nothing():
