@@ -68,7 +68,7 @@ def test_a_compiled_wheel_reads_and_writes_the_same_records(tmp_path: Path) -> N
             text=True,
             check=False,
         )
-        assert done.returncode == 0, (command, done.stdout, done.stderr)
+        assert done.returncode == 0, f"{shlex.join(command)}\n{done.stdout}\n{done.stderr}"
         return done.stdout
 
     run(

@@ -286,6 +286,7 @@ async def test_headers_are_those_of_the_call() -> None:
             assert [(await anext(consumer)).headers for _ in range(2)] == [(("h", b"1"),)] * 2
 
 
+@pytest.mark.usefixtures("one_turn")
 async def test_calls_of_one_turn_share_a_batch_and_a_request() -> None:
     async with connected() as (cluster, client):
         async with client.producer() as producer:

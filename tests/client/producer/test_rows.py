@@ -118,6 +118,7 @@ async def test_records_that_come_slowly_have_each_its_own_time() -> None:
         assert times == list(range(times[0], times[0] + 20_000, 1_000))
 
 
+@pytest.mark.usefixtures("one_turn")
 async def test_a_row_ends_with_its_producer_and_with_what_no_record_holds() -> None:
     async with connected() as (cluster, client):
         producer = client.producer()
@@ -243,6 +244,7 @@ async def test_sizes_may_be_floats() -> None:
         assert len({await delivery for delivery in soon}) == 300
 
 
+@pytest.mark.usefixtures("one_turn")
 async def test_of_a_row_that_failed_those_are_told_that_nobody_awaited() -> None:
     async with connected() as (cluster, client):
         cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD)
