@@ -15,7 +15,7 @@ from pathlib import Path
 from random import Random
 
 import pegel
-from dev.campaigns.losses import Values, by_partition, read_committed
+from dev.campaigns.losses import Values, by_partition, grouped, read_committed
 from dev.campaigns.mirror.link import Link
 from dev.campaigns.mirror.sites import HOSTS, conduct_on_hosts, start_sites
 from dev.campaigns.mirror.topics import PARTITIONS, check_command
@@ -38,9 +38,10 @@ def campaign(lan: Lan, options: argparse.Namespace, folder: Path) -> list[str]:
         edge, centre = (site.client for site in sites)
         for topic in ("images", "warnings"):
             edge.create_topic(topic, partitions=PARTITIONS)
-        for number in range(options.records):
-            edge.send("images", rng.randbytes(1_000_000), partition=number % 2)
-        images = values_of(edge, "images")
+        sent = [(number % 2, rng.randbytes(1_000_000)) for number in range(options.records)]
+        for partition, value in sent:
+            edge.send("images", value, partition=partition)
+        images = grouped(sent)
 
         def command(name: str) -> list[str]:
             route = [site.argument for site in sites]

@@ -34,7 +34,10 @@ def campaign(options: argparse.Namespace, folder: Path) -> list[str]:
             return owner or rng.choice(copies.programs)
 
         disturb(faults, choose_victim, options.seconds, rng, calm=1.0, overlap=True)
+        acknowledged = copies.acknowledged()  # first, because the copies are still writing
         written = copies.written()
+    if lost := sorted(set(acknowledged) - set(written)):
+        return [f"{len(lost)} acknowledged records are lost, the first is {lost[0]}"]
     try:
         verdict = judge(written)
     except AssertionError as error:

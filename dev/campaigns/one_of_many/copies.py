@@ -46,6 +46,12 @@ class Copies:
         """How often the copies have printed this line."""
         return sum(program.output().splitlines().count(line) for program in self.programs)
 
+    def acknowledged(self) -> list[Entry]:
+        """The records whose acknowledgement a copy has reported so far."""
+        output = "".join(program.output() for program in self.programs)
+        values = re.findall(r"acknowledged (\[.*?\])", output)
+        return [Entry.from_bytes(value.encode()) for value in values]
+
     def written(self) -> list[Entry]:
         """All records so far."""
         with pegel.Client(self.bootstrap) as client:

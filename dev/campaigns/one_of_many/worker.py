@@ -1,7 +1,7 @@
 """One copy of a program like cron: whoever has the lock does the next run, step by step.
 
 It trusts the fencing token alone and never looks whether the lock is lost: what a paused copy still
-writes has to be refused by the topic. Prints a line for each record that was.
+writes has to be refused by the topic. Prints a line for each acknowledged or refused record.
 """
 
 from __future__ import annotations
@@ -44,7 +44,9 @@ class Copy:
 
     def _write(self, token: int, run: int, step: int) -> int:
         value = Entry(token, self._name, run, step).to_bytes()
-        return self._client.send(TOPIC, value, headers=[("fencing-token", b"%d" % token)]).offset
+        where = self._client.send(TOPIC, value, headers=[("fencing-token", b"%d" % token)])
+        print(f"acknowledged {value.decode()}", flush=True)
+        return where.offset
 
 
 def main(bootstrap: str) -> None:

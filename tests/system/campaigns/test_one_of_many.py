@@ -56,6 +56,9 @@ def test_another_takes_up_what_a_copy_has_left(copies: Copies) -> None:
     second.restart()
     runs = judge(copies.written()).runs
     wait_until(lambda: judge(copies.written()).runs > runs + 1, "runs go on")
+    acknowledged = set(copies.acknowledged())
+    assert len(acknowledged) > STEPS
+    assert acknowledged <= set(copies.written())
 
 
 def test_the_judge_notices_what_is_wrong() -> None:

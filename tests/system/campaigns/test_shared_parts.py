@@ -14,6 +14,7 @@ import pegel
 from dev.campaigns.exactly_once.expected import copied, counted, joined
 from dev.campaigns.losses import by_partition, losses, read_committed
 from dev.campaigns.one_of_many import __main__ as one_of_many
+from dev.campaigns.one_of_many.journal import STEPS, Entry
 from dev.campaigns.runner import Fault, conduct, disturb, in_background, until
 from dev.campaigns.shared_state import __main__ as shared_state
 from dev.campaigns.writer import Batch, Writer
@@ -77,12 +78,23 @@ def test_a_writer_whose_transactions_all_fail_does_not_pass():
         until(lambda: client.producer.called, "the writer has tried", pause=0.001)
 
 
-def test_copies_that_complete_no_run_do_not_pass(monkeypatch, tmp_path):
-    copies = Mock(written=list)
+@pytest.mark.parametrize(
+    ("acknowledged", "written", "finding"),
+    [
+        (0, 0, "no copy has completed a run"),
+        (STEPS + 2, STEPS, "2 acknowledged records are lost"),
+    ],
+)
+def test_copies_that_complete_no_run_or_lose_the_last_records_do_not_pass(
+    monkeypatch, tmp_path, acknowledged, written, finding
+):
+    steps = [Entry(1, "a", *divmod(number, STEPS)) for number in range(2 * STEPS)]
+    copies = Mock(acknowledged=lambda: steps[:acknowledged], written=lambda: steps[:written])
     monkeypatch.setattr(one_of_many, "LocalCluster", MagicMock())
     monkeypatch.setattr(one_of_many, "running_copies", lambda *_: nullcontext(copies))
     monkeypatch.setattr(one_of_many, "disturb", Mock())
-    assert one_of_many.campaign(Mock(seed=0), tmp_path) == ["no copy has completed a run"]
+    (found,) = one_of_many.campaign(Mock(seed=0), tmp_path)
+    assert found.startswith(finding)
 
 
 @pytest.mark.parametrize(
