@@ -30,24 +30,8 @@ from pegel_bench.chaos.releases import LATEST
 _OURS = ("pegel", "grafana")
 _NOT_FOR_HELPERS = ("pegel_broker", "pegel_controller", "pegel_bench.etcd", "grafana")
 _NOT_PRIVATE = {"_asdict", "_exit", "_fields", "_replace"}
-# Tests that expect a result which has been changed on purpose since.
-_APPENDS_WITHOUT_LEASE = (
-    "a leader that returns from a pause appends the writes that waited, without acknowledging "
-    "them, and so truncates two more records"
-)
-OUTDATED = {
-    "tests/client/suite/test_queue.py::test_what_becomes_of_a_job": (
-        "dead letters have one more header, with the job's id"
-    ),
-    "tests/system/agreement/test_agreement.py::test_the_simulated_cluster[hung-leader]": (
-        _APPENDS_WITHOUT_LEASE
-    ),
-    "tests/system/agreement/test_agreement.py::test_a_changed_rule_is_detected"
-    "[a follower cuts one record more]": _APPENDS_WITHOUT_LEASE,
-    "tests/system/simulation/test_sensitivity.py": (
-        "these tests replace private methods of the servers, which have changed"
-    ),
-}
+# Tests that expect a result which has been changed on purpose since, each with the reason.
+OUTDATED: dict[str, str] = {}
 
 
 def public_names(release: Interface) -> set[str]:

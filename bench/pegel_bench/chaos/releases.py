@@ -12,8 +12,9 @@ from pathlib import Path
 PACKAGES = ("client", "controller", "broker", "tools")
 # By data directory format: the released commit that wrote it. The manual lists them too.
 RELEASES = {"format-1": "3e2cf1d", "format-2": "067ad7f6", "format-3": "7e0b35a9"}
-# The latest release, 0.2.0. Its data directories have format 3.
-LATEST = "e7b02192"
+# The latest release, 0.3.0, and the one before it, 0.2.0. Their data directories have format 3.
+LATEST = "fe19cbc0"
+PREVIOUS = "e7b02192"
 _ROOT = Path(__file__).resolve().parents[3]
 
 

@@ -1,4 +1,4 @@
-"""With nodes of the latest release among them, absent controllers and slow brokers lose nothing."""
+"""With nodes of a recent release among them, absent controllers and slow brokers lose nothing."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pegel
 from dev.support.load import PATIENCE, Load
 from dev.support.upgrades import ROOT, Nodes, sources_of
 from pegel.runtime.free_ports import Ports
-from pegel_bench.chaos.releases import LATEST
+from pegel_bench.chaos.releases import LATEST, PREVIOUS
 from pegel_bench.stutter import stuttering
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
@@ -52,7 +52,8 @@ async def lose_a_leader_beside_a_slow_broker(nodes, client, load):
 @pytest.mark.parametrize(
     "old_nodes", [{2, 3}, {3, 4, 5, 6}], ids=["old followers", "old controllers"]
 )
-def test_nothing_is_lost(old_nodes, tmp_path):
+@pytest.mark.parametrize("commit", [PREVIOUS, LATEST])
+def test_nothing_is_lost(commit, old_nodes, tmp_path):
     async def main(nodes, old):
         for n in (*nodes.clients, *CONTROLLERS):
             nodes.start(n, old if n in old_nodes else ROOT)
@@ -74,4 +75,4 @@ def test_nothing_is_lost(old_nodes, tmp_path):
     with ExitStack() as stack:
         nodes = Nodes(tmp_path, stack.enter_context(Ports()), CONTROLLERS)
         stack.callback(nodes.close)
-        asyncio.run(main(nodes, sources_of(LATEST, tmp_path / "old")))
+        asyncio.run(main(nodes, sources_of(commit, tmp_path / "old")))

@@ -1,4 +1,4 @@
-"""This release and 0.2.0 take turns with one mirror and one backup: an upgrade and a rollback."""
+"""This release and a recent one take turns with a mirror and a backup: upgrade and rollback."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pytest
 import pegel
 from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
-from pegel_bench.chaos.releases import LATEST, Release, missing
+from pegel_bench.chaos.releases import LATEST, PREVIOUS, Release, missing
 
 # The installed entry points name today's modules, so the commands are called directly.
 PROGRAM = """
@@ -34,10 +34,11 @@ def values(client: pegel.Client, topic: str, start: int = 0) -> list[bytes]:
 
 @pytest.mark.long
 @pytest.mark.process
-def test_each_release_continues_what_the_other_has_written(tmp_path: Path) -> None:
-    if reason := missing(LATEST):
+@pytest.mark.parametrize("commit", [PREVIOUS, LATEST])
+def test_each_release_continues_what_the_other_has_written(commit: str, tmp_path: Path) -> None:
+    if reason := missing(commit):
         pytest.skip(reason)
-    old = Release(LATEST, tmp_path / "release").environment()
+    old = Release(commit, tmp_path / "release").environment()
     program, place, written = [sys.executable, "-c", PROGRAM], str(tmp_path / "backup"), []
 
     def run(env, *words: str) -> str:
@@ -47,8 +48,8 @@ def test_each_release_continues_what_the_other_has_written(tmp_path: Path) -> No
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
 
-    assert "FROM and TO" in run(old, "mirror", "--help")
-    assert "Compares the end" not in run(old, "mirror", "status", "--help")
+    where = [sys.executable, "-c", "import pegel_tools; print(pegel_tools.__file__)"]
+    assert subprocess.check_output(where, env=old, text=True).startswith(str(tmp_path))
     with (
         LocalCluster(1, settings=PATIENT) as a,
         LocalCluster(1, settings=PATIENT) as b,
