@@ -11,8 +11,8 @@ MIRROR_MAKER_TESTS := tests/system/interop/test_java_mirror.py
 QUICK_TESTS := tests/controller/raft tests/controller/control tests/controller/metadata tests/broker/log \
 	tests/broker/replication tests/broker/coordinator tests/client/protocol tests/system/simulation/test_scripted.py
 QUICK_MARKERS := not (process or long or java or prometheus or browser or monitoring)
-# ARGS, with these tests unless ARGS names some itself.
-tests_or = $(if $(filter tests tests/% ./tests ./tests/%,$(ARGS)),,$(1)) $(ARGS)
+# pytest exits with 5 if it has selected no test.
+QUICK_HINT = { code=$$?; test $$code != 5 || echo "No quick test matches. Slower tests run with: make test"; exit $$code; }
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell sed -n 's/^\([a-z][a-z-]*\):.*/\1/p' Makefile)
@@ -61,7 +61,7 @@ monitor: $(INSTALLED) ## run a cluster with Prometheus (and Alertmanager and Gra
 	@exec $(BIN)/python -m grafana.monitor $(if $(FETCH),--fetch) $(ARGS)
 
 quick: $(STAMP) ## run the tests of the core that start no process, in under a minute (ARGS='-k raft')
-	$(BIN)/python -m pytest -n 2 --dist worksteal -q -m '$(QUICK_MARKERS)' $(call tests_or,$(QUICK_TESTS))
+	@$(BIN)/python -m pytest -n 2 --dist worksteal -q -m '$(QUICK_MARKERS)' -o testpaths='$(QUICK_TESTS)' $(ARGS) || $(QUICK_HINT)
 
 test: $(VENV)/.compiled ## run the tests (ARGS=tests/broker/log, or any arguments of pytest)
 	$(BIN)/python -m pytest -n $(WORKERS) --dist worksteal -q $(ARGS)
