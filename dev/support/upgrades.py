@@ -25,6 +25,7 @@ def sources_of(release: str, folder: Path) -> Path:
     """Unpacks the packages of this commit into ``folder``, and returns that folder."""
     if reason := missing(release):
         pytest.skip(reason)
+    assert not folder.exists(), "an existing folder would be taken for the unpacked release"
     Release(release, folder)
     return folder
 

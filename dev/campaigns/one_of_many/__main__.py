@@ -44,6 +44,8 @@ def campaign(options: argparse.Namespace, folder: Path) -> list[str]:
         return [str(error)]
     if not verdict.runs:
         return ["no copy has completed a run"]
+    if not acknowledged:
+        return ["no copy has reported an acknowledgement"]
     say(
         f"{verdict.runs} runs by {verdict.owners} owners, never two at once; {verdict.taken_up} "
         f"were cut short and taken up by another; {copies.count('refused')} late writes refused"

@@ -82,6 +82,7 @@ def test_a_writer_whose_transactions_all_fail_does_not_pass():
     ("acknowledged", "written", "finding"),
     [
         (0, 0, "no copy has completed a run"),
+        (0, STEPS, "no copy has reported an acknowledgement"),
         (STEPS + 2, STEPS, "2 acknowledged records are lost"),
     ],
 )
