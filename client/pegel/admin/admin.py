@@ -42,6 +42,7 @@ from pegel.admin.types import (
 from pegel.admin.users import UserAdmin
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
 from pegel.cluster.network.pool import Endpoint
+from pegel.cluster.unanswered import needing_controller
 from pegel.errors import (
     PegelError,
     TopicExistsError,
@@ -390,12 +391,12 @@ class Admin(
             validate_only=validate_only,
         )
         wait = self._timeout(timeout)
-        if broker is not None:
-            response = await self._ask_broker(
-                broker, request, IncrementalAlterConfigsResponse, wait
-            )
-        else:
-            with self._needing_controller():
+        with needing_controller(self._cluster, is_change=not validate_only, node_id=broker):
+            if broker is not None:
+                response = await self._ask_broker(
+                    broker, request, IncrementalAlterConfigsResponse, wait
+                )
+            else:
                 response = await self._cluster.ask_any(
                     request, IncrementalAlterConfigsResponse, timeout=wait, attempt_timeout=wait / 3
                 )

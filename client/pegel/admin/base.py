@@ -4,21 +4,20 @@ from __future__ import annotations
 
 import asyncio
 import functools
-from collections.abc import Callable, Coroutine, Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Coroutine, Iterable
 from typing import Any, Concatenate, ParamSpec, TypeVar, cast
 
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.unanswered import explain_silence
 from pegel.errors import (
     BrokerError,
-    ConnectionFailedError,
     PegelError,
-    RequestTimeoutError,
     TopicNotFoundError,
     broker_error,
     is_better_reason,
     is_shut_out,
 )
+from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
 
@@ -69,6 +68,11 @@ def _no_controller() -> BrokerError:
     return broker_error(ErrorCode.NOT_CONTROLLER, "the cluster", "no controller is active")
 
 
+def _is_change(request: Message) -> bool:
+    is_listing = request.api_key == ApiKey.LIST_PARTITION_REASSIGNMENTS
+    return not (is_listing or getattr(request, "validate_only", False))
+
+
 class AdminBase:
     """What the mixins of ``Admin`` need."""
 
@@ -79,16 +83,6 @@ class AdminBase:
 
     def _timeout(self, timeout: float | None) -> float:
         return self._cluster.options.request_timeout if timeout is None else timeout
-
-    @contextmanager
-    def _needing_controller(self) -> Iterator[None]:
-        """If no broker answers a request for the controller, name a likely cause in the error."""
-        try:
-            yield
-        except (ConnectionFailedError, RequestTimeoutError) as error:
-            if self._cluster.pool.greeted:
-                error.add_note("brokers do not answer this request while no controller is active")
-            raise
 
     async def _ask_controller(
         self,
@@ -158,8 +152,8 @@ class AdminBase:
                 pause = cluster.retry_pause(attempts)
                 await asyncio.sleep(max(0.0, min(pause, deadline - clock.monotonic())))
             attempts += 1
-        with self._needing_controller():
-            raise last
+        explain_silence(cluster, last, is_change=_is_change(request))
+        raise last
 
     async def _ask_broker(
         self, node_id: int, request: Message, response_type: type[M], timeout: float

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.unanswered import needing_controller
 from pegel.errors import UnsupportedFeatureError, UnsupportedVersionError, broker_error, left_out
 from pegel.protocol.messages.describe_events import (
     DescribedEvent,
@@ -84,12 +85,13 @@ async def events(
         after=after, topic=topic, partition=partition, limit=limit, max_wait_ms=int(max_wait * 1000)
     )
     try:
-        response = await cluster.ask_any(
-            request,
-            DescribeEventsResponse,
-            timeout=timeout + max_wait,
-            attempt_timeout=timeout / 3 + max_wait,
-        )
+        with needing_controller(cluster, is_change=False):
+            response = await cluster.ask_any(
+                request,
+                DescribeEventsResponse,
+                timeout=timeout + max_wait,
+                attempt_timeout=timeout / 3 + max_wait,
+            )
     except UnsupportedVersionError:
         raise UnsupportedFeatureError(
             "this cluster keeps no history of its metadata: only Pegel's brokers do"

@@ -7,6 +7,7 @@ import asyncio
 from pegel.admin.base import AdminBase, brokers_share_ms
 from pegel.admin.types import QuorumDescription, QuorumReplica
 from pegel.cluster.network.pool import Endpoint
+from pegel.cluster.unanswered import needing_controller
 from pegel.errors import NoControllerError, PegelError, RequestTimeoutError, broker_error
 from pegel.protocol.messages.add_raft_voter import (
     AddRaftVoterRequest,
@@ -146,7 +147,7 @@ class QuorumAdmin(AdminBase):
             voter_id=node_id,
             listeners=[Listener(name=CONTROLLER_LISTENER, host=host, port=port)],
         )
-        with self._needing_controller():
+        with needing_controller(self._cluster):
             response = await self._cluster.ask_any(request, AddRaftVoterResponse, timeout=wait)
         if response.error_code:
             what = f"controller {node_id}"
@@ -158,7 +159,7 @@ class QuorumAdmin(AdminBase):
         Raises:
             BrokerError: the removal was refused; the message says what is possible instead.
         """
-        with self._needing_controller():
+        with needing_controller(self._cluster):
             response = await self._cluster.ask_any(
                 RemoveRaftVoterRequest(voter_id=node_id),
                 RemoveRaftVoterResponse,

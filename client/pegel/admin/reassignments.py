@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 
 from pegel.admin.base import AdminBase, brokers_share_ms
 from pegel.admin.types import Reassignment, ReassignmentResult
+from pegel.cluster.unanswered import needing_controller
 from pegel.errors import broker_error, meaning
 from pegel.protocol.messages.alter_partition_reassignments import (
     AlterPartitionReassignmentsRequest,
@@ -104,7 +105,7 @@ class ReassignmentAdmin(AdminBase):
         Raises:
             BrokerError: for example, the broker is not registered.
         """
-        with self._needing_controller():
+        with needing_controller(self._cluster):
             response = await self._cluster.ask_any(
                 UnregisterBrokerRequest(broker_id=node_id),
                 UnregisterBrokerResponse,

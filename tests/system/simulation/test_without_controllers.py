@@ -27,6 +27,8 @@ from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_tools.health.diagnosis import describe_without_controller, examine, explain_partitions
 
 FOR_EVER = 1e6
+NO_CONTROLLER = "brokers do not answer this request while no controller is active"
+MAY_TAKE_EFFECT = "the change may still take effect"
 PORTS = {"all": ANY_PORT, "controllers": CONTROLLER_PORT}
 
 
@@ -34,6 +36,13 @@ def cut_off(told, node, port=ANY_PORT, seconds=FOR_EVER):
     others = [f"n{n}" for n in told.cluster.nodes if n != node]
     ways = [*product([f"n{node}"], others), *product(others, [f"n{node}"])]
     cut_for(told.cluster, ways, seconds, port)
+
+
+def note_of(told, failing_call):
+    with pytest.raises(PegelError) as caught:
+        told.run(failing_call)
+    (note,) = caught.value.__notes__
+    return note
 
 
 def fenced_brokers(told):
@@ -135,12 +144,31 @@ def test_a_change_that_times_out_names_the_controller_as_a_possible_cause():
         for change in (
             lambda: admin.create_topic("other", timeout=10),
             lambda: admin.alter_config("topic", "t", {"retention.ms": 1000}, timeout=10),
+            lambda: admin.alter_config("broker", "1", {"log.retention.ms": 1000}, timeout=10),
+            lambda: told.client.state.put("key", b"value", timeout=4),
             lambda: admin.add_controller(4, "n4", 9093, timeout=10),
             lambda: admin.remove_controller(3, timeout=10),
             lambda: admin.unregister_broker(3, timeout=10),
         ):
-            with pytest.raises(PegelError, match="while no controller is active"):
-                told.run(change())
+            assert note_of(told, change()) == f"{NO_CONTROLLER}; {MAY_TAKE_EFFECT}"
+        for reading in (
+            lambda: admin.events(timeout=10),
+            lambda: admin.create_topic("other", validate_only=True, timeout=10),
+            lambda: told.client.state.get("key", timeout=4),
+        ):
+            assert note_of(told, reading()) == NO_CONTROLLER
+
+
+def test_the_controller_is_a_possible_cause_only_while_a_broker_accepts_connections():
+    with story() as told:
+        admin = told.client.admin
+        *others, last = told.cluster.nodes.values()
+        for machine in others:
+            machine.kill()
+        told.pass_time(3.0)
+        assert NO_CONTROLLER in note_of(told, admin.delete_topic("t", timeout=10))
+        last.kill()
+        assert note_of(told, admin.delete_topic("t", timeout=10)) == MAY_TAKE_EFFECT
 
 
 def test_a_leader_that_was_replaced_while_it_stalled_acknowledges_nothing():

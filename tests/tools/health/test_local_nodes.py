@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import json
 from pathlib import Path
 
@@ -36,6 +37,15 @@ def test_a_dead_node_is_restarted_or_created_again(here: LocalNodes) -> None:
     assert here.way_back(1) == "pegel server --config pegel-data/node-1/server.properties"
     assert here.way_back(2) == "restart `pegel up`: it creates node 2 again"
     assert here.way_back(6) == here.start(2) == NOWHERE.way_back(1) == ""
+
+
+def test_a_silent_node_that_still_has_a_process_is_resumed(here: LocalNodes) -> None:
+    with open("pegel-data/node-1/node.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        print(4711, file=lock, flush=True)
+        assert here.way_back(1).startswith("kill -CONT 4711 (if node 1 is paused")
+        assert NOWHERE.way_back(1) == ""
+    assert here.way_back(1) == here.start(1)
 
 
 def test_an_existing_node_is_suggested_as_the_third_voter(here: LocalNodes) -> None:

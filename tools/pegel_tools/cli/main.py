@@ -84,7 +84,7 @@ def pegel() -> None:
     """A Kafka-compatible partitioned, replicated log.
 
     \b
-    pegel up                          three brokers on localhost:9092, until Ctrl-C
+    pegel up                          run three brokers on localhost:9092
     pegel topics create orders        create a topic
     seq 10 | pegel produce orders     write lines
     pegel consume orders --from-beginning --exit-at-end

@@ -315,13 +315,13 @@ async def describe_without_controller(
 
 
 async def _starts(client: AsyncClient, nodes: Iterable[int], timeout: float) -> list[str]:
-    """Commands that start these nodes, as far as they are known here."""
+    """Commands that resume or start these nodes, as far as they are known here."""
     try:
         cluster = await client.admin.describe_cluster(timeout=timeout)
     except PegelError:
         return []
     here = local_nodes(cluster.cluster_id)
-    return [command for i in sorted(nodes) if (command := here.start(i))]
+    return [command for i in sorted(nodes) if (command := here.resume_or_start(i))]
 
 
 @dataclass(frozen=True, slots=True)

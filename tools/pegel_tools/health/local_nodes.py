@@ -34,9 +34,16 @@ class LocalNodes:
         file = self._properties(node_id)
         return f"pegel server --config {file}" if node_id in self.roles and file.exists() else ""
 
+    def resume_or_start(self, node_id: int) -> str:
+        """Like ``start``, but a silent node that still has a process cannot be started."""
+        pid = self.pid(node_id) if node_id in self.roles else None
+        if pid is None:
+            return self.start(node_id)
+        return f"kill -CONT {pid} (if node {node_id} is paused; its process still exists)"
+
     def way_back(self, node_id: int) -> str:
-        """Like ``start``; if the node's files are gone, says how to create them again."""
-        command = self.start(node_id)
+        """Like ``resume_or_start``; if the node's files are gone, says how to create them again."""
+        command = self.resume_or_start(node_id)
         if command or node_id not in self.roles:
             return command
         return f"restart `pegel up`: it creates node {node_id} again"

@@ -7,6 +7,7 @@ from typing import TypeVar
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import Endpoint
+from pegel.cluster.unanswered import needing_controller
 from pegel.errors import (
     BrokerError,
     PegelError,
@@ -72,13 +73,18 @@ class StateRequests:
             PegelError: it was refused.
         """
         first = self._controller() if _is_change(request) else None
-        return await self._ask(request, StateTransactionResponse, what, timeout, first)
+        may_change = any(
+            one.kind != OperationKind.GET for one in (*request.success, *request.failure)
+        )
+        with needing_controller(self._cluster, is_change=may_change):
+            return await self._ask(request, StateTransactionResponse, what, timeout, first)
 
     async def session(
         self, request: StateSessionRequest, what: str, timeout: float | None = None
     ) -> StateSessionResponse:
         """Open, close or list sessions. Raises PegelError, as ``transact``."""
-        return await self._ask(request, StateSessionResponse, what, timeout)
+        with needing_controller(self._cluster, is_change=request.kind != SessionRequestKind.LIST):
+            return await self._ask(request, StateSessionResponse, what, timeout)
 
     def _controller(self) -> Endpoint | None:
         """The node of the active controller, unless another broker may respond sooner."""
