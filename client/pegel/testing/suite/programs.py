@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from textwrap import shorten
 from traceback import clear_frames
@@ -141,6 +141,23 @@ def _wake(thread: int) -> None:
             with condition:
                 condition.notify_all()
             return
+
+
+def _interrupt(thread: int) -> None:
+    """Raise ``Stopped`` in a thread as soon as that thread runs Python code."""
+    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(Stopped))
+
+
+def _clear_interrupt_flag() -> None:
+    """Keep an interrupt that cannot reach its thread from freezing the programs of later tests.
+
+    Python 3.11 has one flag for the pending interrupts of all threads. While the flag is set, a
+    thread with a profile function spins at its next call. Receiving any interrupt clears the flag.
+    """
+    with suppress(Stopped):
+        _interrupt(threading.get_ident())
+        while True:  # the interrupt arrives at once
+            time.sleep(0)
 
 
 def _bury(error: BaseException) -> None:
@@ -366,12 +383,11 @@ class Service:
             # report errors later, during somebody else's test.
             self._thread.join(_STOP_TIMEOUT if _has_loop(thread) else _POLITE_SECONDS)
         if self._thread.is_alive():  # it is waiting for something that never comes
-            ctypes.pythonapi.PyThreadState_SetAsyncExc(
-                ctypes.c_ulong(thread), ctypes.py_object(Stopped)
-            )
+            _interrupt(thread)
             _wake(thread)
             self._thread.join(_STOP_TIMEOUT)
         if self._thread.is_alive():
+            _clear_interrupt_flag()
             raise TimeoutError(
                 f"{self._name} did not end within {span(_STOP_TIMEOUT)} of Ctrl-C: give its calls "
                 "a timeout, such as poll(1.0)"

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import operator
 import queue
 import sys
 import threading
 import time
 import weakref
 from collections.abc import Callable
+from functools import partial
 from types import FunctionType
 
 import pytest
@@ -245,3 +247,25 @@ def test_who_forgets_to_await_is_told(subject: Subject) -> None:
     assert isinstance(error, NotAwaitedError)
     assert "shop never ran" in str(error)
     assert not subject.programs.not_awaited()
+
+
+def test_a_program_that_hangs_in_c_code_does_not_freeze_the_next_one(
+    subject: Subject, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    lock, threads, has_run = threading.Lock(), queue.SimpleQueue(), threading.Event()
+
+    def hang() -> None:
+        # Both calls run in C, so nothing can interrupt the program between them.
+        list(map(operator.call, (partial(threads.put, threading.current_thread()), lock.acquire)))
+
+    with lock:
+        with monkeypatch.context() as impatient:
+            impatient.setattr(module, "_POLITE_SECONDS", 0.01)
+            impatient.setattr(module, "_STOP_TIMEOUT", 0.01)
+            service = Service(subject.programs, hang, (), 0)
+            hanging = threads.get(timeout=60)
+            with pytest.raises(TimeoutError, match="hang did not end"):
+                service.stop()
+        with subject.programs.running(has_run.set, (), 0):
+            assert has_run.wait(20)
+    hanging.join()
