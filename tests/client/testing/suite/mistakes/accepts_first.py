@@ -1,5 +1,6 @@
 """Accepts a job, and then works on it: between the two it may die."""
 
+import threading
 from typing import Any
 
 from confluent_kafka import ShareConsumer
@@ -21,6 +22,13 @@ def _worker(settings: dict[str, Any]) -> ShareConsumer:
     return consumer
 
 
+def _close(consumer: ShareConsumer) -> None:
+    """librdkafka 2.16 never finishes closing if the first assignment arrives at that moment."""
+    closing = threading.Thread(target=consumer.close, daemon=True)
+    closing.start()
+    closing.join(10)
+
+
 def wrong(settings: dict[str, Any], database: list[bytes]) -> None:
     consumer = _worker(settings)
     try:
@@ -31,7 +39,7 @@ def wrong(settings: dict[str, Any], database: list[bytes]) -> None:
             consumer.commit_sync(10)
             database += [job.value() for job in jobs]
     finally:
-        consumer.close()
+        _close(consumer)
 
 
 def right(settings: dict[str, Any], database: list[bytes]) -> None:
@@ -46,4 +54,4 @@ def right(settings: dict[str, Any], database: list[bytes]) -> None:
                 consumer.acknowledge(job)
             consumer.commit_sync(10)
     finally:
-        consumer.close()
+        _close(consumer)
