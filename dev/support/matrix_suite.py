@@ -36,7 +36,7 @@ def test_each_order_once(kafka, program):
             with kafka.running(function, settings, database):
                 kafka.wait_until_done("billing", timeout=20 if program == "wrong" else 120)
                 ends = time.monotonic() + 5  # the work on what is committed may still go on
-                while 0 < len(database) < 3 and time.monotonic() < ends:
+                while len(database) < 3 and time.monotonic() < ends:
                     time.sleep(0.01)
         else:
             kafka.run(function, settings, database)
