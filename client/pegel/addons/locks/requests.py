@@ -7,7 +7,7 @@ from typing import TypeVar
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import Endpoint
-from pegel.cluster.unanswered import needing_controller
+from pegel.cluster.unanswered import explain_silence, needing_controller
 from pegel.errors import (
     BrokerError,
     PegelError,
@@ -73,11 +73,13 @@ class StateRequests:
             PegelError: it was refused.
         """
         first = self._controller() if _is_change(request) else None
-        may_change = any(
-            one.kind != OperationKind.GET for one in (*request.success, *request.failure)
-        )
-        with needing_controller(self._cluster, is_change=may_change):
+        try:
             return await self._ask(request, StateTransactionResponse, what, timeout, first)
+        except PegelError as error:
+            operations = (*request.success, *request.failure)
+            may_change = any(one.kind != OperationKind.GET for one in operations)
+            explain_silence(self._cluster, error, is_change=may_change)
+            raise
 
     async def session(
         self, request: StateSessionRequest, what: str, timeout: float | None = None
