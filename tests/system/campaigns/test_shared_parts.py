@@ -83,7 +83,7 @@ def test_a_writer_whose_transactions_all_fail_does_not_pass():
     [
         (0, 0, "no copy has completed a run"),
         (0, STEPS, "no copy has reported an acknowledgement"),
-        (STEPS + 2, STEPS, "2 acknowledged records are lost"),
+        (STEPS + 2, STEPS, f"2 acknowledged records are lost, the first is {Entry(1, 'a', 1, 0)}"),
     ],
 )
 def test_copies_that_complete_no_run_or_lose_the_last_records_do_not_pass(
@@ -94,8 +94,7 @@ def test_copies_that_complete_no_run_or_lose_the_last_records_do_not_pass(
     monkeypatch.setattr(one_of_many, "LocalCluster", MagicMock())
     monkeypatch.setattr(one_of_many, "running_copies", lambda *_: nullcontext(copies))
     monkeypatch.setattr(one_of_many, "disturb", Mock())
-    (found,) = one_of_many.campaign(Mock(seed=0), tmp_path)
-    assert found.startswith(finding)
+    assert one_of_many.campaign(Mock(seed=0), tmp_path) == [finding]
 
 
 @pytest.mark.parametrize(
