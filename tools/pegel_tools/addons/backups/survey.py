@@ -8,12 +8,18 @@ from pegel.addons.queues.offsets import share_positions
 from pegel.admin.types import ConfigResourceType, GroupDescription
 from pegel.client import AsyncClient
 from pegel.cluster.list_offsets import LATEST, list_offsets
-from pegel.errors import AuthorizationError, BrokerError, PegelError
+from pegel.errors import AuthorizationError, BrokerError, PegelError, broker_error
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_topics import (
     CreatableTopic,
     CreateTopicsRequest,
     CreateTopicsResponse,
+)
+from pegel.protocol.messages.incremental_alter_configs import (
+    AlterableConfig,
+    AlterConfigsResource,
+    IncrementalAlterConfigsRequest,
+    IncrementalAlterConfigsResponse,
 )
 from pegel.types import TopicPartition
 from pegel_tools.addons.backups import snapshot
@@ -24,6 +30,7 @@ from pegel_tools.copying.asking import each
 from pegel_tools.copying.settings import FENCING_LOCK, difference
 
 _TOPIC = ConfigResourceType.TOPIC
+_DELETE = 1  # the operation that resets a setting
 
 
 async def survey_cluster(
@@ -94,15 +101,24 @@ async def _defaults(client: AsyncClient, name: str, timeout: float) -> dict[str,
 
 
 async def _may_alter(client: AsyncClient, name: str, timeout: float) -> bool:
-    """Whether this user could open a topic again; brokers check that before its existence."""
-    try:
-        await client.admin.alter_config(
-            _TOPIC, name, {FENCING_LOCK: None}, validate_only=True, timeout=timeout
-        )
-    except PegelError as error:
-        if not _is_refusal(error):
-            raise
-        return not isinstance(error, AuthorizationError)
+    """Whether this user could open a topic again; brokers check that before its existence.
+
+    ``Admin.alter_config`` would wait seconds for a missing topic to appear.
+    """
+    unlock = AlterableConfig(name=FENCING_LOCK, config_operation=_DELETE, value=None)
+    topic = AlterConfigsResource(resource_type=_TOPIC, resource_name=name, configs=[unlock])
+    response = await client.admin._ask_controller(
+        IncrementalAlterConfigsRequest(resources=[topic], validate_only=True),
+        IncrementalAlterConfigsResponse,
+        lambda r: [result.error_code for result in r.responses],
+        timeout=timeout,
+    )
+    for result in response.responses:
+        if result.error_code:
+            error = broker_error(result.error_code, f"topic {name!r}", result.error_message or None)
+            if not _is_refusal(error):
+                raise error
+            return not isinstance(error, AuthorizationError)
     return True
 
 
