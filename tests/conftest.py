@@ -9,6 +9,7 @@ import random
 import signal
 import sys
 from collections.abc import Generator
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -41,6 +42,8 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 
 
 warm_start.install()
+
+_FROZEN_FOR = pytest.StashKey[Path]()
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -105,7 +108,23 @@ def _only_own_messages(request: pytest.FixtureRequest) -> None:
         gc.collect()
 
 
+def pytest_collection() -> None:
+    """Nearly everything that is created now stays, so looking for garbage would be wasted."""
+    gc.set_threshold(1_000_000)
+
+
 def pytest_collection_finish() -> None:
-    """Exempts everything that exists now from garbage collection."""
-    gc.collect()
-    gc.freeze()
+    gc.set_threshold(10_000)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
+    """Exempts everything that exists before a test file from garbage collection.
+
+    Once is not enough: imports and reports pile up, and each simulation ends the exemption.
+    """
+    if item.config.stash.get(_FROZEN_FOR, None) != item.path:
+        item.config.stash[_FROZEN_FOR] = item.path
+        gc.collect()
+        gc.freeze()
+    return (yield)

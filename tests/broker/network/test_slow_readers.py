@@ -33,6 +33,8 @@ from pegel_broker.log.read import file_reader
 from pegel_broker.network import large_response
 from pegel_broker.replication import send_memory
 
+pytestmark = pytest.mark.real_time  # full sockets depend on the timers of TCP
+
 BATCHES, BATCH_BYTES = 30, 50_000
 ALL = fetch_request("t", 0, max_bytes=1 << 30, partition_max_bytes=1 << 30)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import time
+import asyncio
 from unittest.mock import patch
 
 import pytest
@@ -34,11 +34,12 @@ def _set_room(replicas: Replicas, free: int) -> None:
 
 
 async def _fetches_beyond_a_few_a_second(replicas: Replicas) -> float:
-    manager, began, asked = replicas.members[1].manager, time.monotonic(), []
+    now = asyncio.get_running_loop().time
+    manager, began, asked = replicas.members[1].manager, now(), []
     on_request = manager.on_follower_request
     manager.on_follower_request = lambda *request: asked.append(request) or on_request(*request)
     await turns(100)
-    return len(asked) - 3 - 5 * (time.monotonic() - began)
+    return len(asked) - 3 - 5 * (now() - began)
 
 
 @pytest.mark.parametrize("former_side", ["neither", "leader"])

@@ -162,6 +162,7 @@ async def test_before_users_are_known_visitors_are_told_to_retry() -> None:
     assert raised.value.status == 503
 
 
+@pytest.mark.real_time
 async def test_the_time_spent_on_hashing_is_limited() -> None:
     """Ten checks of 5 ms each, after which their slots pause twice as long."""
     import time

@@ -14,7 +14,10 @@ from dev.support.fake_broker import FakeCluster
 from pegel import AsyncClient, ClientOptions
 from pegel.runtime.network import RealNetwork, is_unheard
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="asks Linux about its packets")
+pytestmark = [
+    pytest.mark.real_time,
+    pytest.mark.skipif(sys.platform != "linux", reason="asks Linux about its packets"),
+]
 
 # No request may be rescued by its time-out.
 PATIENT = ClientOptions(request_timeout=3600)
