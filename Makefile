@@ -4,8 +4,11 @@ VENV := .venv
 BIN := $(VENV)/bin
 LOCKED := dev/constraints.txt
 INSTALLED := $(VENV)/.installed
+TESTABLE := $(VENV)/.testable
 STAMP := $(VENV)/.complete
 WORKERS ?= 4
+PYTEST := $(BIN)/python -m pytest --dist worksteal -q
+REAL := (java or prometheus or browser)
 # Each takes minutes, most of them waiting for MirrorMaker's timeouts.
 MIRROR_MAKER_TESTS := tests/system/interop/test_java_mirror.py
 QUICK_TESTS := tests/controller/raft tests/controller/control tests/controller/metadata tests/broker/log \
@@ -13,6 +16,7 @@ QUICK_TESTS := tests/controller/raft tests/controller/control tests/controller/m
 QUICK_MARKERS := not (process or long or java or prometheus or browser or monitoring)
 # pytest exits with 5 if it has selected no test.
 QUICK_HINT = { code=$$?; test $$code != 5 || echo "No quick test matches. Slower tests run with: make test"; exit $$code; }
+TIER_HINT = { code=$$?; test $$code != 5 || echo "No test of the first tier matches. For all tiers, add -m '' to ARGS."; exit $$code; }
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell sed -n 's/^\([a-z][a-z-]*\):.*/\1/p' Makefile)
@@ -25,11 +29,16 @@ $(INSTALLED): pyproject.toml
 	$(BIN)/python -m compileall -q -j 0 client tools controller broker bench deploy
 	@touch $@
 
-# With the development tools.
-$(STAMP): $(INSTALLED) $(LOCKED)
+# With what `make test` needs.
+$(TESTABLE): $(INSTALLED) $(LOCKED)
 	$(BIN)/python -m pip install --quiet --upgrade 'pip>=25.1'
-	$(BIN)/python -m pip install --quiet --constraint $(LOCKED) --group dev
+	$(BIN)/python -m pip install --quiet --constraint $(LOCKED) --group test
 	$(BIN)/python -m compileall -q -j 0 dev tests
+	@touch $@
+
+# With all development tools. Python compiles the few of their modules that are ever imported.
+$(STAMP): $(TESTABLE)
+	$(BIN)/python -m pip install --quiet --no-compile --constraint $(LOCKED) --group dev
 	@touch $@
 
 # A copy of Pegel with compiled modules, for measurements. The editable installation has none, and
@@ -43,7 +52,7 @@ $(COMPILED): $(INSTALLED) hatch_build.py $(SOURCES)
 	@mv $@.new $@ && touch -r $@.began $@ && $(WITH_COMPILED) $(BIN)/python -m pegel --version
 
 # pytest compiles tests in its own way. Without this, each of its processes would compile all of them.
-$(VENV)/.compiled: $(STAMP)
+$(VENV)/.compiled: $(TESTABLE)
 	@find tests -name 'test_*.py' | sort | xargs -n 200 -P 4 $(BIN)/python -m pytest --collect-only -q > /dev/null || true
 	@touch $@
 
@@ -60,11 +69,11 @@ up: $(INSTALLED) ## run a three-broker cluster on port 9092 until Ctrl-C
 monitor: $(INSTALLED) ## run a cluster with Prometheus (and Alertmanager and Grafana, if installed); FETCH=1 unpacks Debian's packages; ARGS=--help
 	@exec $(BIN)/python -m grafana.monitor $(if $(FETCH),--fetch) $(ARGS)
 
-quick: $(STAMP) ## run the tests of the core that start no process, in under a minute (ARGS='-k raft')
+quick: $(TESTABLE) ## run the tests of the core that start no process, in under a minute (ARGS='-k raft')
 	@$(BIN)/python -m pytest -n 2 --dist worksteal -q -m '$(QUICK_MARKERS)' -o testpaths='$(QUICK_TESTS)' $(ARGS) || $(QUICK_HINT)
 
-test: $(VENV)/.compiled ## run the tests (ARGS=tests/broker/log, or any arguments of pytest)
-	$(BIN)/python -m pytest -n $(WORKERS) --dist worksteal -q $(ARGS)
+test: $(VENV)/.compiled ## run the first tier of tests, which covers every feature (ARGS=tests/broker/log, or any arguments of pytest)
+	$(PYTEST) -n $(WORKERS) -m 'not (ci or nightly)' $(ARGS) || $(TIER_HINT)
 
 lint: site ## check formatting, rules, types, and the links of the manual
 	$(BIN)/ruff format --check .
@@ -122,13 +131,34 @@ clean: ## remove what setup and tests created
 
 ##@ More tests
 
-test-long: $(VENV)/.compiled ## run the long tests: more seeds, more processes, the oldest supported dependencies
-	$(BIN)/python -m pytest -n $(WORKERS) --dist worksteal -q -m 'long and not (java or prometheus or browser or monitoring)'
+# Runs the tests with the marker $(1) that need no real program; and those that do.
+WITHOUT_PROGRAMS = $(PYTEST) -n $(WORKERS) -m '$(1) and not ($(REAL) or monitoring)'
+WITH_PROGRAMS = $(BIN)/python -m dev.install_programs java prometheus browser \
+	&& $(PYTEST) -n 2 -m '$(1) and $(REAL) and not monitoring' --ignore $(MIRROR_MAKER_TESTS)
 
-test-real: $(VENV)/.compiled ## test with a real Apache Kafka, Prometheus and Chromium (needs Java, Maven and Chromium)
-	$(BIN)/python -m dev.install_programs java prometheus browser
-	$(BIN)/python -m pytest -n 2 --dist worksteal -q -m '(java or prometheus or browser) and not monitoring' \
-		--ignore $(MIRROR_MAKER_TESTS)
+test-ci: $(STAMP) $(VENV)/.compiled ## run the second tier: more cases, the compiled build, upgrades and real programs (needs Java, Maven and Chromium)
+	$(call WITHOUT_PROGRAMS,ci)
+	$(call WITH_PROGRAMS,ci)
+
+test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: all other tests, and new seeds (also needs Go and npm)
+	$(call WITHOUT_PROGRAMS,nightly)
+	$(call WITH_PROGRAMS,nightly)
+	@$(MAKE) --no-print-directory test-new-seeds
+
+# The time in seconds, so that the ranges of two runs do not overlap.
+test-new-seeds: SEED := $(if $(filter command line environment,$(origin SEED)),$(SEED),$(shell date +%s))
+test-new-seeds: $(STAMP) $(VENV)/.compiled ## run the first tier, both simulations and the fuzzers with new seeds (SEED=N repeats a run)
+	@echo "repeat with: make test-new-seeds SEED=$(SEED)"
+	PEGEL_TEST_SEED=$(SEED) $(PYTEST) -n $(WORKERS) -m 'not (ci or nightly)' --hypothesis-seed $(SEED)
+	$(BIN)/python -m dev.simulation.raft --first $(SEED) --seeds 1000
+	$(BIN)/python -m dev.simulation.cluster --first $(SEED) --seeds 200
+	$(BIN)/python -m dev.fuzz --seed $(SEED) --seconds 60 --unguided
+
+test-long: $(STAMP) $(VENV)/.compiled ## run the tests of the second and third tier that need no real program
+	$(call WITHOUT_PROGRAMS,(ci or nightly))
+
+test-real: $(STAMP) $(VENV)/.compiled ## run all tests with a real Apache Kafka, Prometheus and Chromium (needs Java, Maven and Chromium)
+	$(call WITH_PROGRAMS,(ci or nightly))
 
 test-released: $(STAMP) ## run the last release's tests of the public interface, unchanged, against this source
 	$(BIN)/python -m dev.public_interface.released_tests $(ARGS)

@@ -18,13 +18,13 @@ from hypothesis import HealthCheck, settings
 
 import pegel.client
 from dev.install_programs import INSTALLERS, install
-from dev.support import process_guard, warm_start
+from dev.support import process_guard, skip_guard, tiers, warm_start
 
-# The same examples each time, without failures because the machine is busy.
+# The same examples each time unless a seed asks for new ones, and no failures on a busy machine.
 settings.register_profile(
     "suite",
     deadline=None,
-    derandomize=True,
+    derandomize="PEGEL_TEST_SEED" not in os.environ,
     database=None,
     suppress_health_check=[HealthCheck.too_slow],
 )
@@ -47,7 +47,8 @@ _FROZEN_FOR = pytest.StashKey[Path]()
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.pluginmanager.register(process_guard)
+    for plugin in process_guard, skip_guard, tiers:
+        config.pluginmanager.register(plugin)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -18,10 +18,13 @@ jobs:
       - name: Compare the tag with the version
         run: grep -qx "NUMBER = \"${GITHUB_REF_NAME#v}\"" client/pegel/runtime/version.py
       - name: Lint and test
-        run: bash .ci/run
+        run: bash .ci/as-root bash .ci/run
+
+  nightly:
+    uses: ./.github/workflows/nightly.yml
 
   packages:
-    needs: test
+    needs: [test, nightly]
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v6

@@ -11,16 +11,16 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # Everything, with a real Apache Kafka, Prometheus and Chromium.
+  # The first two tiers, with a real Apache Kafka, Prometheus and Chromium.
   linux:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
         with: {fetch-depth: 0} # tests of upgrades run earlier releases from the history
       - uses: actions/setup-python@v6
         with: {python-version: "3.11"}
-      - run: bash .ci/run
+      - run: bash .ci/as-root bash .ci/run
 
   macos:
     runs-on: macos-latest

@@ -9,7 +9,6 @@ import sys
 from pathlib import Path
 from typing import Any
 
-import kubernetes_validate
 import pytest
 import yaml
 from click.testing import CliRunner
@@ -32,8 +31,11 @@ def _plan(output: Path, *options: str) -> str:
     return "" if done.exit_code == 0 else done.output
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("version", ["1.31", "1.35"])
 def test_kubernetes_knows_every_field(tmp_path: Path, version: str) -> None:
+    import kubernetes_validate  # `make test` does not install it
+
     assert _plan(tmp_path, "--storage-class", "fast") == ""
     documents = list(yaml.safe_load_all((tmp_path / "pegel.yaml").read_text()))
     kinds = [one["kind"] for one in documents]

@@ -9,7 +9,6 @@ import sys
 import zipfile
 from pathlib import Path
 
-import kubernetes_validate
 import pytest
 import yaml
 from click.testing import CliRunner
@@ -66,7 +65,10 @@ def test_an_installation_fails_if_the_registry_does_not_come_up(tmp_path: Path) 
     assert f"journalctl --unit {UNIT}" in host.install()
 
 
+@pytest.mark.long
 def test_kubernetes_gets_pods_whose_name_is_in_the_certificate(tmp_path: Path) -> None:
+    import kubernetes_validate  # `make test` does not install it
+
     deploy("kubernetes", "--image=pegel", "--namespace=logs", "--registry", "--output", tmp_path)
     documents = yaml.safe_load_all((tmp_path / "pegel.yaml").read_text())
     own = [each for each in documents if each["metadata"]["name"] == "pegel-registry"]

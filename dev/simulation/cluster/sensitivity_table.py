@@ -59,7 +59,7 @@ def summary(rows: Sequence[Row]) -> str:
     return (
         f"Of {len(rows)} removals, {sum(row.noticed for row in rows)} are detected: {seeds} by "
         f"seeds, {tests} by a test, {both} of them by both.\n"
-        f"`make test` repeats all removals: {repeated} with the test in the last column, "
+        f"`make test-long` repeats all removals: {repeated} with the test in the last column, "
         f"{len(rows) - repeated} with seeds, which may differ from those above.\n"
         f"For the other {repeated}, the seeds are from the last `make sensitivity`: changes to the "
         "code may have changed them since.\n"

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 import pytest
-from playwright.async_api import Page, Route
 
 from dev.support.browser import open_page
 from pegel import Client
 from pegel.testing import LocalCluster
+
+if TYPE_CHECKING:
+    from playwright.async_api import Page, Route
 
 pytestmark = [pytest.mark.process, pytest.mark.browser]
 

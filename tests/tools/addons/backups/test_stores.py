@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
-from moto.server import ThreadedMotoServer
 
 from pegel.runtime.disk import RealDisk
 from pegel_tools.addons.backups.contents import data_files, next_number
@@ -27,6 +26,8 @@ Open = Callable[..., Store]
 
 @pytest.fixture(scope="module")
 def endpoint() -> Iterator[str]:
+    from moto.server import ThreadedMotoServer  # `make test` does not install it
+
     server = ThreadedMotoServer("127.0.0.1", 0, verbose=False)
     server.start()
     host, port = server.get_host_and_port()
@@ -34,7 +35,7 @@ def endpoint() -> Iterator[str]:
     server.stop()
 
 
-@pytest.fixture(params=["directory", "s3"])
+@pytest.fixture(params=["directory", pytest.param("s3", marks=pytest.mark.long)])
 def open_it(
     request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Open:
@@ -101,6 +102,7 @@ def test_files(open_it: Open) -> None:
     store.close()
 
 
+@pytest.mark.long
 def test_a_missing_bucket_is_named_in_the_words_of_the_store(endpoint: str) -> None:
     environment = KEYS | {"AWS_ENDPOINT_URL": endpoint}
     with pytest.raises(BackupError, match=r"^s3://none/at-all: .*: .*bucket does not exist$"):
