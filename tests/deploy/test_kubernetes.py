@@ -21,6 +21,7 @@ from pegel_broker.config import properties_file
 from pegel_broker.config.server_properties import node_config
 from pegel_deploy.image.environment import prepare
 from pegel_tools.cli.main import pegel as command
+from tests.repository.sources import ROOT
 
 IMAGE = "registry.example/pegel:0.3.0"
 
@@ -42,6 +43,19 @@ def test_kubernetes_knows_every_field(tmp_path: Path, version: str) -> None:
     assert kinds == ["Service", "Service", "PodDisruptionBudget", "StatefulSet"]
     for document in documents:
         kubernetes_validate.validate(document, version, strict=True)
+
+
+def test_pods_that_are_not_ready_can_be_evicted(tmp_path: Path) -> None:
+    assert _plan(tmp_path, "--registry") == ""
+    documents = yaml.safe_load_all((tmp_path / "pegel.yaml").read_text())
+    budgets = [one["spec"] for one in documents if one["kind"] == "PodDisruptionBudget"]
+    found = [(one["maxUnavailable"], one["unhealthyPodEvictionPolicy"]) for one in budgets]
+    assert found == [(1, "AlwaysAllow")] * 2
+
+
+def test_the_image_can_back_up_to_s3() -> None:
+    recipe = (ROOT / "deploy" / "Containerfile").read_text()
+    assert "s3" in recipe.partition("'/src[")[2].partition("]")[0].split(",")
 
 
 def test_all_source_files_exist(tmp_path: Path) -> None:

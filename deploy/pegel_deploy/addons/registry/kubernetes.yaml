@@ -17,6 +17,8 @@ metadata:
   labels: {app: pegel-registry}
 spec:
   maxUnavailable: 1
+  # Otherwise, two pods that are not ready would keep each other from being moved.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {app: pegel-registry}
 ---
