@@ -11,7 +11,8 @@ import pegel
 from dev.support.node import running_node
 from pegel.runtime import Clock
 from pegel_tools.addons.backups.create import Created, create
-from pegel_tools.addons.backups.stores import DirectoryStore
+from pegel_tools.addons.backups.restore import restore
+from pegel_tools.addons.backups.stores import DirectoryStore, Store
 from pegel_tools.copying.pace import Progress
 
 TIMEOUT = 120.0
@@ -63,3 +64,28 @@ async def records_of(client: pegel.AsyncClient) -> dict[str, list[Any]]:
                     batch = await consumer.next_batch(timeout=0.05)
                     found[str(tp)] += batch or ()
     return found
+
+
+async def restored(store: Store, **options: Any) -> dict[str, list[Any]]:
+    """The records of a new cluster after a restore."""
+    async with new_cluster() as client:
+        await restore(client, store, timeout=TIMEOUT, **options)
+        return await records_of(client)
+
+
+def flip_a_bit(path: Path) -> None:
+    data = bytearray(path.read_bytes())
+    data[len(data) // 2] ^= 1
+    path.write_bytes(data)
+
+
+class CountingStore(DirectoryStore):
+    """``reads``: the file of each request."""
+
+    def __init__(self, path: Path) -> None:
+        super().__init__(str(path))
+        self.reads: list[str] = []
+
+    def read(self, name: str, start: int = 0, size: int | None = None) -> bytes:
+        self.reads.append(name)
+        return super().read(name, start, size)

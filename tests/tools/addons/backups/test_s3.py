@@ -12,10 +12,12 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 
 from pegel.runtime.clock import RealClock
+from pegel_tools.addons.backups import s3_client
 from pegel_tools.addons.backups.format import BackupError
 from pegel_tools.addons.backups.s3 import Lease
 from pegel_tools.addons.backups.s3_client import S3Client
 from pegel_tools.addons.backups.stores import Store, open_store
+from pegel_tools.addons.backups.writing import FILE_BYTES
 
 # These tests connect only to this machine, with these keys.
 KEYS = {"AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret"}
@@ -30,6 +32,7 @@ class Bucket(ThreadingHTTPServer):
         self.faults: list[str] = []
         self.objects: dict[str, tuple[bytes, int]] = {}
         self.minute = 0
+        self.has_object_lock = False  # with it, checksums are required; without it, refused
         self.signature = ""
         self.environment = KEYS | {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{self.server_port}"}
 
@@ -66,6 +69,8 @@ class Requests(BaseHTTPRequestHandler):
         bucket, url = self.server, urlsplit(self.path)
         key = url.path.removeprefix("/bucket").lstrip("/")
         if self.command == "PUT":
+            if ("x-amz-checksum-sha256" in self.headers) != bucket.has_object_lock:
+                return 400, b""
             if self.headers["If-None-Match"] and bucket.conditions == "refused":
                 return 501, b""
             if self.headers["If-None-Match"] and bucket.conditions == "honoured":  # noqa: SIM102
@@ -193,3 +198,30 @@ def test_what_would_make_the_library_panic_is_refused(bucket: Bucket) -> None:
 def test_a_url_does_not_become_a_directory(place: str) -> None:
     with pytest.raises(BackupError, match="is no place for a backup"):
         open_store(place)
+
+
+@pytest.mark.parametrize("conditions", ["honoured", "refused"])
+@pytest.mark.parametrize("has_object_lock", [True, False])
+def test_checksums_are_sent_where_they_are_required(
+    bucket: Bucket, conditions: str, has_object_lock: bool
+) -> None:
+    bucket.conditions, bucket.has_object_lock = conditions, has_object_lock
+    for name in "data/1", "data/2":
+        store = bucket.open()
+        store.create(name, [b"records"])
+        store.close()
+    assert store.sizes("data") == {"data/1": 7, "data/2": 7}
+
+
+def test_a_data_file_has_time_for_a_slow_link(bucket: Bucket, monkeypatch) -> None:
+    store, timeouts, new_store = bucket.open(), [], s3_client.S3Store
+
+    def noting(*arguments, **options):
+        timeouts.append(options["client_options"])
+        return new_store(*arguments, **options)
+
+    monkeypatch.setattr(s3_client, "S3Store", noting)
+    store.create("data/1", [bytes(FILE_BYTES)])
+    (options,) = timeouts
+    assert options["timeout"].total_seconds() > 8 * FILE_BYTES / 10_000
+    assert "read_timeout" not in options, "that would expire before the upload has ended"

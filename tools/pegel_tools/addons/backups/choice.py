@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from operator import itemgetter
 from typing import NamedTuple
 
 from pegel_tools.addons.backups.format import (
@@ -111,8 +113,7 @@ class Pieces:
         self._found: dict[tuple[str, int, int], list[Part]] = {}
         for file in files:
             for piece in file.pieces:
-                key = piece.topic, piece.copy, piece.partition
-                self._found.setdefault(key, []).append(Part(file.number, piece))
+                self._found.setdefault(piece.key, []).append(Part(file.number, piece))
 
     def between(self, topic: TopicBackup, partition: int, start: int, end: int) -> list[Part]:
         """The pieces with these offsets, in order.
@@ -121,8 +122,12 @@ class Pieces:
             BackupError: something is missing.
         """
         parts = self._found.get((topic.name, topic.copy, partition), [])
-        wanted = [p for p in parts if p.piece.end > start and p.piece.start < end]
-        wanted.sort(key=lambda part: part.piece.start)
+        wanted, reached = [], start
+        for part in sorted(parts, key=lambda part: part.piece.start):
+            # An interrupted prune leaves pieces in two files.
+            if part.piece.end > reached and part.piece.start < end:
+                wanted.append(part)
+                reached = part.piece.end
         extents = ((part.piece.start, part.piece.end) for part in wanted)
         _require(topic.name, partition, extents, start, end)
         return wanted
@@ -134,18 +139,37 @@ class Coverage:
     def __init__(self, files: Iterable[DataFile]) -> None:
         self._found: dict[tuple[str, int, int], list[tuple[int, int]]] = {}
         for file in files:
-            for piece in file.pieces:
-                extents = self._found.setdefault((piece.topic, piece.copy, piece.partition), [])
-                start, end = piece.start, piece.end
-                if extents and extents[-1][0] <= start <= extents[-1][1]:  # it continues the last
-                    start, before = extents.pop()
-                    end = max(end, before)
-                extents.append((start, end))
+            self.add_file(file)
+
+    def add_file(self, file: DataFile) -> None:
+        for piece in file.pieces:
+            self.add(piece.key, piece.start, piece.end)
+
+    def add(self, key: tuple[str, int, int], start: int, end: int) -> None:
+        extents = self._found.setdefault(key, [])  # in order, and with gaps between them
+        first = bisect_left(extents, start, key=itemgetter(1))
+        after = bisect_right(extents, end, key=itemgetter(0))
+        if first < after:
+            start, end = min(start, extents[first][0]), max(end, extents[after - 1][1])
+        extents[first:after] = [(start, end)]
+
+    def has(self, key: tuple[str, int, int], start: int, end: int) -> bool:
+        extents = self._found.get(key, ())
+        return start >= end or any(first <= start and end <= last for first, last in extents)
+
+    def gaps(self, topics: Iterable[TopicBackup]) -> Iterator[str]:
+        """A line for each partition of which records are missing."""
+        for topic in topics:
+            for number, extent in enumerate(topic.partitions):
+                try:
+                    self.require(topic, number, extent.start, extent.end)
+                except BackupError as error:
+                    yield str(error)
 
     def require(self, topic: TopicBackup, partition: int, start: int, end: int) -> None:
         """Raises BackupError if something between these offsets is missing."""
         extents = self._found.get((topic.name, topic.copy, partition), [])
-        _require(topic.name, partition, sorted(extents), start, end)
+        _require(topic.name, partition, extents, start, end)
 
 
 def _require(
@@ -160,5 +184,5 @@ def _require(
     if reached < end:
         raise BackupError(
             f"records of {topic}-{partition} from offset {reached} on are missing: a data file was "
-            "lost"
+            "lost or is damaged"
         )

@@ -5,7 +5,8 @@ from __future__ import annotations
 import os
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 
@@ -43,6 +44,10 @@ _TERMINAL_INTERVAL = 0.2
 _ONLY_OWNER = 0o077
 _UNFINISHED = (
     "the restore is unfinished, and its topics may reject producers: the same command continues it"
+)
+_NOT_NOTED = (
+    "the damage could not be noted for the next backup: run `pegel backup verify` as a user who "
+    "may write there"
 )
 
 _place = click.argument("place", metavar="BACKUP")
@@ -94,6 +99,9 @@ def create(
     it again: it continues. The files contain the users' SCRAM credentials: keep them secret. Only
     their owner can read them.
 
+    Topics whose files are missing or known to be damaged are copied again. If partitions or groups
+    are unavailable, the command saves the rest, names them, and exits with 1.
+
     \b
     pegel backup create /backup/pegel
     pegel backup create /backup/pegel --limit 20MB/s
@@ -120,11 +128,17 @@ def create(
                 f"this backup lacks {', '.join(done.hidden)}, which the last one has: the user may "
                 "no longer see that; give the right back, unless that is intended"
             )
+        if not done.moment.is_complete:
+            fail(
+                "this backup can be restored, but is incomplete because a part of the cluster is "
+                "unavailable: see `pegel cluster health`, and back up again after the repair"
+            )
 
-    _with(store, lambda: run(work()))
+    _run_with(store, work)
 
 
 def _report_created(done: Created, *, as_json: bool) -> None:
+    from pegel.types import TopicPartition
     from pegel_tools.addons.backups.format import time_text
 
     if done.not_noted:
@@ -144,6 +158,11 @@ def _report_created(done: Created, *, as_json: bool) -> None:
                     {"topic": tp.topic, "partition": tp.partition} for tp in done.held_back
                 ],
                 "hidden": done.hidden,
+                "unavailable": [
+                    {"topic": tp.topic, "partition": tp.partition, "reason": why}
+                    for tp, why in done.unavailable.items()
+                ],
+                "groups_unavailable": done.groups_unavailable or None,
             }
         )
         return
@@ -155,6 +174,15 @@ def _report_created(done: Created, *, as_json: bool) -> None:
         echo(
             f"{tp}: the backup ends before a transaction that is still open; `pegel transactions` "
             "shows it"
+        )
+    for name, number, complete_ms in done.moment.behind:
+        tp = TopicPartition(name, number)
+        kept = f"its records as of {time_text(complete_ms)}" if complete_ms else "nothing of it"
+        echo(f"{tp} could not be read ({done.unavailable[tp]}); the backup has {kept}")
+    if done.groups_unavailable:
+        echo(
+            f"not all groups could be read ({done.groups_unavailable}); the missing ones keep "
+            "their offsets from the last backup"
         )
     what = counted(len(topics), "topic") if topics else done.moment.access_text
     echo(
@@ -183,7 +211,7 @@ def list_moments(place: str, as_json: bool) -> None:
     if not rows:
         echo("no backup was finished; `pegel backup create` continues the last one")
         return
-    columns = ["time", "topics", "partitions", "offsets", "groups", "users"]
+    columns = ["time", "topics", "partitions", "offsets", "groups", "users", "complete"]
     print_table(columns, rows, right=range(1, 6))
 
 
@@ -198,6 +226,7 @@ def _row(moment: Moment) -> list[object]:
         sum(extent.end - extent.start for extent in partitions),
         _groups(moment),
         len({user.user for user in moment.users}),
+        "yes" if moment.is_complete else "no",
     ]
 
 
@@ -239,7 +268,7 @@ def salvage(place: str, directories: tuple[Path, ...], everything: bool, as_json
         )
         report_salvaged(done, place, as_json=as_json)
 
-    _with(store, lambda: run(work()))
+    _run_with(store, work)
 
 
 @backup.command()
@@ -248,7 +277,8 @@ def salvage(place: str, directories: tuple[Path, ...], everything: bool, as_json
 def verify(place: str, as_json: bool) -> None:
     """Read all backups in BACKUP, and check that each can be restored.
 
-    Exits with 1 if something is damaged or missing.
+    Exits with 1 if something is damaged or missing. Damaged files are noted in BACKUP, so that the
+    next backup copies their topics again.
     """
     from pegel_tools.addons.backups.verify import verify
 
@@ -261,6 +291,8 @@ def verify(place: str, as_json: bool) -> None:
     found = _with(store, lambda: verify(store, show))
     if sys.stderr.isatty() and not as_json:
         show_progress("")
+    if found.not_noted:
+        echo(f"{_NOT_NOTED} ({found.not_noted})", err=True)
     if as_json:
         print_json(
             {
@@ -268,13 +300,19 @@ def verify(place: str, as_json: bool) -> None:
                 "data_files": found.data_files,
                 "bytes": found.size,
                 "problems": found.problems,
+                "last_can_be_restored": found.is_last_sound,
             }
         )
         sys.exit(bool(found.problems))
     for problem in found.problems:
         echo(problem)
     if found.problems:
-        fail(f"{counted(len(found.problems), 'problem')}: keep a copy, and make a new backup")
+        advice = (
+            "the last backup is not affected, and `pegel backup prune` removes earlier ones"
+            if found.is_last_sound
+            else "run `pegel backup create`, which copies again what the cluster still has"
+        )
+        fail(f"{counted(len(found.problems), 'problem')}: {advice}")
     echo(f"{counted(found.moments, 'backup')} can be restored; read {size_text(found.size)}")
 
 
@@ -378,7 +416,7 @@ def restore(
                 raise
         report_restored(done, checked.plan, as_json=as_json)
 
-    _with(store, lambda: run(work()))
+    _run_with(store, work)
 
 
 @backup.command()
@@ -397,7 +435,8 @@ def restore(
 def prune(place: str, before: int, execute: bool, as_json: bool) -> None:
     """Remove old backups, and the records that only they contain.
 
-    Records that later backups need are kept, and so is the last backup.
+    Records that later backups need are kept, and so is the last backup. A file that has both kinds
+    of records is rewritten once more than a quarter of it is unneeded.
 
     \b
     pegel backup prune /backup/pegel --before 30d             # shows what would be removed
@@ -432,12 +471,45 @@ def _with(store: Store, work: Callable[[], T]) -> T:
     from pegel_tools.addons.backups.format import BackupError
 
     try:
-        return work()
+        with _noting_damage(store):
+            return work()
     except BackupError as error:
         fail(explain(error))
         raise
     finally:
         store.close()
+
+
+def _after_damage(store: Store, path: str) -> str:
+    """Note a damaged data file for the next backup, and return advice."""
+    from pegel_tools.addons.backups.format import BackupError, number_of
+    from pegel_tools.addons.backups.inventory import Inventory
+
+    if (number := number_of(path)) is None:
+        return "move this file away to use the other backups"
+    try:
+        Inventory(store).note_damage(number)
+    except BackupError:
+        return _NOT_NOTED
+    return "the next backup copies again what the cluster still has"
+
+
+@contextmanager
+def _noting_damage(store: Store) -> Iterator[None]:
+    from pegel_tools.addons.backups.format import BackupError, DamagedFileError
+
+    try:
+        yield
+    except DamagedFileError as error:
+        raise BackupError(f"{error}; {_after_damage(store, error.path)}") from None
+
+
+def _run_with(store: Store, work: Callable[[], Awaitable[None]]) -> None:
+    async def noting() -> None:
+        with _noting_damage(store):
+            await work()
+
+    _with(store, lambda: run(noting()))
 
 
 def _described(moment: Moment) -> dict[str, object]:
@@ -446,6 +518,7 @@ def _described(moment: Moment) -> dict[str, object]:
         "cluster_id": moment.cluster_id,
         "topics": len(moment.topics),
         "groups": _groups(moment),
+        "complete": moment.is_complete,
     }
 
 

@@ -11,17 +11,16 @@ from pegel.client import AsyncClient
 from pegel.errors import PegelError
 from pegel.types import TopicPartition
 from pegel_tools.addons.backups.choice import Part
-from pegel_tools.addons.backups.contents import each_data_file
 from pegel_tools.addons.backups.copies import Copy
 from pegel_tools.addons.backups.format import Extent
+from pegel_tools.addons.backups.inventory import Inventory
 from pegel_tools.addons.backups.stored import batches_of
-from pegel_tools.addons.backups.stores import Store
 from pegel_tools.copying.proof import Mark, Proof, has_records, prove
 
 
 async def prove_copies(
     client: AsyncClient,
-    store: Store,
+    inventory: Inventory,
     copies: Mapping[str, Copy],
     extents: Mapping[TopicPartition, Extent],
 ) -> dict[TopicPartition, Proof]:
@@ -33,7 +32,7 @@ async def prove_copies(
         if extents[tp := TopicPartition(name, number)].start < end
     }
     unmarked = {tp for tp in ends if tp.partition not in copies[tp.topic].marks}
-    await asyncio.to_thread(_read_marks, store, copies, unmarked)
+    await asyncio.to_thread(_read_marks, inventory, copies, unmarked)
     stored = {tp: mark for tp in ends if (mark := copies[tp.topic].marks.get(tp.partition))}
     marks = {tp: mark for tp, mark in stored.items() if mark.end > extents[tp].start}
     proofs = dict.fromkeys(ends, Proof.SAME) | await require_proofs(client, marks)
@@ -59,14 +58,22 @@ async def require_proofs(
     return proofs
 
 
-def _read_marks(store: Store, copies: Mapping[str, Copy], wanted: set[TopicPartition]) -> None:
+def _read_marks(
+    inventory: Inventory, copies: Mapping[str, Copy], wanted: set[TopicPartition]
+) -> None:
     """Find the last stored batch of these partitions. Blocks."""
-    for file in each_data_file(store, newest_first=True) if wanted else ():
+    last_parts: dict[TopicPartition, Part] = {}
+    for file in inventory.sound_files(newest_first=True) if wanted else ():
         for piece in file.pieces:
             tp = TopicPartition(piece.topic, piece.partition)
             if tp in wanted and piece.copy == copies[tp.topic].began and piece.size:
-                (last,) = deque(batches_of(store, [Part(file.number, piece)]), maxlen=1)
-                copies[tp.topic].marks[tp.partition] = Mark.of(last.header)
-                wanted.remove(tp)
+                # After pruning, a newer file may have older pieces.
+                if tp not in last_parts or piece.end > last_parts[tp].piece.end:
+                    last_parts[tp] = Part(file.number, piece)
+                if piece.end == copies[tp.topic].ends[tp.partition]:
+                    wanted.remove(tp)
         if not wanted:
-            return
+            break
+    for tp, part in last_parts.items():
+        (last,) = deque(batches_of(inventory.store, [part]), maxlen=1)
+        copies[tp.topic].marks[tp.partition] = Mark.of(last.header)

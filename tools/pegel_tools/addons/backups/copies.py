@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from pegel_tools.addons.backups.format import DataFile, Extent, Moment
@@ -20,6 +20,7 @@ class Copy:
 
     ``complete_ms``: it had everything that was in the topic then. ``ends`` and ``marks`` are by
     partition; marks are missing if the last backup was interrupted, or made by 0.2.0 or earlier.
+    ``behind``: an earlier ``complete_ms`` for partitions that were unavailable.
     """
 
     topic_id: str
@@ -28,6 +29,15 @@ class Copy:
     compacted: bool = False
     ends: dict[int, int] = field(default_factory=dict)
     marks: dict[int, Mark] = field(default_factory=dict)
+    behind: dict[int, int] = field(default_factory=dict)
+
+    def without(self, partitions: Collection[int]) -> Copy:
+        return replace(
+            self,
+            ends={n: end for n, end in self.ends.items() if n not in partitions},
+            marks={n: mark for n, mark in self.marks.items() if n not in partitions},
+            behind={n: ms for n, ms in self.behind.items() if n not in partitions},
+        )
 
 
 class Present(NamedTuple):
@@ -48,14 +58,20 @@ def copies(last: Moment | None, newer: Iterable[DataFile]) -> dict[str, Copy]:
         found[topic.name] = Copy(topic.topic_id, topic.copy, last.began_ms, compacted, ends)
     for name, number, mark in last.marks if last is not None else ():
         found[name].marks[number] = mark
+    for name, number, complete_ms in last.behind if last is not None else ():
+        if complete_ms:
+            found[name].behind[number] = complete_ms
     for file in newer:
         for piece in file.pieces:
             copy = found.get(piece.topic)
             if copy is None or piece.copy > copy.began:
                 copy = found[piece.topic] = Copy(piece.topic_id, piece.copy, piece.copy)
-            if piece.copy == copy.began:
-                copy.ends[piece.partition] = max(piece.end, copy.ends.get(piece.partition, 0))
+            # Pruning moves old pieces into new files.
+            if piece.copy == copy.began and piece.end > copy.ends.get(piece.partition, 0):
+                copy.ends[piece.partition] = piece.end
                 copy.marks.pop(piece.partition, None)
+                if file.complete_ms:
+                    copy.behind[piece.partition] = file.complete_ms
     return found
 
 
@@ -71,6 +87,7 @@ def why_again(copy: Copy, now: Present, now_ms: int) -> str:
     retention = now.delete_retention_ms
     if retention is None and copy.compacted:
         retention = DEFAULT_DELETE_RETENTION_MS
-    if retention is not None and (now_ms - copy.complete_ms) * _SHARE > retention:
+    complete_ms = min([copy.complete_ms, *copy.behind.values()])
+    if retention is not None and (now_ms - complete_ms) * _SHARE > retention:
         return "it is compacted, and the last backup is too old"
     return ""

@@ -11,8 +11,9 @@ belongs to the topic with the same ``copy`` in a moment, which is the time when 
 from its beginning began. Batches of aborted transactions are left out, and markers are kept. A
 release refuses formats that it does not know.
 
-A moment also has ``marks`` of the last batch of each partition, with ``marks_sha256``. They are
-outside its content, so that releases without them can read it.
+Later additions, such as the ``marks`` of a moment, are outside the content, so that releases
+without them can read the file. Each has a checksum of its own, such as ``marks_sha256``. An empty
+file ``data/000000001.damaged`` tells later backups not to build on that data file.
 """
 
 from __future__ import annotations
@@ -32,10 +33,19 @@ from pegel_tools.copying.proof import Mark
 # Format 2 added the settings that topics inherit.
 FORMAT, _OLDEST_FORMAT = 2, 1
 DATA, MOMENTS = "data", "moments"
+_ADDITIONS = ("marks", "inventory", "behind", "has_stale_groups", "complete_ms")
 
 
 class BackupError(PegelError):
     """A backup is damaged, incomplete or of a later release, or cannot be used like this."""
+
+
+class DamagedFileError(BackupError):
+    """The file ``path`` of a backup does not contain what was written."""
+
+    def __init__(self, path: str, how: str) -> None:
+        super().__init__(f"{path} is damaged: {how}")
+        self.path = path
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,15 +65,24 @@ class Piece:
     position: int
     size: int
 
+    @property
+    def key(self) -> tuple[str, int, int]:
+        """The same for all pieces that make up one log."""
+        return self.topic, self.copy, self.partition
+
 
 @dataclass(frozen=True, slots=True)
 class DataFile:
-    """The description of one data file."""
+    """The description of one data file.
+
+    ``complete_ms``: for pieces that were taken from an earlier copy, when that was complete.
+    """
 
     number: int
     size: int
     sha256: str
     pieces: tuple[Piece, ...]
+    complete_ms: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,6 +173,10 @@ class Moment:
     Everything acknowledged before ``began_ms`` is part of it, and nothing written after
     ``taken_ms``. ``last_file`` is the number of the newest data file that belongs to it.
     ``marks``: by topic and partition, what the next backup checks before it continues.
+    ``inventory``: the fingerprint of the data files, which had all its records then.
+
+    Exceptions are the partitions that were unavailable. ``behind`` has each of them with the time
+    at which its records were complete, or 0. ``has_stale_groups``: a coordinator was unavailable.
     """
 
     cluster_id: str
@@ -169,6 +192,13 @@ class Moment:
     shared_state: tuple[ValueBackup, ...] = ()
     group_settings: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     marks: tuple[tuple[str, int, Mark], ...] = ()
+    inventory: str = ""
+    behind: tuple[tuple[str, int, int], ...] = ()
+    has_stale_groups: bool = False
+
+    @property
+    def is_complete(self) -> bool:
+        return not (self.behind or self.has_stale_groups)
 
     @property
     def path(self) -> str:
@@ -199,6 +229,10 @@ def index_path(number: int) -> str:
     return f"{DATA}/{number:09}.json"
 
 
+def damage_path(number: int) -> str:
+    return f"{DATA}/{number:09}.damaged"
+
+
 def number_of(path: str) -> int | None:
     """The number of a data file or its description; ``None`` for anything else."""
     name, dot, _ = path.removeprefix(f"{DATA}/").partition(".")
@@ -208,10 +242,10 @@ def number_of(path: str) -> int | None:
 def encode(what: DataFile | Moment) -> bytes:
     """A JSON document with a checksum of its content."""
     content = asdict(what)
-    marks = content.pop("marks", ())
+    additions = {name: value for name in _ADDITIONS if (value := content.pop(name, None))}
     document = {"format": FORMAT, "sha256": _checksum(content), "content": content}
-    if marks:
-        document |= {"marks_sha256": _checksum(marks), "marks": marks}
+    for name, value in additions.items():
+        document |= {f"{name}_sha256": _checksum(value), name: value}
     return (json.dumps(document, ensure_ascii=False, indent=1) + "\n").encode()
 
 
@@ -241,6 +275,7 @@ def decode_moment(data: bytes, path: str) -> Moment:
         values = content.get("shared_state", ())  # missing in earlier backups
         content["shared_state"] = tuple(ValueBackup(**one) for one in values)
         content["marks"] = tuple((t, p, Mark(*mark)) for t, p, mark in content.get("marks", ()))
+        content["behind"] = tuple(map(tuple, content.get("behind", ())))
         return Moment(**content)
     except (AttributeError, KeyError, TypeError, ValueError) as error:
         raise _unreadable(path, error) from None
@@ -261,18 +296,19 @@ def _content(data: bytes, path: str) -> dict[str, Any]:
                 "release of Pegel that wrote it, or a later one"
             )
         is_whole = document["sha256"] == _checksum(content)
-        if is_whole and "marks" in document:
-            is_whole = document["marks_sha256"] == _checksum(document["marks"])
-            content["marks"] = document["marks"]
+        for name in _ADDITIONS:
+            if is_whole and name in document:
+                is_whole = document[f"{name}_sha256"] == _checksum(document[name])
+                content[name] = document[name]
     except (ValueError, KeyError, TypeError) as error:
         raise _unreadable(path, error) from None
     if not is_whole or not isinstance(content, dict):
-        raise BackupError(f"{path} is damaged: its content does not match its checksum")
+        raise DamagedFileError(path, "its content does not match its checksum")
     return content
 
 
 def _unreadable(path: str, error: Exception) -> BackupError:
-    return BackupError(f"{path} is damaged: {type(error).__name__} {error}")
+    return DamagedFileError(path, f"{type(error).__name__} {error}")
 
 
 def _checksum(content: object) -> str:

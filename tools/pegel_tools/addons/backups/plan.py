@@ -155,7 +155,7 @@ def plan_restore(
         topics=topics,
         groups=_offsets_to_set(moment.groups, in_place, survey),
         share_groups=_offsets_to_set(moment.share_groups, in_place, survey),
-        notes=tuple(_notes(topics, survey)),
+        notes=(*_gaps(moment, topics), *_notes(topics, survey)),
     )
 
 
@@ -208,6 +208,17 @@ def _offsets_to_set(
         for group, offsets in groups.items()
     }
     return {group: offsets for group, offsets in found.items() if offsets}
+
+
+def _gaps(moment: Moment, topics: Sequence[TopicPlan]) -> Iterator[str]:
+    names = {topic.checked.topic.name for topic in topics}
+    if behind := [f"{name}-{number}" for name, number, _ in moment.behind if name in names]:
+        yield (
+            f"records of {some(behind)} may be missing: this backup could not read them, and has "
+            "only what earlier backups had copied"
+        )
+    if moment.has_stale_groups:
+        yield "this backup could not read all groups: some may be missing, or have older offsets"
 
 
 def _notes(topics: Sequence[TopicPlan], survey: Survey) -> Iterator[str]:

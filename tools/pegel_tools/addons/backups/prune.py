@@ -3,37 +3,71 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 
-from pegel_tools.addons.backups.contents import each_data_file, moments
-from pegel_tools.addons.backups.format import DataFile, Moment, batches_path, index_path
+from pegel.protocol.record_batch.compression import Buffer
+from pegel_tools.addons.backups.choice import Coverage
+from pegel_tools.addons.backups.contents import each_data_file, moments, next_number
+from pegel_tools.addons.backups.format import (
+    DamagedFileError,
+    DataFile,
+    Moment,
+    Piece,
+    batches_path,
+    damage_path,
+    index_path,
+    number_of,
+)
+from pegel_tools.addons.backups.inventory import Inventory
+from pegel_tools.addons.backups.stored import read_whole
 from pegel_tools.addons.backups.stores import Store
+from pegel_tools.addons.backups.writing import FILE_BYTES, write_data_file
+
+# A data file is rewritten once this share of its bytes is unneeded.
+_WASTE = 0.25
+
+
+class _Needs:
+    """What the moments that are kept have, or the next backup may continue."""
+
+    def __init__(self, kept: Iterable[Moment]) -> None:
+        self.last_file = 0
+        self._extents: dict[tuple[str, int, int], tuple[int, int]] = {}
+        for moment in kept:
+            self.last_file = max(self.last_file, moment.last_file)
+            for topic in moment.topics:
+                for number, extent in enumerate(topic.partitions):
+                    key = topic.name, topic.copy, number
+                    start, end = self._extents.get(key, (extent.start, extent.end))
+                    self._extents[key] = min(start, extent.start), max(end, extent.end)
+
+    def pieces_of(self, file: DataFile) -> list[Piece]:
+        if file.number > self.last_file:
+            return list(file.pieces)
+        return [
+            piece
+            for piece in file.pieces
+            if piece.key in self._extents and piece.end > self._extents[piece.key][0]
+        ]
+
+    def are_met_by(self, coverage: Coverage) -> bool:
+        return all(coverage.has(key, *extent) for key, extent in self._extents.items())
 
 
 def unneeded(kept: Iterable[Moment], files: Iterable[DataFile]) -> Iterator[DataFile]:
     """Data files without anything that one of these moments has, or the next one may continue."""
-    starts: dict[tuple[str, int, int], int] = {}
-    last = 0
-    for moment in kept:
-        last = max(last, moment.last_file)
-        for topic in moment.topics:
-            for number, extent in enumerate(topic.partitions):
-                key = topic.name, topic.copy, number
-                starts[key] = min(extent.start, starts.get(key, extent.start))
-    for file in files:
-        if file.number <= last and not any(
-            piece.end > starts.get((piece.topic, piece.copy, piece.partition), piece.end)
-            for piece in file.pieces
-        ):
-            yield file
+    needs = _Needs(kept)
+    return (file for file in files if not needs.pieces_of(file))
 
 
 def prune(store: Store, before_ms: int, *, execute: bool) -> tuple[int, int]:
     """Remove moments taken before a time, but never the last one; returns their number, and bytes.
 
-    Moments are removed first, so an interruption leaves nothing that cannot be restored. Blocks.
+    Moments are removed first, and a data file only after its needed pieces are in another, so an
+    interruption leaves nothing that cannot be restored. Blocks.
 
     Raises:
-        BackupError: a description is damaged.
+        BackupError: the description of a moment is damaged.
     """
     old: list[str] = []
 
@@ -44,11 +78,81 @@ def prune(store: Store, before_ms: int, *, execute: bool) -> tuple[int, int]:
             else:
                 yield moment
 
-    files = [(file.number, file.size) for file in unneeded(kept(), each_data_file(store))]
+    needs, inventory = _Needs(kept()), Inventory(store)
+    useless, wasteful = _sort_out(needs, inventory)
     if execute:
+        first_number = max(next_number(store), needs.last_file + 1)
         for path in old:
             store.remove(path)
-        for number, _ in files:
-            store.remove(index_path(number))
-            store.remove(batches_path(number))
-    return len(old), sum(size for _, size in files)
+        for number in useless:  # before anything is written, as the disk may be full
+            _remove(inventory, number)
+        wasteful = _rewrite(inventory, wasteful, first_number)
+    freed = sum(inventory.sizes.get(batches_path(number), 0) for number in useless)
+    return len(old), freed + sum(map(_waste, wasteful))
+
+
+def _sort_out(needs: _Needs, inventory: Inventory) -> tuple[list[int], list[DataFile]]:
+    """The numbers of the files to remove, and the files to rewrite, with their needed pieces."""
+    useless, wasteful = [], []
+    undescribed = {number for path in inventory.sizes if (number := number_of(path))}
+    newer = Coverage(())  # an interrupted rewrite leaves pieces in two files
+    for file in each_data_file(inventory.store, newest_first=True):
+        undescribed.discard(file.number)
+        pieces = [p for p in needs.pieces_of(file) if not newer.has(p.key, p.start, p.end)]
+        if not pieces:
+            useless.append(file.number)
+        elif inventory.is_sound(file):
+            needed = replace(file, pieces=tuple(pieces))
+            newer.add_file(needed)
+            if _waste(needed) > _WASTE * file.size:
+                wasteful.append(needed)
+    if needs.are_met_by(newer):  # otherwise, somebody may still repair a description
+        useless += sorted(number for number in undescribed if number <= needs.last_file)
+    return useless, wasteful[::-1]
+
+
+def _waste(file: DataFile) -> int:
+    return file.size - sum(piece.size for piece in file.pieces)
+
+
+def _rewrite(inventory: Inventory, files: list[DataFile], first_number: int) -> list[DataFile]:
+    """Move the pieces of these files into new ones; returns the files that were not damaged."""
+    rewritten = []
+    for number, group in enumerate(_fitting_together(files), first_number):
+        contents: list[tuple[Piece, list[Buffer]]] = []
+        sources = []
+        for file in group:
+            try:
+                data = read_whole(inventory.store, file)
+            except DamagedFileError:  # a new checksum would hide the damage
+                inventory.note_damage(file.number)
+                continue
+            contents += [(p, [data[p.position : p.position + p.size]]) for p in file.pieces]
+            sources.append(file)
+        if sources:
+            write_data_file(inventory.store, number, contents)
+        for file in sources:
+            _remove(inventory, file.number)
+        rewritten += sources
+    return rewritten
+
+
+def _fitting_together(files: list[DataFile]) -> Iterator[list[DataFile]]:
+    """Groups of files whose pieces fit into one data file."""
+    group: list[DataFile] = []
+    size = 0
+    for file in files:
+        needed = file.size - _waste(file)
+        if group and size + needed > FILE_BYTES:
+            yield group
+            group, size = [], 0
+        group.append(file)
+        size += needed
+    if group:
+        yield group
+
+
+def _remove(inventory: Inventory, number: int) -> None:
+    for path in index_path(number), batches_path(number), damage_path(number):
+        if path in inventory.sizes:
+            inventory.store.remove(path)

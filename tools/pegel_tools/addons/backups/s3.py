@@ -33,6 +33,7 @@ class S3Bucket:
         """``place``: ``BUCKET/FOLDER``. Raises BackupError."""
         self._client = S3Client(place, environment)
         self._lease: Lease | None = None
+        self._is_writer = create
         if not create:
             if not self.names(MOMENTS):
                 raise BackupError(f"there is no backup in {self._client.url}")
@@ -42,6 +43,9 @@ class S3Bucket:
     def names(self, folder: str) -> list[str]:
         return sorted(self._client.list(folder))
 
+    def sizes(self, folder: str) -> dict[str, int]:
+        return self._client.sizes(folder)
+
     def read(self, name: str, start: int = 0, size: int | None = None) -> bytes:
         if size is None:
             return self._client.get(name)
@@ -49,7 +53,9 @@ class S3Bucket:
 
     def create(self, name: str, data: Sequence[Buffer]) -> None:
         content = b"".join(data)
-        if self._lease is not None:
+        if not self._is_writer:  # a reader only notes damage, and any two such notes are equal
+            self._client.put(name, content)
+        elif self._lease is not None:
             self._lease.require()
             self._client.put(name, content)
             self._lease.require()  # otherwise, another backup may have written this file too

@@ -21,13 +21,19 @@ from pegel.runtime.disk import RealDisk
 from pegel_tools.addons.backups.format import BackupError
 
 if TYPE_CHECKING:
+    from obstore import ObjectMeta, PutMode
     from obstore.store import ClientConfig
 
 T = TypeVar("T")
 
 _REGION = "us-east-1"
-# For a whole data file, also where the connection is slow; the library's default is 30 seconds.
+# How long a store may be silent; the library's default is 30 seconds for the whole request.
 _TIMEOUT = timedelta(minutes=15)
+# A download has no limit while bytes arrive, but the library wants one.
+_DOWNLOAD_TIMEOUT = timedelta(days=1)
+# The library does not see an upload's progress. So each started portion of this size gets the
+# whole timeout, which is enough for 10 kbit/s.
+_UPLOAD_PORTION_BYTES = 1 << 20
 # Seconds before each further attempt: two minutes in all. A store that has never answered gets only
 # the first few, because its address is probably wrong.
 _PAUSES = (0.1, 0.5, 1.0, 2.0, 4.0, 8.0, 15.0, 30.0, 30.0, 30.0)
@@ -56,34 +62,26 @@ class S3Client:
         bucket, _, folder = place.partition("/")
         # Files that are saved on Windows leave a carriage return at the end of each value.
         variables = {name: value.strip() for name, value in environment.items()}
-        config: Any = _config(bucket, variables)
-        options: ClientConfig = {
-            "timeout": _TIMEOUT,
-            "allow_http": config.get("endpoint", "").startswith("http://"),
+        self._bucket, self._prefix = bucket, folder.strip("/") or None
+        self._config = _config(bucket, variables)
+        self._options: ClientConfig = {
+            "allow_http": self._config.get("endpoint", "").startswith("http://")
         }
+        self._uploaders: dict[tuple[int, bool], S3Store] = {}
+        self._needs_checksums = False
         try:
             if authority := variables.get("AWS_CA_BUNDLE"):
-                options["root_certificate"] = RealDisk().read_file(authority)
-            self._store = S3Store(
-                bucket,
-                prefix=folder.strip("/") or None,
-                config=config,
-                client_options=options,
-                # The library repeats no conditional upload whose connection broke, and no request
-                # that gets Amazon's RequestTimeout, but it does repeat those that cannot succeed.
-                retry_config={"max_retries": 0},
-            )
+                self._options["root_certificate"] = RealDisk().read_file(authority)
+            self._store = self._new_store({"timeout": _DOWNLOAD_TIMEOUT, "read_timeout": _TIMEOUT})
         except _ERRORS as error:
             raise self._failed(error) from None
 
     def list(self, folder: str) -> dict[str, datetime]:
         """All objects in a folder, each with the time when it was written, by the store's clock."""
+        return self._list(folder, lambda one: one["last_modified"])
 
-        def every_page() -> dict[str, datetime]:
-            pages = obstore.list(self._store, prefix=folder)
-            return {one["path"]: one["last_modified"] for page in pages for one in page}
-
-        return self._retrying(every_page)
+    def sizes(self, folder: str) -> dict[str, int]:
+        return self._list(folder, lambda one: one["size"])
 
     def get(self, name: str) -> bytes:
         return self._retrying(lambda: self._get(name))
@@ -94,14 +92,14 @@ class S3Client:
         )
 
     def put(self, name: str, content: bytes) -> None:
-        self._retrying(lambda: obstore.put(self._store, name, content, use_multipart=False))
+        self._retrying(lambda: self._put(name, content, "overwrite"))
 
     def put_if_absent(self, name: str, content: bytes) -> bool:
         """Write on the condition that there is no such object; whether it now has this content."""
 
         def attempt() -> bool:
             try:
-                obstore.put(self._store, name, content, mode="create")
+                self._put(name, content, "create")
             except AlreadyExistsError as conflict:
                 try:  # the response to an earlier attempt may have been lost
                     return self._get(name) == content
@@ -117,6 +115,45 @@ class S3Client:
     def close(self) -> None:
         """Give up requests that wait for their next attempt, and repeat no later ones."""
         self._closed.set()
+
+    def _new_store(self, timeouts: ClientConfig, *, checksums: bool = False) -> S3Store:
+        config: Any = self._config | ({"checksum_algorithm": "SHA256"} if checksums else {})
+        return S3Store(
+            self._bucket,
+            prefix=self._prefix,
+            config=config,
+            client_options=self._options | timeouts,
+            # The library repeats no conditional upload whose connection broke, and no request
+            # that gets Amazon's RequestTimeout, but it does repeat those that cannot succeed.
+            retry_config={"max_retries": 0},
+        )
+
+    def _list(self, folder: str, detail: Callable[[ObjectMeta], T]) -> dict[str, T]:
+        def every_page() -> dict[str, T]:
+            pages = obstore.list(self._store, prefix=folder)
+            return {one["path"]: detail(one) for page in pages for one in page}
+
+        return self._retrying(every_page)
+
+    def _put(self, name: str, content: bytes, mode: PutMode) -> None:
+        """A bucket with Object Lock refuses uploads without a checksum, and some stores refuse
+        uploads with one. So checksums are sent once an upload has needed one."""
+
+        def upload(*, checksums: bool) -> None:
+            portions = 1 + len(content) // _UPLOAD_PORTION_BYTES
+            if (key := (portions, checksums)) not in self._uploaders:
+                timeouts: ClientConfig = {"timeout": portions * _TIMEOUT}
+                self._uploaders[key] = self._new_store(timeouts, checksums=checksums)
+            obstore.put(self._uploaders[key], name, content, mode=mode, use_multipart=False)
+
+        try:
+            upload(checksums=self._needs_checksums)
+        except _ERRORS as error:
+            is_refused = _status(error) == HTTPStatus.BAD_REQUEST and not _is_temporary(error)
+            if self._needs_checksums or not is_refused:
+                raise
+            upload(checksums=True)
+            self._needs_checksums = True
 
     def _get(self, name: str) -> bytes:
         return bytes(obstore.get(self._store, name).bytes())

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection, Iterable, Mapping
-from typing import NamedTuple
+from collections.abc import Awaitable, Collection, Iterable, Mapping
+from typing import NamedTuple, TypeVar
 
 from pegel.addons.queues.offsets import share_positions
 from pegel.admin.types import (
@@ -35,7 +35,10 @@ from pegel_tools.addons.backups.format import (
 from pegel_tools.copying.asking import each, settings_of
 from pegel_tools.copying.settings import TopicSettings, tombstones_kept_ms
 
+T = TypeVar("T")
+
 _READ_COMMITTED = 1
+_OFFSETS_TOPIC = "__consumer_offsets"
 
 
 class TopicNow(NamedTuple):
@@ -44,12 +47,13 @@ class TopicNow(NamedTuple):
     description: TopicDescription
     settings: TopicSettings
 
+    @property
+    def partitions(self) -> list[TopicPartition]:
+        topic = self.description
+        return [TopicPartition(topic.name, one.partition) for one in topic.partitions]
+
     def present(self, extents: Mapping[TopicPartition, Extent]) -> Present:
-        name = self.description.name
-        partitions = {
-            p.partition: extents[TopicPartition(name, p.partition)]
-            for p in self.description.partitions
-        }
+        partitions = {tp.partition: extents[tp] for tp in self.partitions if tp in extents}
         kept_ms = tombstones_kept_ms(self.settings.in_effect)
         return Present(str(self.description.topic_id), partitions, kept_ms)
 
@@ -65,28 +69,59 @@ async def topics_of(
 
 
 class OffsetsOfGroups(NamedTuple):
-    """By group; those without offsets are left out."""
+    """By group; those without offsets are left out. ``why_incomplete``: groups may be missing."""
 
     committed: dict[str, tuple[GroupOffset, ...]]
     share: dict[str, tuple[GroupOffset, ...]]
+    why_incomplete: str = ""
 
 
 async def offsets_of_groups(client: AsyncClient, timeout: float) -> OffsetsOfGroups:
-    """What each group has committed, and where each share group is."""
-    groups = await client.admin.list_groups(timeout=timeout)
+    """What each group has committed, and where each share group is, as far as brokers answer."""
+    found, reasons = OffsetsOfGroups({}, {}), []
 
-    async def ask(group: GroupListing) -> tuple[GroupOffset, ...]:
-        if _is_share(group):
-            positions = await share_positions(client._cluster, group.group, timeout)
-            return tuple(GroupOffset(*tp, at.start, "") for tp, at in positions.items())
-        found = await client.admin.group_offsets(group.group, timeout=timeout)
-        return tuple(GroupOffset(*tp, o.offset, o.metadata) for tp, o in sorted(found.items()))
+    async def if_available(question: Awaitable[T]) -> T | None:
+        try:
+            return await question
+        except PegelError as error:
+            if not error.retriable:
+                raise
+            reasons.append(str(error))
+            return None
 
-    found = OffsetsOfGroups({}, {})
-    for group, offsets in zip(groups, await each(groups, ask), strict=True):
+    await if_available(_wait_for_coordinators(client, timeout))
+    groups = await if_available(client.admin.list_groups(timeout=timeout)) or []
+    answers = await each(groups, lambda group: if_available(_offsets_of(client, group, timeout)))
+    for group, offsets in zip(groups, answers, strict=True):
         if offsets:
             (found.share if _is_share(group) else found.committed)[group.group] = offsets
-    return found
+    return found._replace(why_incomplete=reasons[0]) if reasons else found
+
+
+async def _wait_for_coordinators(client: AsyncClient, timeout: float) -> None:
+    """No broker lists the groups of a partition without a leader, and none reports an error."""
+    cluster, attempts = client._cluster, 0
+    deadline = cluster.clock.monotonic() + timeout
+    while leaderless := [
+        TopicPartition(topic.name, one.partition)
+        for topic in await client.admin.list_topics(internal=True, timeout=timeout)
+        for one in topic.partitions
+        if topic.name == _OFFSETS_TOPIC and one.leader < 0
+    ]:
+        if cluster.clock.monotonic() >= deadline:
+            raise PegelError(f"{leaderless[0]} has no leader", retriable=True)
+        await asyncio.sleep(cluster.retry_pause(attempts))
+        attempts += 1
+
+
+async def _offsets_of(
+    client: AsyncClient, group: GroupListing, timeout: float
+) -> tuple[GroupOffset, ...]:
+    if _is_share(group):
+        positions = await share_positions(client._cluster, group.group, timeout)
+        return tuple(GroupOffset(*tp, at.start, "") for tp, at in positions.items())
+    found = await client.admin.group_offsets(group.group, timeout=timeout)
+    return tuple(GroupOffset(*tp, o.offset, o.metadata) for tp, o in sorted(found.items()))
 
 
 def _is_share(group: GroupListing) -> bool:
@@ -94,20 +129,24 @@ def _is_share(group: GroupListing) -> bool:
 
 
 async def extents_of(
-    client: AsyncClient, topics: Iterable[TopicNow], timeout: float, transaction_wait: float
+    client: AsyncClient,
+    topics: Iterable[TopicNow],
+    timeout: float,
+    transaction_wait: float,
+    unavailable: Collection[TopicPartition] = (),
 ) -> tuple[dict[TopicPartition, Extent], list[TopicPartition]]:
     """Where each partition begins, and where it ends for readers of committed records.
 
     Whatever is acknowledged before the call is included: if a transaction is open, waits up to
     ``transaction_wait`` seconds for its end. Also returns the partitions where that was too short.
-    Topics that are deleted meanwhile are left out.
+    Topics that are deleted meanwhile are left out, and so are ``unavailable`` partitions.
     """
     cluster = client._cluster
     deadline = cluster.clock.monotonic() + transaction_wait
-    left = {topic.description.name: topic.description for topic in topics}
-    ids = {name: str(topic.topic_id) for name, topic in left.items()}
+    left = {topic.description.name: topic for topic in topics}
+    ids = {name: str(topic.description.topic_id) for name, topic in left.items()}
     while True:
-        wanted = [TopicPartition(t.name, p.partition) for t in left.values() for p in t.partitions]
+        wanted = [tp for topic in left.values() for tp in topic.partitions if tp not in unavailable]
         try:
             return await _extents(cluster, wanted, timeout, deadline)
         except TopicNotFoundError:

@@ -3,13 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
+from itertools import chain
 from typing import NamedTuple
 
-from pegel_tools.addons.backups.choice import ChosenTopic, Pieces, choose
+from pegel_tools.addons.backups.batches import Cut, cut_at
+from pegel_tools.addons.backups.choice import ChosenPartition, ChosenTopic, Part, Pieces, choose
 from pegel_tools.addons.backups.contents import data_files, moments
 from pegel_tools.addons.backups.format import BackupError, Moment, TopicBackup, time_text
-from pegel_tools.addons.backups.stored import StoredPartition
+from pegel_tools.addons.backups.inventory import Inventory
+from pegel_tools.addons.backups.small_pieces import SmallPieces
+from pegel_tools.addons.backups.stored import StoredPartition, batches_of
 from pegel_tools.addons.backups.stores import Store
+
+_Key = tuple[str, int]  # topic and partition
 
 
 class StoredTopic(NamedTuple):
@@ -30,27 +36,55 @@ def find_topics(
     choice = choose(moments(store), until_ms)
     if until_ms is None and not only:
         _require_records(store, choice.moment)
-    pieces = Pieces(data_files(store))
+    wanted = [chosen for chosen in choice.topics if not only or chosen.topic.name in only]
+    stored = _partitions(store, wanted, until_ms)
     found = []
-    for chosen in choice.topics:
-        if not only or chosen.topic.name in only:
-            partitions = _partitions(store, pieces, chosen, until_ms)
-            if not chosen.is_new or any(one.end > one.start for one in partitions):
-                found.append(StoredTopic(chosen.topic, partitions))
+    for chosen in wanted:
+        partitions = [stored[chosen.topic.name, n] for n in range(len(chosen.partitions))]
+        if not chosen.is_new or any(one.end > one.start for one in partitions):
+            found.append(StoredTopic(chosen.topic, partitions))
     if missing := set(only) - {stored.topic.name for stored in found}:
         raise _not_there(store, min(missing))
     return choice.moment, found
 
 
 def _partitions(
-    store: Store, pieces: Pieces, chosen: ChosenTopic, until_ms: int | None
-) -> list[StoredPartition]:
-    found = []
-    for number, partition in enumerate(chosen.partitions):
-        stored = StoredPartition(store, pieces, chosen.topic, number, partition)
-        stored.find_end(partition, until_ms)
-        found.append(stored)
-    return found
+    store: Store, topics: list[ChosenTopic], until_ms: int | None
+) -> dict[_Key, StoredPartition]:
+    # Of two files with the same piece, the first is used. A damaged file may still have good ones.
+    pieces = Pieces(sorted(data_files(store), key=Inventory(store).is_sound, reverse=True))
+    chosen, parts = {}, {}
+    for topic in topics:
+        for number, one in enumerate(topic.partitions):
+            key = topic.topic.name, number
+            chosen[key], parts[key] = one, pieces.between(topic.topic, number, one.start, one.end)
+    cuts = {key: Cut(one.end, one.end, {}) for key, one in chosen.items()}
+    if until_ms is not None:
+        cuts |= _cuts_at(store, chosen, parts, until_ms)
+    for key, cut in cuts.items():
+        parts[key] = [part for part in parts[key] if part.piece.start < cut.offset]
+    small = SmallPieces(store, chain.from_iterable(parts.values()))
+    return {
+        key: StoredPartition(store, small, key[1], parts[key], one.start, cuts[key])
+        for key, one in chosen.items()
+    }
+
+
+def _cuts_at(
+    store: Store, chosen: dict[_Key, ChosenPartition], parts: dict[_Key, list[Part]], until_ms: int
+) -> dict[_Key, Cut]:
+    """Find the ends of the partitions that may have records from after ``until_ms``."""
+    tails = {
+        key: [part for part in parts[key] if part.piece.end > one.sure_until]
+        for key, one in chosen.items()
+        if one.sure_until != one.end
+    }
+    small = SmallPieces(store, chain.from_iterable(tails.values()))
+    cuts = {}
+    for key, tail in tails.items():
+        one = chosen[key]
+        cuts[key] = cut_at(batches_of(store, tail, small), one.sure_until, one.end, until_ms)
+    return cuts
 
 
 def _require_records(store: Store, last: Moment) -> None:

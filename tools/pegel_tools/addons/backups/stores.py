@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import re
 from collections.abc import Mapping, Sequence
@@ -9,7 +10,7 @@ from contextlib import suppress
 from typing import Protocol
 
 from pegel.runtime.disk import Buffer, Lock, LockedError, RealDisk
-from pegel_tools.addons.backups.format import DATA, MOMENTS, BackupError
+from pegel_tools.addons.backups.format import DATA, MOMENTS, BackupError, DamagedFileError
 
 _SECRET = 0o600
 _ROOT = 0
@@ -22,6 +23,10 @@ class Store(Protocol):
 
     def names(self, folder: str) -> list[str]:
         """All files in a folder, sorted, with the folder's name; none if it does not exist."""
+        ...
+
+    def sizes(self, folder: str) -> dict[str, int]:
+        """The same files, each with its size in bytes."""
         ...
 
     def read(self, name: str, start: int = 0, size: int | None = None) -> bytes:
@@ -69,6 +74,17 @@ class DirectoryStore:
             return [f"{folder}/{name}" for name in found if not name.endswith(".tmp")]
         return []
 
+    def sizes(self, folder: str) -> dict[str, int]:
+        found = {}
+        for name in self.names(folder):
+            try:
+                found[name] = os.stat(f"{self._path}/{name}").st_size
+            except FileNotFoundError:
+                continue
+            except OSError as error:
+                raise _failed(name, error) from None
+        return found
+
     def read(self, name: str, start: int = 0, size: int | None = None) -> bytes:
         try:
             if size is None:
@@ -80,6 +96,8 @@ class DirectoryStore:
                 "give all files of the backup to one user with `chown -R`"
             ) from None
         except OSError as error:
+            if error.errno == errno.EIO:
+                raise DamagedFileError(name, "the disk cannot read it") from None
             raise _failed(name, error) from None
 
     def create(self, name: str, data: Sequence[Buffer]) -> None:

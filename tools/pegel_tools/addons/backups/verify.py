@@ -2,63 +2,73 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 
 from pegel_tools.addons.backups.choice import Coverage
 from pegel_tools.addons.backups.contents import each_data_file, moments
-from pegel_tools.addons.backups.format import BackupError, DataFile, batches_path, checksum
+from pegel_tools.addons.backups.format import MOMENTS, BackupError, DamagedFileError, number_of
+from pegel_tools.addons.backups.inventory import Inventory
+from pegel_tools.addons.backups.stored import read_whole
 from pegel_tools.addons.backups.stores import Store
 
 
 @dataclass(slots=True)
 class Verified:
-    """``problems``: one line for each."""
+    """``problems``: one line for each. ``is_last_sound``: none of them affects the last moment.
+
+    ``not_noted``: why the next backup will not know of the damage.
+    """
 
     moments: int = 0
     data_files: int = 0
     size: int = 0
     problems: list[str] = field(default_factory=list)
+    is_last_sound: bool = False
+    not_noted: str = ""
 
 
 def verify(store: Store, on_progress: Callable[[int, int], None] = lambda _a, _b: None) -> Verified:
-    """Read everything; blocks. ``on_progress``: bytes read, and in total.
+    """Read everything, and note damaged data files in the store for the next backup; blocks.
+
+    ``on_progress``: bytes read, and in total.
 
     Raises:
-        BackupError: a description is damaged, so it is unknown what belongs to the backup.
+        BackupError: the store cannot be read, or is of a later release.
     """
-    done, total = Verified(), 0
-
-    def counted() -> Iterator[DataFile]:
-        nonlocal total
-        for file in each_data_file(store):
-            done.data_files += 1
-            total += file.size
-            yield file
-
-    found = moments(store)  # first: a backup that ends meanwhile has newer data files
-    coverage = Coverage(counted())
+    done = Verified()
+    damaged: list[DamagedFileError] = []
+    # First: a backup that ends meanwhile has newer data files.
+    last_paths = store.names(MOMENTS)[-1:]
+    found = moments(store, on_damage=damaged.append)
+    inventory = Inventory(store)
+    total = sum(size for path, size in inventory.sizes.items() if path.endswith(".batches"))
+    described, sound = Coverage(()), Coverage(())
+    for file in each_data_file(store, on_damage=damaged.append):
+        described.add_file(file)
+        try:
+            read_whole(store, file)
+        except DamagedFileError as error:
+            damaged.append(error)
+        except BackupError as error:
+            done.problems.append(str(error))
+        else:
+            sound.add_file(file)
+            with suppress(BackupError):  # a note that stays only costs another copy
+                inventory.clear_damage(file.number)
+        done.data_files += 1
+        done.size += file.size
+        on_progress(done.size, max(total, done.size))
     for moment in found:
         done.moments += 1
-        for topic in moment.topics:
-            for number, extent in enumerate(topic.partitions):
-                try:
-                    coverage.require(topic, number, extent.start, extent.end)
-                except BackupError as error:
-                    done.problems.append(f"{moment.path}: {error}")
-    for file in each_data_file(store):  # again, as all descriptions may not fit into memory
-        problem = _problem(store, file)
-        if problem:
-            done.problems.append(problem)
-        done.size += file.size
-        on_progress(done.size, total)
-    return done
-
-
-def _problem(store: Store, file: DataFile) -> str:
-    path = batches_path(file.number)
+        done.problems += [f"{moment.path}: {gap}" for gap in described.gaps(moment.topics)]
+        if moment.path in last_paths:
+            done.is_last_sound = not any(sound.gaps(moment.topics))
+    done.problems += sorted(map(str, damaged))
     try:
-        data = store.read(path)
+        for number in filter(None, (number_of(one.path) for one in damaged)):
+            inventory.note_damage(number)
     except BackupError as error:
-        return str(error)
-    return "" if checksum([data]) == file.sha256 else f"{path} is damaged: its checksum is wrong"
+        done.not_noted = str(error)
+    return done

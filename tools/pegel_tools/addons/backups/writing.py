@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 
 from pegel.protocol.record_batch.compression import Buffer
 from pegel_tools.addons.backups.format import (
@@ -35,6 +36,7 @@ class DataWriter:
         self._open: dict[tuple[str, str, int, int], _Open] = {}
         self._size = 0
         self.last_file = 0  # the newest file that is complete
+        self.complete_ms = 0  # for the next files, as in ``DataFile``
 
     async def add(
         self,
@@ -60,20 +62,27 @@ class DataWriter:
         """Write what was collected, if there is anything."""
         if not self._open:
             return
-        pieces, buffers, position = [], [], 0
-        for key, piece in self._open.items():
-            size = sum(map(len, piece.buffers))
-            pieces.append(Piece(*key, piece.start, piece.end, position, size))
-            buffers += piece.buffers
-            position += size
+        contents = [
+            (Piece(*key, piece.start, piece.end, position=0, size=0), piece.buffers)
+            for key, piece in self._open.items()
+        ]
         self._open, self._size = {}, 0
         number, self._next = self._next, self._next + 1
-        await asyncio.to_thread(self._write, number, position, tuple(pieces), buffers)
+        await asyncio.to_thread(write_data_file, self._store, number, contents, self.complete_ms)
         self.last_file = number
 
-    def _write(
-        self, number: int, size: int, pieces: tuple[Piece, ...], buffers: list[Buffer]
-    ) -> None:
-        file = DataFile(number, size, checksum(buffers), pieces)
-        self._store.create(batches_path(number), buffers)
-        self._store.create(index_path(number), [encode(file)])
+
+def write_data_file(
+    store: Store, number: int, contents: list[tuple[Piece, list[Buffer]]], complete_ms: int = 0
+) -> None:
+    """Write pieces with their batches, which determine their positions and sizes. Blocks."""
+    pieces, buffers, position = [], [], 0
+    # In the order of a restore, which reads neighbours with one request.
+    for piece, batches in sorted(contents, key=lambda one: (one[0].key, one[0].start)):
+        size = sum(map(len, batches))
+        pieces.append(replace(piece, position=position, size=size))
+        buffers += batches
+        position += size
+    file = DataFile(number, position, checksum(buffers), tuple(pieces), complete_ms)
+    store.create(batches_path(number), buffers)
+    store.create(index_path(number), [encode(file)])

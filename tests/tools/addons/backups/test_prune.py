@@ -1,0 +1,110 @@
+"""Pruning frees the space of expired records, also in files that have records which stay."""
+
+from __future__ import annotations
+
+import shutil
+from contextlib import suppress
+from itertools import count
+from pathlib import Path
+from random import Random
+
+from pegel_tools.addons.backups.prune import prune
+from pegel_tools.addons.backups.stores import DirectoryStore
+from pegel_tools.addons.backups.verify import verify
+from tests.tools.addons.backups.cluster import (
+    back_up,
+    flip_a_bit,
+    new_cluster,
+    records_of,
+    restored,
+)
+
+READING_BYTES = 10_000
+ALL = 2**60
+
+
+async def three_hours(client, place: Path) -> list[tuple[int, object]]:
+    """Readings expire after an hour, and settings stay. Returns each backup's time and records."""
+    await client.create_topic("readings", partitions=1)
+    await client.create_topic("settings", partitions=1)
+    found = []
+    for hour in range(3):
+        await client.send("readings", Random(hour).randbytes(READING_BYTES))
+        await client.admin.delete_records({("readings", 0): hour})
+        await client.send("settings", b"on")
+        found.append(((await back_up(client, place)).moment.taken_ms, await records_of(client)))
+    return found
+
+
+def size_of(place: Path) -> int:
+    return sum(path.stat().st_size for path in place.glob("data/*.batches"))
+
+
+async def test_only_the_records_of_kept_backups_stay(tmp_path: Path) -> None:
+    async with new_cluster() as client:
+        hours = await three_hours(client, tmp_path)
+        store = DirectoryStore(str(tmp_path))
+        for kept in 2, 1:
+            (time, records), before = hours[-kept], size_of(tmp_path)
+            promised = prune(store, time, execute=False)
+            assert size_of(tmp_path) == before
+            assert prune(store, time, execute=True) == promised == (1, before - size_of(tmp_path))
+            assert size_of(tmp_path) // READING_BYTES == kept
+            assert await restored(store, until_ms=time) == records
+        await client.send("settings", b"off")
+        assert (await back_up(client, tmp_path)).again == {}
+        assert await restored(store) == await records_of(client)
+
+
+class InterruptedStore(DirectoryStore):
+    """Raises InterruptedError after some changes."""
+
+    def __init__(self, place: Path, changes: int) -> None:
+        super().__init__(str(place))
+        self._changes = changes
+
+    def create(self, name, data) -> None:
+        self._count()
+        super().create(name, data)
+
+    def remove(self, name) -> None:
+        self._count()
+        super().remove(name)
+
+    def _count(self) -> None:
+        if not self._changes:
+            raise InterruptedError
+        self._changes -= 1
+
+
+async def test_pruning_may_be_interrupted_at_every_step(tmp_path: Path) -> None:
+    async with new_cluster() as client:
+        *_, (_, records) = await three_hours(client, tmp_path / "whole")
+        for changes in count():
+            place = shutil.copytree(tmp_path / "whole", tmp_path / str(changes))
+            with suppress(InterruptedError):
+                prune(InterruptedStore(place, changes), ALL, execute=True)
+                break
+            store = DirectoryStore(str(place))
+            assert await restored(store) == records
+            assert (await back_up(client, place)).again == {}
+            prune(store, ALL, execute=True)
+            assert (verify(store).problems, size_of(place) // READING_BYTES) == ([], 1)
+    assert changes == 8
+
+
+async def test_rewriting_does_not_hide_damage(tmp_path: Path) -> None:
+    async with new_cluster() as client:
+        await three_hours(client, tmp_path)
+        flip_a_bit(damaged := tmp_path / "data/000000001.batches")
+        prune(DirectoryStore(str(tmp_path)), ALL, execute=True)
+        assert damaged.exists()
+        assert list((await back_up(client, tmp_path)).again) == ["settings"]
+
+
+async def test_needed_records_without_a_description_stay(tmp_path: Path) -> None:
+    async with new_cluster() as client:
+        await three_hours(client, tmp_path)
+    (tmp_path / "data/000000001.json").unlink()
+    prune(DirectoryStore(str(tmp_path)), ALL, execute=True)
+    assert (tmp_path / "data/000000001.batches").exists()

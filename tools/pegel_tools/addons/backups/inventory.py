@@ -1,0 +1,57 @@
+"""Tells which data files can be relied on, without reading their records. Calls block."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+
+from pegel_tools.addons.backups.contents import each_data_file
+from pegel_tools.addons.backups.format import (
+    DATA,
+    DataFile,
+    batches_path,
+    checksum,
+    damage_path,
+    index_path,
+)
+from pegel_tools.addons.backups.stores import Store
+
+
+class Inventory:
+    """The names and sizes of a store's data files at one time."""
+
+    def __init__(self, store: Store) -> None:
+        self.store = store
+        self.sizes = store.sizes(DATA)
+
+    @property
+    def fingerprint(self) -> str:
+        """Changes when a file is added, removed or truncated, or is noted as damaged."""
+        return checksum([json.dumps(self.sizes, sort_keys=True).encode()])
+
+    def is_sound(self, file: DataFile) -> bool:
+        """Whether the batches exist in their full size, and nobody has found them damaged."""
+        return (
+            self.sizes.get(batches_path(file.number)) == file.size
+            and damage_path(file.number) not in self.sizes
+        )
+
+    def sound_files(self, *, newest_first: bool = False) -> Iterator[DataFile]:
+        return filter(self.is_sound, each_data_file(self.store, newest_first=newest_first))
+
+    def has_only_gained(self, numbers: range, since: Inventory) -> bool:
+        """Whether these new data files are the only difference from an earlier inventory."""
+        new = {path(number) for number in numbers for path in (batches_path, index_path)}
+        is_intact = since.sizes.items() <= self.sizes.items()
+        return is_intact and self.sizes.keys() - since.sizes.keys() == new
+
+    def note_damage(self, number: int) -> None:
+        """Keep later backups from building on a data file. Raises BackupError."""
+        if (path := damage_path(number)) not in self.sizes:
+            self.store.create(path, [])
+            self.sizes[path] = 0
+
+    def clear_damage(self, number: int) -> None:
+        """For a data file that has been repaired. Raises BackupError."""
+        if self.sizes.pop(path := damage_path(number), None) is not None:
+            self.store.remove(path)
