@@ -16,7 +16,6 @@ QUICK_TESTS := tests/controller/raft tests/controller/control tests/controller/m
 QUICK_MARKERS := not (process or long or java or prometheus or browser or monitoring)
 # pytest exits with 5 if it has selected no test.
 QUICK_HINT = { code=$$?; test $$code != 5 || echo "No quick test matches. Slower tests run with: make test"; exit $$code; }
-TIER_HINT = { code=$$?; test $$code != 5 || echo "No test of the first tier matches. For all tiers, add -m '' to ARGS."; exit $$code; }
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell sed -n 's/^\([a-z][a-z-]*\):.*/\1/p' Makefile)
@@ -72,8 +71,8 @@ monitor: $(INSTALLED) ## run a cluster with Prometheus (and Alertmanager and Gra
 quick: $(TESTABLE) ## run the tests of the core that start no process, in under a minute (ARGS='-k raft')
 	@$(BIN)/python -m pytest -n 2 --dist worksteal -q -m '$(QUICK_MARKERS)' -o testpaths='$(QUICK_TESTS)' $(ARGS) || $(QUICK_HINT)
 
-test: $(VENV)/.compiled ## run the first tier of tests, which covers every feature (ARGS=tests/broker/log, or any arguments of pytest)
-	$(PYTEST) -n $(WORKERS) -m 'not (ci or nightly)' $(ARGS) || $(TIER_HINT)
+test: $(VENV)/.compiled $(if $(ARGS),$(STAMP)) ## run the first tier of tests, which covers every feature; or pytest with ARGS=tests/broker/log
+	$(PYTEST) -n $(WORKERS) $(if $(ARGS),$(ARGS),-m 'not (ci or nightly)')
 
 lint: site ## check formatting, rules, types, and the links of the manual
 	$(BIN)/ruff format --check .
