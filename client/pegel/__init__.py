@@ -91,11 +91,15 @@ _EXPORTS = {
 
 if TYPE_CHECKING:  # `make facade` writes the table out for tools that only read code
     from pegel._exports import *  # noqa: F403
+
+    __version__: str
 else:
     __all__ = list(_EXPORTS)
 
 
 def __getattr__(name: str) -> object:
+    if name == "__version__":
+        return import_module("pegel.runtime.version").current_version()
     if name not in _EXPORTS:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     module, _, name_there = _EXPORTS[name].partition(":")
@@ -104,7 +108,7 @@ def __getattr__(name: str) -> object:
 
 
 def __dir__() -> list[str]:
-    return sorted({*globals(), *_EXPORTS})
+    return sorted({*globals(), *_EXPORTS, "__version__"})
 
 
 _aliases.install(__name__, _former_names.MOVED, _former_names.SPLIT)

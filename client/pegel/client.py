@@ -10,6 +10,7 @@ import warnings
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack
 from dataclasses import replace
+from functools import partial
 from types import TracebackType
 from typing import Any, Protocol
 from weakref import WeakSet
@@ -47,7 +48,7 @@ from pegel.config import (
 )
 from pegel.consumer.consumer import Consumer
 from pegel.consumer.deserialized import Deserializers
-from pegel.consumer.group import Hook, RebalanceCallbacks
+from pegel.consumer.hooks import Hook, RebalanceCallbacks
 from pegel.consumer.interceptors import ConsumerInterceptor, InterceptedConsumer
 from pegel.consumer.topics import parse_topics
 from pegel.errors import ClosedError, PegelError
@@ -273,6 +274,8 @@ class AsyncClient:
         key_serializer: Serializer[K] | None = None,
         value_serializer: Serializer[V] | None = None,
         interceptors: Sequence[ProducerInterceptor[K, V]] = (),
+        max_in_flight: int = 5,
+        request_bytes: int = 4 * 1024 * 1024,
     ) -> Producer[K, V]:
         """Create a producer with its own settings (see ``ProducerOptions``).
 
@@ -294,6 +297,8 @@ class AsyncClient:
             batch_bytes=batch_bytes,
             buffer_bytes=max(buffer_bytes, batch_bytes),
             delivery_timeout=delivery_timeout,
+            max_in_flight=max_in_flight,
+            request_bytes=request_bytes,
             partitioner=partitioner,
             transactional_id=transactional_id,
             transaction_timeout=transaction_timeout,
@@ -334,6 +339,8 @@ class AsyncClient:
         key_deserializer: Callable[[bytes], K] | None = None,
         value_deserializer: Callable[[bytes], V] | None = None,
         interceptors: Sequence[ConsumerInterceptor[K, V]] = (),
+        min_bytes: int = 1,
+        fetch_bytes: int = 16 * 1024 * 1024,
     ) -> Consumer[K, V]:
         """Create a consumer of ``topics`` or of ``partitions``; see ``ConsumerOptions``.
 
@@ -348,7 +355,8 @@ class AsyncClient:
         Args:
             on_assigned, on_revoked, on_lost: called with the partitions that were assigned, that
                 are being revoked (if you commit manually, do it now), and that were lost (too late
-                to commit); plain or async functions, called between two batches.
+                to commit); plain or async functions, called between two batches. Closing the
+                consumer calls ``on_revoked`` too. The next read raises a callback's exception.
             key_deserializer, value_deserializer: convert the bytes of keys and values. If one
                 fails, using that key or value raises a ``DeserializationError``.
             interceptors: see each batch before it is returned, and the offsets that are committed.
@@ -364,6 +372,8 @@ class AsyncClient:
             offset_reset=offset_reset,
             isolation=isolation,
             max_wait=max_wait,
+            min_bytes=min_bytes,
+            fetch_bytes=fetch_bytes,
             partition_fetch_bytes=partition_fetch_bytes,
             prefetch_bytes=prefetch_bytes,
             max_records=max_records,
@@ -389,6 +399,7 @@ class AsyncClient:
         hooks = RebalanceCallbacks(on_assigned, on_revoked, on_lost)
         heartbeat_runner = self._member_heartbeats() if group is not None and topics else None
         deserializers = Deserializers(key_deserializer, value_deserializer)
+        transaction_wait = partial(_transaction_wait, self._producers)
         if interceptors:
             consumer: Consumer[K, V] = InterceptedConsumer(
                 cluster=self._cluster,
@@ -398,6 +409,7 @@ class AsyncClient:
                 hooks=hooks,
                 heartbeat_runner=heartbeat_runner,
                 deserializers=deserializers,
+                transaction_wait=transaction_wait,
                 interceptors=interceptors,
                 info=ClientInfo(self._cluster, self._bootstrap, group),
             )
@@ -410,6 +422,7 @@ class AsyncClient:
                 hooks=hooks,
                 heartbeat_runner=heartbeat_runner,
                 deserializers=deserializers,
+                transaction_wait=transaction_wait,
             )
         self._readers.add(consumer)
         return consumer
@@ -552,6 +565,7 @@ class AsyncClient:
             clock=RealClock(),
             rng=rng,
             options=self._cluster.options,
+            known_brokers=self._cluster.metadata.known_brokers,
         )
 
     def _default_producer(self) -> Producer:
@@ -565,6 +579,11 @@ class AsyncClient:
         self._cluster.pool.check_process()
         if self._closed:
             raise ClosedError("the client is closed")
+
+
+def _transaction_wait(producers: Iterable[Producer[Any, Any]]) -> float:
+    """Return the seconds for which a consumer should expect its first transaction."""
+    return max((producer._consumer_wait() for producer in producers), default=0.0)
 
 
 def _with(

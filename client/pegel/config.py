@@ -140,6 +140,16 @@ def _check_times(options: object, *names: str, most: float = math.inf) -> None:
         check_number(name, getattr(options, name), most=most)
 
 
+def _check_counts(options: object, *names: str) -> None:
+    """Check that the named options are numbers that fit into a request."""
+    for name in names:
+        value = getattr(options, name)
+        if not isinstance(value, int | float):
+            raise TypeError(f"{name} must be a number, not {value!r:.200}")
+        if not 0 <= value < 2**31:
+            raise ValueError(f"{name} must not be negative or above {2**31 - 1}, but is {value}")
+
+
 # Lowest and highest level; the ranges of Kafka's producer (KIP-390), plus 0 for gzip (stored).
 _LEVELS = {"gzip": (0, 9), "lz4": (0, 17), "zstd": (-131_072, 22)}
 
@@ -193,6 +203,7 @@ class ProducerOptions:
                 f"compression is none, gzip, snappy, lz4 or zstd, not {self.compression!r}"
             )
         self._check_level()
+        _check_counts(self, "max_in_flight", "request_bytes")
         if self.partitioner not in {"murmur2", "crc32"} and not callable(self.partitioner):
             raise ValueError(
                 f"partitioner is murmur2, crc32 or a function, not {self.partitioner!r}"
@@ -259,8 +270,10 @@ class ConsumerOptions:
     """Options of a consumer.
 
     Attributes:
-        offset_reset: where to continue if a position is not in the log: at its first record, at its
-            end, or nowhere (an error).
+        offset_reset: where to start without a committed offset, and where to continue if a position
+            is not in the log: at the first record, at the end, or nowhere (an error). With
+            "latest", a group still reads new partitions from their beginning, and skips only the
+            records that have been deleted.
         isolation: "read_committed" skips records of aborted and open transactions.
         max_wait: seconds for which a broker may delay a fetch response with less than
             ``min_bytes``.
@@ -327,12 +340,11 @@ class ConsumerOptions:
         for name in ("min_bytes", "fetch_bytes", "partition_fetch_bytes", "prefetch_bytes"):
             if isinstance(size := getattr(self, name), float):  # 1e7, say: requests need integers
                 object.__setattr__(self, name, int(min(size, 2**31 - 1)))
+        _check_counts(self, "min_bytes", "fetch_bytes")
         if min(self.fetch_bytes, self.partition_fetch_bytes, self.prefetch_bytes) <= 0:
             raise ValueError("fetch_bytes, partition_fetch_bytes and prefetch_bytes are positive")
         if type(self.max_records) is not int or self.max_records < 1:
             raise ValueError(f"max_records is 1 or more, not {self.max_records!r}")
-        if self.min_bytes < 0:
-            raise ValueError("min_bytes is not negative")
 
     def _check_group(self) -> None:
         if self.group == "":

@@ -8,7 +8,7 @@ from collections.abc import Collection, Coroutine
 from contextlib import suppress
 from typing import Any, TypeVar
 
-from pegel.cluster.metadata import Metadata
+from pegel.cluster.metadata import KnownBrokers, Metadata
 from pegel.cluster.network.backoff import retry_pause
 from pegel.cluster.network.connection import NEVER_LATE
 from pegel.cluster.network.hedge import ask_hedged
@@ -41,6 +41,7 @@ class Cluster:
         clock: Clock,
         rng: random.Random,
         options: ClientOptions,
+        known_brokers: KnownBrokers | None = None,
     ) -> None:
         """Raises ValueError if a file named in ``options.tls`` cannot be used."""
         self.clock, self.random, self.options = clock, rng, options
@@ -48,7 +49,7 @@ class Cluster:
             network = EncryptedNetwork(network, to_connect=client_contexts(options.tls))
         self.network = network  # encrypted if ``options.tls`` says so
         self.pool = ConnectionPool(network, clock, rng, options)
-        self.metadata = Metadata(bootstrap, self.pool, clock, rng, options)
+        self.metadata = Metadata(bootstrap, self.pool, clock, rng, options, known_brokers)
 
     async def ask_any(
         self,
@@ -98,6 +99,7 @@ class Cluster:
                             await self.pool.get(endpoint, purpose)
                             turn = min(turn, deadline - self.clock.monotonic())
                             limit.reschedule(asyncio.get_running_loop().time() + turn)
+                        await self.metadata.discover(endpoint, purpose, turn)
                         response = await self.pool.ask(
                             endpoint,
                             request,
@@ -148,11 +150,15 @@ class Cluster:
         Raises:
             ConnectionFailedError, RequestTimeoutError: no broker responds within ``timeout``.
         """
+
+        async def ask(broker: Endpoint) -> M:
+            await self.metadata.discover(broker, CONTROL, timeout)
+            return await self.pool.ask(broker, request, response_type, timeout=timeout)
+
+        self.pool.name_user()  # here, because ``ask`` runs in tasks of its own
         try:
             async with asyncio.timeout(timeout):
-                return await self.metadata.ask_hedged(
-                    lambda broker: self.pool.ask(broker, request, response_type, timeout=timeout)
-                )
+                return await self.metadata.ask_hedged(ask)
         except TimeoutError:
             raise self.metadata.no_answer(timeout) from None
 

@@ -10,6 +10,8 @@ import random
 import uuid
 from collections import deque
 from collections.abc import Callable, Coroutine, Iterable
+from contextlib import suppress
+from dataclasses import dataclass
 from typing import TypeVar
 
 from pegel.cluster.metadata_cache import (
@@ -22,6 +24,7 @@ from pegel.cluster.network.backoff import retry_pause
 from pegel.cluster.network.hedge import ask_hedged
 from pegel.cluster.network.pool import CONTROL, ConnectionPool, Endpoint, ask
 from pegel.cluster.outage import Outage
+from pegel.cluster.reachability import Reachability
 from pegel.cluster.request_splitting import in_portions
 from pegel.config import ClientOptions
 from pegel.errors import (
@@ -62,6 +65,17 @@ _DOUBT = 2.0
 _SUSPECTED = 10.0
 
 
+@dataclass(slots=True)
+class KnownBrokers:
+    """The latest list of brokers in any response, for when the bootstrap brokers are gone.
+
+    All event loops of a client share this object, so its attributes are only ever replaced.
+    """
+
+    endpoints: tuple[Endpoint, ...] = ()
+    learned_at: float = float("-inf")
+
+
 class Metadata:
     """Keeps a ``ClusterView`` up to date. All waits are limited by the caller's time-out."""
 
@@ -72,8 +86,11 @@ class Metadata:
         clock: Clock,
         rng: random.Random,
         options: ClientOptions,
+        known_brokers: KnownBrokers | None = None,
     ) -> None:
         self.view = ClusterView()
+        self.known_brokers = known_brokers or KnownBrokers()
+        self._reachability = Reachability(self.view, pool, clock)
         # The authentication error of the last refresh, if the cluster rejects this client.
         self.refused: AuthenticationError | None = None
         # Why the last refresh failed; ``None`` if it succeeded.
@@ -81,8 +98,6 @@ class Metadata:
         self.outage: Outage | None = None  # is told the result of each attempt to reach a broker
         self._shut_out = 0
         self._bootstrap = [Endpoint(-1 - i, *address) for i, address in enumerate(bootstrap)]
-        # Brokers that admin calls have listed, which matter when the bootstrap brokers are gone.
-        self._listed: list[Endpoint] = []
         self._pool, self._clock, self._random, self._options = pool, clock, rng, options
         self._wanted: dict[str, None] = {}
         self._creating: set[str] = set()
@@ -346,6 +361,7 @@ class Metadata:
         self._last_success = self._clock.monotonic()
         if self.outage is not None:
             self.outage.on_success(self._last_success)
+        self._reachability.on_refreshed()
         self.refresh_within(self._options.metadata_max_age)
         self.notify()
 
@@ -392,12 +408,27 @@ class Metadata:
         except TimeoutError:
             raise self.no_answer(timeout) from None
         assert described is not None
-        self.remember(Endpoint(b.node_id, b.host, b.port) for b in described.brokers)
         return described
 
     def remember(self, brokers: Iterable[Endpoint]) -> None:
-        """Ask these brokers too, after the bootstrap addresses, while the view has none."""
-        self._listed = list(brokers) or self._listed
+        """Ask these brokers too, after those of the view and the bootstrap addresses."""
+        if endpoints := tuple(brokers):
+            self.known_brokers.endpoints = endpoints
+            self.known_brokers.learned_at = self._clock.monotonic()
+
+    async def discover(self, endpoint: Endpoint, purpose: str, timeout: float) -> None:
+        """Ask this broker which others there are, unless that is known. Raises PegelError.
+
+        A client that uses no topic, but only groups or locks, has no other reason to ask.
+        """
+        age = self._clock.monotonic() - self.known_brokers.learned_at
+        if age >= self._options.metadata_max_age:
+            request = MetadataRequest(topics=[], allow_auto_topic_creation=False)
+            with suppress(UnsupportedVersionError):
+                response = await self._pool.ask(
+                    endpoint, request, MetadataResponse, purpose=purpose, timeout=timeout
+                )
+                self.remember(Endpoint(b.node_id, b.host, b.port) for b in response.brokers)
 
     async def learn(self, topic_ids: Iterable[uuid.UUID], *, timeout: float) -> None:
         """Add topics to the view that are known by their ids only; unknown ones are left out.
@@ -440,6 +471,7 @@ class Metadata:
         if response.error_code:
             raise broker_error(response.error_code, f"metadata from {endpoint}")
         self._told_by = endpoint.host, endpoint.port
+        self.remember(Endpoint(b.node_id, b.host, b.port) for b in response.brokers)
         if endpoint.node_id < 0 and response.brokers:
             # From now on, its advertised address is used; the other connection would stay idle.
             self._pool.retire(endpoint.node_id, CONTROL)
@@ -472,9 +504,12 @@ class Metadata:
         self._random.shuffle(known)
         addresses = {(e.host, e.port) for e in known}
         known += [e for e in self._bootstrap if (e.host, e.port) not in addresses]
-        if not self.view.brokers:
-            addresses = {(e.host, e.port) for e in known}
-            known += [e for e in self._listed if (e.host, e.port) not in addresses]
+        addresses = {(e.host, e.port) for e in known}
+        known += [
+            e
+            for e in self.known_brokers.endpoints
+            if e.node_id not in self.view.brokers and (e.host, e.port) not in addresses
+        ]
         pool = self._pool
 
         def rank(endpoint: Endpoint) -> int:

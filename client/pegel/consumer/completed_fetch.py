@@ -16,7 +16,7 @@ from pegel.protocol.schema import Buffer
 
 # No more batches are joined once they have been decompressed to so many bytes. Opening one counts
 # as ``_OPENING_BYTES`` more, which limits the time as well.
-_JOINED_BYTES = 1024 * 1024
+JOINED_BYTES = 1024 * 1024
 _OPENING_BYTES = 4096
 
 
@@ -25,6 +25,7 @@ class CompletedFetch:
 
     Attributes:
         last: header of the last complete batch.
+        decoded_bytes: the decompressed size of the batches that have been opened so far.
 
     Raises (from the constructor and ``next_columns``):
         CorruptBatchError: the broker sent malformed data.
@@ -36,6 +37,7 @@ class CompletedFetch:
         "_buffer",
         "_error",
         "_open",
+        "decoded_bytes",
         "generation",
         "last",
         "size",
@@ -51,6 +53,7 @@ class CompletedFetch:
         self.state = state
         self.generation = state.fetch_generation
         self.size = len(buffer)
+        self.decoded_bytes = 0
         self._buffer = data = bytes(buffer)
         self.last: BatchHeader | None = None
         for _, header in iter_stored(data, find_last(data)):
@@ -64,6 +67,32 @@ class CompletedFetch:
     def stale(self) -> bool:
         """Whether the reader has sought elsewhere since, or the data was dropped."""
         return self.generation != self.state.fetch_generation
+
+    @property
+    def open_bytes(self) -> int:
+        """The decompressed size of the batch that has been returned in part, if there is one."""
+        return 0 if self._open is None else self._open[0].size
+
+    def continues(self, earlier: CompletedFetch) -> bool:
+        """Whether ``earlier`` has been read to its end, and this data has the same leader epoch."""
+        assert self.last is not None
+        assert earlier.last is not None
+        state = self.state
+        return (
+            state.position >= earlier.last.next_offset
+            and state.position_epoch == self.last.partition_leader_epoch
+        )
+
+    def add_to(self, columns: RecordColumns, wanted: int) -> None:
+        """Extend ``columns`` to ``wanted`` records; the next read raises any error."""
+        missing = wanted - len(columns)
+        try:
+            more = self.next_columns(missing, missing)
+        except CorruptBatchError as error:
+            self._error = error
+            return
+        if more is not None:
+            columns.extend(more)
 
     def next_columns(self, most: int, wanted: int = 0) -> RecordColumns | None:
         """The next ``most`` records of a batch, or its last ones; advances the position.
@@ -103,7 +132,7 @@ class CompletedFetch:
 
     def _fill(self, columns: RecordColumns, wanted: int) -> None:
         """Add records of the same leader epoch: it is committed with the offset of any of them."""
-        state, room, epoch = self.state, _JOINED_BYTES, self.state.position_epoch
+        state, room, epoch = self.state, JOINED_BYTES, self.state.position_epoch
         while self._open is None and len(columns) < wanted and room > 0:
             self._at, state.position = read_series(
                 self._buffer,
@@ -132,6 +161,7 @@ class CompletedFetch:
                     self._aborted.on_control(self._buffer, at, header)
                 elif not self._aborted.cover(header):
                     self._open = open_stored(self._buffer, at, header), header
+                    self.decoded_bytes += self._open[0].size
                     return self._open[0]
             except CorruptBatchError as error:
                 raise _named(header, error) from None

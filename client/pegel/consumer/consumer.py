@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
 from datetime import datetime
+from functools import partial
 from types import TracebackType
 from typing import Generic, SupportsIndex, cast
 
@@ -18,15 +19,25 @@ from pegel.consumer.cursor import Loop
 from pegel.consumer.deserialized import DeserializedBatch, Deserializers
 from pegel.consumer.fetch_buffer import FetchBuffer
 from pegel.consumer.fetcher import Fetcher
-from pegel.consumer.group import GroupSession, RebalanceCallbacks, set_positions
+from pegel.consumer.group import GroupSession
+from pegel.consumer.group_offsets import GroupOffsets
+from pegel.consumer.hooks import RebalanceCallbacks
 from pegel.consumer.in_transaction import InTransaction
+from pegel.consumer.loop_turns import LoopTurns
 from pegel.consumer.offsets import commit_offsets, fetch_offsets, next_offsets
 from pegel.consumer.positions import find_partitions
 from pegel.consumer.progress import BY_HAND, Progress, RewindPoint
 from pegel.consumer.standalone import StandaloneGroup
+from pegel.consumer.starts import StartPoints, find_start_points
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.consumer.topics import Topics, TopicWatch
-from pegel.errors import ClosedError, ConnectionFailedError, PegelError, RequestTimeoutError
+from pegel.errors import (
+    ClosedError,
+    CommitFailedError,
+    ConnectionFailedError,
+    PegelError,
+    RequestTimeoutError,
+)
 from pegel.metrics import clients
 from pegel.runtime.deprecation import deprecated_plumbing
 from pegel.runtime.parsing.times import to_milliseconds
@@ -44,8 +55,8 @@ from pegel.types import (
 # The default of ``auto.commit.interval.ms`` in Kafka's own consumer, in seconds.
 _COMMIT_INTERVAL = 5.0
 _CLOSE_TIMEOUT = 5.0
-# While there is data, reading never waits; a reader that takes longer than this lets others run.
-_LONGEST_TURN = 0.005
+# How a call takes its records out of the buffer.
+_Take = Callable[[FetchBuffer], ConsumerBatch | None]
 # A mapping's key type is invariant, and users write plain pairs, so both types are listed.
 Offsets = (
     Mapping[TopicPartition, int | CommittedOffset] | Mapping[tuple[str, int], int | CommittedOffset]
@@ -57,8 +68,8 @@ class Consumer(Generic[K, V]):
     """Reads records; create one with ``AsyncClient.consumer(...)``, use it with ``async with``.
 
     Iterate over it for records, or over ``batches()`` for columns, which is several times faster.
-    Records of one partition come in order; partitions are interleaved as they arrive. New
-    partitions of a topic are read from their beginning.
+    Records of one partition come in order; the partitions take turns. New partitions of a topic are
+    read from their beginning.
 
     With a group, its members share the partitions. A rebalance can change which ones this consumer
     reads, but only between two batches or records, never while one is being processed.
@@ -78,12 +89,13 @@ class Consumer(Generic[K, V]):
         hooks: RebalanceCallbacks | None = None,
         heartbeat_runner: HeartbeatRunner | None = None,
         deserializers: Deserializers[K, V] | None = None,
+        transaction_wait: Callable[[], float] = lambda: 0.0,
     ) -> None:
         self._cluster, self._options = cluster, options
         self._topics, self._partitions = topics, tuple(partitions)
         self._names = topics.names  # and those that match its patterns, unless in a group
         self._hooks, self._heartbeat_runner = hooks or RebalanceCallbacks(), heartbeat_runner
-        self._deserializers = deserializers
+        self._deserializers, self._transaction_wait = deserializers, transaction_wait
         self._subscription = Subscription(options.partition_fetch_bytes)
         self._fetcher: Fetcher | None = None
         self._group: GroupSession | StandaloneGroup | None = None
@@ -94,7 +106,8 @@ class Consumer(Generic[K, V]):
         self._closed = False
         self._departing = False
         self._stopped = False
-        self._turn_began = 0.0  # loop time
+        self._has_failed = False  # an exception has ended the ``with`` block
+        self._turns = LoopTurns(cluster.clock)
         self._committing: asyncio.TimerHandle | None = None  # while records are read singly
         self._reset_time = LATEST if options.offset_reset == "latest" else EARLIEST
 
@@ -108,10 +121,13 @@ class Consumer(Generic[K, V]):
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
+        self._has_failed = error is not None
         await self.close()
 
     async def start(self) -> None:
         """Look up the topics and join the group. Fetching starts when records are first awaited.
+
+        With ``offset_reset="latest"``, the records that are written from now on are read.
 
         Raises:
             TopicNotFoundError, ConnectionFailedError, ValueError: a partition that does not exist.
@@ -129,6 +145,15 @@ class Consumer(Generic[K, V]):
             coordinator = Coordinator(self._cluster, options.group, needs="read")
             left = ends - asyncio.get_running_loop().time()
             found = await fetch_offsets(coordinator, assigned, timeout=left)
+        starts = None
+        if options.offset_reset == "latest" and (self.has_group or not self._is_member):
+            starts = await find_start_points(
+                self._cluster,
+                self._topics,
+                [tp for tp in assigned if tp not in found],
+                isolation_level=options.isolation_level,
+                timeout=ends - asyncio.get_running_loop().time(),
+            )
         watch = None
         if options.group is None and self._topics.patterns:
             watch = TopicWatch(self._cluster, self._topics, self._on_topics)
@@ -137,40 +162,82 @@ class Consumer(Generic[K, V]):
             if watch is not None:
                 watch.end()
             return  # closed in the meantime, or another call was faster
-        # No await from here on: a second fetcher would take records that nobody reads.
-        fetcher = Fetcher(self._cluster, self._subscription, options)
-        if options.group is not None and not self._topics:
-            self._group = StandaloneGroup(self._cluster, options, fetcher.fail, self._keep)
-            self._subscription.add(assigned, None)
-            set_positions(self._subscription, options, assigned, found, fetcher.stop)
+        # No await until the fetcher is set: a second one would take records that nobody reads.
+        fetcher = Fetcher(self._cluster, self._subscription, options, self._on_moved)
         self._fetcher, self._watch = fetcher, watch
         self._buffer = FetchBuffer(
             fetcher,
             self._stats,
             self._cluster.clock,
             max_records=options.max_records,
-            most_paused_bytes=options.prefetch_bytes // 2,
+            prefetch_bytes=options.prefetch_bytes,
+            moved=self._on_moved,
         )
         metadata.listen(self._on_metadata)
         if options.group is None:
             self._subscription.add(assigned, self._reset_time)
-        elif self._topics:
-            assert self._heartbeat_runner is not None
-            self._group = GroupSession(
+            if starts is not None:
+                self._start_without_group(starts)
+        else:
+            self._group = self._open_group(options.group, fetcher, self._buffer, starts)
+            if not self._is_member:
+                self._subscription.add(assigned, None)
+                states = list(self._subscription.states.values())
+                await self._group.offsets.start_at(states, found, timeout)
+        if any(state.reset_time == LATEST for state in self._subscription.states.values()):
+            fetcher.wake()  # the longer the look-up waits, the more records it skips
+
+    @property
+    def _is_member(self) -> bool:
+        return self._options.group is not None and bool(self._topics)
+
+    def _start_without_group(self, starts: StartPoints) -> None:
+        for tp, state in self._subscription.states.items():
+            if state.position != UNKNOWN:
+                continue
+            if (start := starts.start(tp)) in {EARLIEST, LATEST}:
+                state.request_reset(start)
+            else:
+                state.seek(start)
+
+    def _open_group(
+        self, name: str, fetcher: Fetcher, buffer: FetchBuffer, starts: StartPoints | None
+    ) -> GroupSession | StandaloneGroup:
+        new_offsets = partial(
+            GroupOffsets,
+            cluster=self._cluster,
+            options=self._options,
+            subscription=self._subscription,
+            progress=self._progress,
+            fetcher=fetcher,
+            starts=starts,
+            transaction_wait=self._transaction_wait,
+        )
+        if not self._is_member:
+            return StandaloneGroup(
                 cluster=self._cluster,
-                subscription=self._subscription,
-                options=options,
-                topics=self._topics,
-                hooks=self._hooks,
-                heartbeat_runner=self._heartbeat_runner,
-                progress=self._progress,
-                changed=self._buffer.drop_stale,
-                fail=fetcher.fail,
-                stop=fetcher.stop,
-                stats=self._stats,
+                group=name,
+                fetcher=fetcher,
+                new_offsets=new_offsets,
                 keep=self._keep,
             )
-            self._group.start()
+        assert self._heartbeat_runner is not None
+        session = GroupSession(
+            cluster=self._cluster,
+            subscription=self._subscription,
+            options=self._options,
+            topics=self._topics,
+            hooks=self._hooks,
+            heartbeat_runner=self._heartbeat_runner,
+            progress=self._progress,
+            changed=buffer.drop_stale,
+            fetcher=fetcher,
+            new_offsets=new_offsets,
+            stats=self._stats,
+            keep=self._keep,
+        )
+        session.start()
+        return session
 
     def stop(self) -> None:
         """End all loops over this consumer at their next step; safe in any thread or signal.
@@ -209,9 +276,8 @@ class Consumer(Generic[K, V]):
             self._watch.end()
         fetcher.close()
         if self._group is not None:
-            finished = self._progress.finished()
-            if finished is not None:
-                self._group.finished(*finished)
+            self._on_processed(self._progress.finished())
+            self._group.offsets.on_closing(has_failed=self._has_failed)
             self._departing = True
             try:
                 await self._group.close(timeout)
@@ -290,12 +356,13 @@ class Consumer(Generic[K, V]):
         record = self._next_of_batch(reader)
         if record is not None:
             return record
-        batch = await self._next(None, reader)
+        take = partial(FetchBuffer.next_batch, singly=reader is not BY_HAND)
+        batch = await self._next(None, reader, take)
         if batch is None:
             raise StopAsyncIteration  # ``stop`` was called
         if self._committing is None and self._group is not None:
             loop = asyncio.get_running_loop()
-            self._committing = loop.call_later(_COMMIT_INTERVAL, self._commit_records, None)
+            self._committing = loop.call_later(_COMMIT_INTERVAL, self._commit_records, {})
         record = self._progress.open(batch)
         if self._stopped:  # by another thread or a signal, just now
             self._progress.interrupt()
@@ -327,7 +394,8 @@ class Consumer(Generic[K, V]):
 
         Raises:
             OffsetOutOfRangeError, LogTruncationError, NoOffsetError: with ``offset_reset="none"``,
-                on every call until you seek in that partition (or pause it, to read the others).
+                until you seek in that partition or pause it. Every other call may still return a
+                batch of another partition.
             GroupError: the group does not accept this consumer (any more).
             ConcurrentReadError: another thread or task is in a loop over this consumer.
             CorruptResponseError: the broker sent malformed data; seek past it.
@@ -335,11 +403,44 @@ class Consumer(Generic[K, V]):
         """
         return await self._read(timeout, BY_HAND)
 
+    async def next_batches(
+        self, timeout: float | None = None, *, max_records: int | None = None
+    ) -> list[ConsumerBatch[K, V]]:
+        """The records that have arrived from all partitions, in one batch for each partition.
+
+        Waits only for the first record. The list is empty if none arrives within ``timeout``
+        seconds, or after ``stop``. As with ``next_batch``, calling this means that everything
+        returned by the previous call has been processed.
+
+        Args:
+            max_records: the most records in all batches together; by default, the consumer's
+                ``max_records``.
+
+        Raises:
+            PegelError: as ``next_batch``. ValueError: ``max_records`` is not 1 or more.
+        """
+        left = self._options.max_records if max_records is None else max_records
+        if type(left) is not int or left < 1:
+            raise ValueError(f"max_records must be 1 or more, not {max_records!r}")
+        batches: dict[TopicPartition, ConsumerBatch[K, V]] = {}
+
+        def take(buffer: FetchBuffer) -> ConsumerBatch | None:
+            return buffer.next_share(left, batches)
+
+        batch = await self._next(timeout, BY_HAND, take)
+        while batch is not None:
+            batches[TopicPartition(batch.topic, batch.partition)] = batch
+            left -= len(batch)
+            batch = self._hand_out(BY_HAND, take) if left else None
+        return list(batches.values())
+
     async def _read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
         """``next_batch`` for ``reader``: a loop, or ``BY_HAND``."""
-        return await self._next(timeout, reader)
+        return await self._next(timeout, reader, FetchBuffer.next_batch)
 
-    async def _next(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
+    async def _next(
+        self, timeout: float | None, reader: object, take: _Take
+    ) -> ConsumerBatch[K, V] | None:
         """The next batch, to be returned or to be read record by record."""
         self._progress.enter(reader)
         ends = None if timeout is None else asyncio.get_running_loop().time() + timeout
@@ -349,85 +450,82 @@ class Consumer(Generic[K, V]):
             if timeout is not None and self._cluster.metadata.trouble is None:
                 return None  # no error so far, it just takes longer
             raise
-        loop = asyncio.get_running_loop()
-        if loop.time() - self._turn_began > _LONGEST_TURN:
-            await asyncio.sleep(0)
-            self._turn_began = loop.time()
-        group, progress = self._group, self._progress
+        if (pause := self._turns.pause()) is not None:
+            await asyncio.sleep(pause)
+        group = self._group
+        self._progress.come_back(reader)
         if group is not None:
-            self._finish(reader)
+            self._on_processed(self._progress.finished())
             group.came_back()
-        else:
-            progress.come_back(reader)
-        batch: ConsumerBatch | None = None
+        batch = None
         try:
-            batch = await self._await_batch(fetcher, buffer, ends)
+            while (batch := self._poll(buffer, reader, take)) is None and not self._stopped:
+                try:
+                    await fetcher.wait(ends)
+                except TimeoutError:
+                    break
         except PegelError:
             await asyncio.sleep(0)  # a caller that retries at once lets other tasks run
             raise
         finally:
             if group is not None:
                 group.went_away(busy=batch is not None)
+        return batch
+
+    def _poll(self, buffer: FetchBuffer, reader: object, take: _Take) -> ConsumerBatch[K, V] | None:
+        """Return a batch if the reader may have one now. Errors come before any backlog."""
+        group = self._group
+        for rest in self._progress.take_rests():  # also those of another task that was waiting
+            buffer.put_back(*rest)
+        if group is not None and group.failure is not None:  # others may own the partitions now
+            raise group.failure.with_traceback(None)
+        if self._closed:
+            raise ClosedError("the consumer is closed")
+        if self._stopped:
+            return None
+        if group is not None and not group.is_ready:
+            return None
+        buffer.raise_trouble(before_reading=True)
+        batch = self._hand_out(reader, take)
+        if batch is None:
+            buffer.raise_trouble()
+        return batch
+
+    def _hand_out(self, reader: object, take: _Take) -> ConsumerBatch[K, V] | None:
+        """Give ``reader`` the next batch that has been fetched and can be deserialized."""
+        assert self._fetcher is not None
+        assert self._buffer is not None
+        batch, deserializers = take(self._buffer), self._deserializers
         if batch is None:
             return None
-        progress.hand(batch, reader)
-        if self._deserializers:
-            return DeserializedBatch(batch, self._deserializers)
+        if deserializers and not deserializers.can_read(batch.columns, self._fetcher.wake_readers):
+            self._buffer.put_back(self._state((batch.topic, batch.partition)), batch)
+            return None
+        self._progress.hand(batch, reader)
+        self._turns.on_batch()
+        if deserializers:
+            return DeserializedBatch(batch, deserializers)
         return cast("ConsumerBatch[K, V]", batch)
 
-    async def _await_batch(
-        self, fetcher: Fetcher, buffer: FetchBuffer, ends: float | None
-    ) -> ConsumerBatch | None:
-        group = self._group
-        deserializers = self._deserializers
-        self._put_back_rest(buffer)
-        try:
-            while True:
-                if group is not None:
-                    if not group.is_ready and not self._stopped:
-                        async with asyncio.timeout_at(ends):
-                            await group.ready()
-                    if group.failure is not None:  # others may own these partitions now
-                        raise group.failure.with_traceback(None)
-                if self._closed:
-                    raise ClosedError("the consumer is closed")
-                if self._stopped:
-                    return None
-                self._put_back_rest(buffer)  # left by another task that was also waiting
-                batch = buffer.next_batch()
-                if batch is None:
-                    await fetcher.wait(ends)
-                elif deserializers is None or deserializers.can_read(
-                    batch.columns, fetcher.wake_readers
-                ):
-                    return batch
-                else:
-                    tp = TopicPartition(batch.topic, batch.partition)
-                    buffer.put_back(self._subscription.states[tp], batch)
-                    await fetcher.wait_for_wakeup(ends)
-        except TimeoutError:
-            return None
-
-    def _put_back_rest(self, buffer: FetchBuffer) -> None:
-        rest = self._progress.take_rest()
-        if rest is not None:
-            buffer.put_back(*rest)
-
-    def _commit_records(self, before: tuple[TopicPartition, CommittedOffset] | None) -> None:
+    def _commit_records(self, before: Mapping[TopicPartition, CommittedOffset]) -> None:
         """Commit what a loop over records has processed so far; one batch may take minutes."""
         self._committing = None
         if not self._progress.busy or self._closed:
             return
         finished = self._progress.finished()
-        if finished is not None and finished != before and self._group is not None:
-            self._group.finished(*finished)
+        if finished != before:
+            self._on_processed(finished)
         loop = asyncio.get_running_loop()
         self._committing = loop.call_later(_COMMIT_INTERVAL, self._commit_records, finished)
 
-    def _finish(self, reader: object) -> None:
-        finished = self._progress.come_back(reader)
-        if finished is not None and self._group is not None:
-            self._group.finished(*finished)
+    def _on_processed(self, positions: Mapping[TopicPartition, CommittedOffset]) -> None:
+        if self._group is not None:
+            for tp, position in positions.items():
+                self._group.offsets.on_processed(tp, position)
+
+    def _on_moved(self, state: PartitionState, before: int) -> None:
+        if self._group is not None:
+            self._group.offsets.on_moved(state, before)
 
     # -- committed offsets
 
@@ -436,6 +534,10 @@ class Consumer(Generic[K, V]):
 
         Without ``offsets``, everything returned so far counts as processed, including the current
         batch or record; if the loop then ends, a new loop does not get that batch or record again.
+        In a rebalance callback, a batch or record that the reader has not finished is left out.
+
+        Offsets of partitions that the group has revoked are left out with a warning, because their
+        new owner may have committed higher ones.
 
         Raises:
             TypeError, ValueError: an invalid offset (they start at 0), or an open transaction,
@@ -451,10 +553,17 @@ class Consumer(Generic[K, V]):
             raise ValueError(
                 "the open transaction commits what this consumer reads: leave out this commit()"
             )
-        chosen = self._progress.positions() if offsets is None else next_offsets(offsets)
+        if offsets is None:
+            chosen = self._progress.positions(processed=group.is_in_hook)
+        else:
+            chosen = next_offsets(offsets)
         if chosen:
             wait = self._cluster.options.request_timeout if timeout is None else timeout
-            await group.commit(chosen, wait)
+            try:
+                await group.offsets.commit(chosen, wait)
+            except CommitFailedError as error:
+                error.retriable = False  # by then, a partition may have a new owner
+                raise
             self._progress.committed(chosen)
 
     async def committed(
@@ -472,7 +581,7 @@ class Consumer(Generic[K, V]):
             raise ValueError("offsets are kept by a group, and this consumer has none")
         wait = self._cluster.options.request_timeout if timeout is None else timeout
         chosen = [as_partition(p) for p in partitions] or await self._assigned(wait)
-        return await group.committed(chosen, wait)
+        return await group.offsets.committed(chosen, wait)
 
     async def _keep(
         self,
@@ -544,8 +653,8 @@ class Consumer(Generic[K, V]):
             return
         state = self._state(partition)
         finished = self._progress.on_seek(state, offset)
-        if finished is not None and self._group is not None:
-            self._group.finished(state.topic_partition, finished)
+        if finished is not None:
+            self._on_processed({state.topic_partition: finished})
         state.seek(offset)
         if self._fetcher is not None and self._buffer is not None:
             self._buffer.drop_stale()
@@ -585,14 +694,18 @@ class Consumer(Generic[K, V]):
 
     async def position(self, partition: TopicPartition | tuple[str, int]) -> int:
         """Offset of the next record that will be returned."""
-        await self._started()
+        group = await self._keeper(None)
+        assert self._fetcher is not None
         state = self._state(partition)
-        if state.position == UNKNOWN and state.reset_time is not None:
-            tp = state.topic_partition
+        tp = state.topic_partition
+        if group is not None:
+            await group.offsets.find_positions([tp], self._cluster.options.request_timeout)
+        while state.reset_time is not None and self._subscription.states.get(tp) is state:
+            generation = state.generation
             found = await self._offsets({tp: state.reset_time})
-            if state.position == UNKNOWN:
-                state.seek(found[tp])
-        return self._progress.position(state)
+            if state.generation == generation:
+                self._fetcher.positions.on_found(state, found[tp])
+        return self._progress.position(state, processed=group is not None and group.is_in_hook)
 
     def lag(self, partition: TopicPartition | tuple[str, int]) -> int | None:
         """Return the number of records between the position and the partition's end.
@@ -680,6 +793,8 @@ class Consumer(Generic[K, V]):
     def assign(self, partitions: Iterable[TopicPartition | tuple[str, int]]) -> None:
         """Read exactly these partitions from now on; those already assigned keep their positions.
 
+        The others start at the group's committed offsets, or else according to ``offset_reset``.
+
         Raises:
             ValueError: the partitions of this consumer are assigned by a group.
         """
@@ -689,11 +804,16 @@ class Consumer(Generic[K, V]):
         self._topics, self._names = Topics(), ()
         if self._watch is not None:
             self._watch.end()
+        self._on_processed(self._progress.finished())
         kept = set(chosen)
         for tp in self.assignment:
             if tp not in kept:
                 self._subscription.remove(tp)
-        self._subscription.add(chosen, self._reset_time)
+        if isinstance(self._group, StandaloneGroup):
+            self._subscription.add(chosen, None)
+            self._group.on_assigned(chosen)
+        else:
+            self._subscription.add(chosen, self._reset_time)
         if self._buffer is not None:
             self._buffer.drop_stale()
 

@@ -1,5 +1,8 @@
 """Returns fetched batches to the reader one at a time, and raises the fetcher's errors.
 
+Partitions take turns, batch by batch. Fetched data is released only when the reader comes back to
+its partition, so ``PartitionState.has_unread`` includes the batch that is being processed.
+
 While a partition is paused, what was fetched for it waits here. If that takes too much memory, it
 is dropped and fetched again later.
 """
@@ -7,17 +10,21 @@ is dropped and fetched again later.
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable, Collection
 from typing import NamedTuple
 
 from pegel.consumer.batch_sizing import BatchSizer
-from pegel.consumer.completed_fetch import CompletedFetch
+from pegel.consumer.completed_fetch import JOINED_BYTES, CompletedFetch
 from pegel.consumer.fetcher import Fetcher
 from pegel.consumer.subscription import PartitionState
 from pegel.errors import CorruptResponseError
 from pegel.metrics.clients import ConsumerStats
-from pegel.protocol.record_batch import CorruptBatchError
+from pegel.protocol.record_batch import CorruptBatchError, RecordColumns
 from pegel.runtime.clock import Clock
 from pegel.types import ConsumerBatch, TopicPartition
+
+# A loop over single records gets at least so many from one partition before the next one's turn.
+_SHORTEST_RUN = 10
 
 
 class _Rest(NamedTuple):
@@ -34,8 +41,9 @@ class FetchBuffer:
 
     Args:
         max_records: of one batch.
-        most_paused_bytes: how much to keep for paused partitions; the others need the rest of the
-            prefetched bytes.
+        prefetch_bytes: half of this may be kept for paused partitions; the others need the rest.
+        moved: called with a partition and its earlier position, after the position has passed
+            batches without records for the reader, such as those of an aborted transaction.
     """
 
     def __init__(
@@ -45,89 +53,129 @@ class FetchBuffer:
         clock: Clock,
         *,
         max_records: int,
-        most_paused_bytes: int,
+        prefetch_bytes: int,
+        moved: Callable[[PartitionState, int], None],
     ) -> None:
         self._fetcher, self._stats, self._clock = fetcher, stats, clock
-        self._max_records = max_records
+        self._max_records, self._moved = max_records, moved
         self._sizer = BatchSizer()
-        self._current: CompletedFetch | None = None
-        self._rests: dict[TopicPartition, _Rest] = {}
+        self._has_raised = False
+        self._rests: dict[TopicPartition, list[_Rest]] = {}  # the last one is read first
         self._paused: dict[TopicPartition, deque[CompletedFetch]] = {}
         self._paused_bytes = 0
-        self._most_paused_bytes = most_paused_bytes
+        self._most_paused_bytes = prefetch_bytes // 2
+        self._open_bytes = 0  # of decompressed batches that have been returned in part
+        self._most_open_bytes = prefetch_bytes
 
-    def next_batch(self) -> ConsumerBatch | None:
+    def next_batch(self, *, singly: bool = False) -> ConsumerBatch | None:
         """The next batch already fetched; ``None`` if there is none.
 
-        Raises:
-            CorruptResponseError: the batch is malformed; its partition is stopped.
-            Exception: nothing has been fetched, because of an error of the fetcher or the group.
+        Args:
+            singly: the reader takes single records, and so does not notice where batches end. It
+                gets about a second's work at most, because everything else waits meanwhile.
         """
         self._sizer.on_back(self._clock.monotonic())
-        batch = self._next_batch()
+        most, wanted = self._max_records, self._sizer.wanted
+        if singly:
+            most = min(most, max(wanted, _SHORTEST_RUN))
+        batch = self._take(most, min(most, wanted), ())
         if batch is not None:
             self._sizer.on_taken(len(batch), self._clock.monotonic())
         return batch
 
-    def _next_batch(self) -> ConsumerBatch | None:
-        fetcher = self._fetcher
-        rest = self._next_rest() if self._rests else None
+    def next_share(self, records: int, served: Collection[TopicPartition]) -> ConsumerBatch | None:
+        """The next partition's share of so many records, unless that partition is in ``served``."""
+        share = max(1, records // max(1, len(self._fetcher.ready) - len(served)))
+        return self._take(share, share, served)
+
+    def _take(
+        self, most: int, wanted: int, served: Collection[TopicPartition]
+    ) -> ConsumerBatch | None:
+        """Return up to ``most`` records; small batches are joined until there are ``wanted``."""
+        rest = self._next_rest(most, served) if self._rests else None
         if rest is not None:
             return rest
-        while True:
-            current = self._current
-            if current is None:
-                if not fetcher.ready:
-                    break
-                current = self._current = fetcher.ready.popleft()
-            state = current.state
-            if not current.stale:
-                if state.paused:
-                    self._current = None
-                    self._keep(current)
-                    continue
-                try:
-                    batch = self._read(current)
-                except CorruptBatchError as error:
-                    self._current = None
-                    fetcher.stop(
-                        state,
-                        CorruptResponseError(
-                            f"{state.topic_partition} at offset {state.position}: {error.message}"
-                        ),
-                    )
-                    fetcher.release(current)
-                    self.raise_trouble()
-                    continue
-                if batch is not None:
-                    return batch
-            self._current = None
-            fetcher.release(current)
-        fetcher.wake()
-        self.raise_trouble()
+        ready = self._fetcher.ready
+        while ready:
+            fetched = ready.first()
+            state = fetched.state
+            if state.topic_partition in served:
+                break
+            if fetched.stale:
+                self._discard(fetched)
+            elif state.paused:
+                ready.remove(fetched)
+                self._keep(fetched)
+            elif (columns := self._read(fetched, most, wanted)) is not None:
+                # With too much decompressed data waiting, the partition finishes its batch first.
+                if self._open_bytes <= self._most_open_bytes or not ready.first().open_bytes:
+                    ready.end_turn(state)
+                self._stats.on_records(len(columns), columns.timestamps[-1], self._clock.wall_ms())
+                return ConsumerBatch(*state.topic_partition, columns)
+        self._fetcher.wake()
         return None
 
-    def _read(self, fetched: CompletedFetch) -> ConsumerBatch | None:
-        columns = fetched.next_columns(self._max_records, self._sizer.wanted)
+    def _read(self, fetched: CompletedFetch, most: int, wanted: int) -> RecordColumns | None:
+        """Decode the next records; data that has none left is discarded."""
+        state = fetched.state
+        before, was_open = state.position, fetched.open_bytes
+        try:
+            columns = fetched.next_columns(most, wanted)
+        except CorruptBatchError as error:
+            columns = None
+            where = f"{state.topic_partition} at offset {state.position}"
+            state.fetch_again()  # returning later data would skip the malformed batch
+            self._fetcher.stop(state, CorruptResponseError(f"{where}: {error.message}"))
+        self._open_bytes += fetched.open_bytes - was_open
         if columns is None:
-            return None
-        self._stats.on_records(len(columns), columns.timestamps[-1], self._clock.wall_ms())
-        return ConsumerBatch(*fetched.state.topic_partition, columns)
+            self._discard(fetched)
+            if state.position != before:
+                self._moved(state, before)
+        elif len(columns) < wanted:
+            self._join(fetched, columns, wanted)
+        return columns
+
+    def _join(self, fetched: CompletedFetch, columns: RecordColumns, wanted: int) -> None:
+        """Add the records of later responses: those that trickle in come one to a response."""
+        room = JOINED_BYTES
+        while len(columns) < wanted:
+            room -= max(fetched.size, fetched.decoded_bytes)
+            following = self._fetcher.ready.after(fetched)
+            if room <= 0 or following is None or not following.continues(fetched):
+                return
+            self._discard(fetched)
+            fetched = following
+            fetched.add_to(columns, wanted)
+            self._open_bytes += fetched.open_bytes
+
+    def _discard(self, fetched: CompletedFetch) -> None:
+        self._fetcher.ready.remove(fetched)
+        self._release(fetched)
+
+    def _release(self, fetched: CompletedFetch) -> None:
+        self._open_bytes -= fetched.open_bytes
+        self._fetcher.release(fetched)
 
     def put_back(self, state: PartitionState, batch: ConsumerBatch) -> None:
         """Return ``batch``, the end of the last one returned, before anything else."""
         rest = _Rest(state, state.fetch_generation, batch, state.position)
-        self._rests[state.topic_partition] = rest
+        self._rests.setdefault(state.topic_partition, []).append(rest)
         state.position = batch.offsets[0]
 
-    def _next_rest(self) -> ConsumerBatch | None:
-        for tp, (state, generation, batch, end) in list(self._rests.items()):
+    def _next_rest(self, most: int, served: Collection[TopicPartition]) -> ConsumerBatch | None:
+        for tp, rests in list(self._rests.items()):
+            state, generation, batch, end = rests[-1]
             if state.fetch_generation != generation:
                 del self._rests[tp]
-            elif not state.paused:
-                del self._rests[tp]
+            elif not state.paused and tp not in served:
+                rests.pop()
+                if not rests:
+                    del self._rests[tp]
                 state.position = end
-                return batch
+                if len(batch) <= most:
+                    return batch
+                self.put_back(state, batch.part(most, len(batch)))
+                return batch.part(0, most)
         return None
 
     # -- paused partitions
@@ -136,7 +184,7 @@ class FetchBuffer:
         """Set aside the data of a paused partition, or drop it if that takes too much memory."""
         if self._paused_bytes + fetched.size > self._most_paused_bytes:
             fetched.state.fetch_again()
-            self._fetcher.release(fetched)
+            self._release(fetched)
             self.drop_stale()
             return
         self._paused.setdefault(fetched.state.topic_partition, deque()).append(fetched)
@@ -147,26 +195,30 @@ class FetchBuffer:
         kept = self._paused.pop(tp, None)
         if kept is not None:
             self._paused_bytes -= sum(fetched.size for fetched in kept)
-            self._fetcher.ready.extendleft(reversed(kept))
+            self._fetcher.ready.put_back(kept)
         self._fetcher.wake()
         # A reader may already be waiting, and no new data may ever arrive.
         self._fetcher.wake_readers()
 
-    def raise_trouble(self) -> None:
-        """Raise any error that the reader must know about."""
-        error = self._fetcher.trouble()
+    def raise_trouble(self, *, before_reading: bool = False) -> None:
+        """Raise any error that the reader must know about.
+
+        Args:
+            before_reading: a stopped partition's error takes turns with the batches of the other
+                partitions, so that a reader that catches the error still gets those.
+        """
+        error = self._fetcher.trouble(of_partitions=not (before_reading and self._has_raised))
+        self._has_raised = error is not None
         if error is not None:
             # The same error may be raised many times; its traceback would grow each time.
             raise error.with_traceback(None)
 
     def drop_stale(self) -> None:
         """After a seek: drop what was fetched for the old position."""
-        if self._current is not None and self._current.stale:
-            self._fetcher.release(self._current)
-            self._current = None
+        for fetched in self._fetcher.ready.stale():
+            self._discard(fetched)
         for tp in [tp for tp, kept in self._paused.items() if kept[0].stale]:
             for fetched in self._paused.pop(tp):
                 self._paused_bytes -= fetched.size
-                self._fetcher.release(fetched)
-        self._fetcher.drop_stale()
+                self._release(fetched)
         self._fetcher.wake()

@@ -8,23 +8,23 @@ from __future__ import annotations
 
 import asyncio
 import itertools
-from collections import deque
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
+from operator import attrgetter
 
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import FETCH, Endpoint
 from pegel.config import ConsumerOptions
 from pegel.consumer.completed_fetch import CompletedFetch
 from pegel.consumer.fetch_session import FetchSession, PartitionRequest
 from pegel.consumer.positions import Positions
+from pegel.consumer.prefetched import Prefetched
 from pegel.consumer.subscription import PartitionState, Subscription
 from pegel.errors import (
     AuthenticationError,
     ConnectionFailedError,
     CorruptResponseError,
-    OffsetOutOfRangeError,
     PegelError,
     RequestTimeoutError,
     broker_error,
@@ -39,6 +39,10 @@ from pegel.runtime.timeouts import BroadcastEvent
 from pegel.types import TopicPartition
 
 _WATCH_INTERVAL = 0.2
+# Partitions with a backlog may fill this share of ``prefetch_bytes``; the rest is for the others.
+_BACKLOG_SHARE = 0.75
+# Seconds between requests to a broker while one of its partitions has no room for more data.
+_POLL_INTERVAL = 0.1
 # With data, a response arrives sooner than this; a fetch still waiting for data is dropped after a
 # seek.
 _HASTEN_AFTER = 0.005
@@ -96,10 +100,18 @@ _numbers = itertools.count(1)
 
 
 class Fetcher:
-    """Sends fetch requests, and puts what they return into ``ready`` for the ``FetchBuffer``."""
+    """Sends fetch requests, and puts what they return into ``ready`` for the ``FetchBuffer``.
+
+    Args:
+        moved: see ``Positions``.
+    """
 
     def __init__(
-        self, cluster: Cluster, subscription: Subscription, options: ConsumerOptions
+        self,
+        cluster: Cluster,
+        subscription: Subscription,
+        options: ConsumerOptions,
+        moved: Callable[[PartitionState, int], None],
     ) -> None:
         self._cluster, self._subscription, self._options = cluster, subscription, options
         self._view = cluster.metadata.view
@@ -107,10 +119,12 @@ class Fetcher:
         # Separate connections: another consumer's fetch may be waiting at the broker for long.
         self._purpose = f"{FETCH}-{next(_numbers)}"
         self._nodes: dict[int, _Node] = {}
-        self._positions = Positions(cluster, subscription, options, self.wake, self.stop)
-        self.ready: deque[CompletedFetch] = deque()
+        self.positions = Positions(
+            cluster, subscription, options, wake=self.wake, stop=self.stop, moved=moved
+        )
+        self.ready = Prefetched()
         self.buffered_bytes = 0
-        self.error: Exception | None = None
+        self.error: BaseException | None = None
         self._stopped: dict[TopicPartition, PartitionState] = {}
         self._wakeup = BroadcastEvent()
         self._run_scheduled = False
@@ -121,17 +135,12 @@ class Fetcher:
 
     # -- called by the consumer
 
-    async def wait(self, ends: float | None = None) -> None:
-        """Return when ``ready`` or ``error`` has something, or when a position has changed.
+    async def wait(self, ends: float | None) -> None:
+        """Return when data or an error arrives, or at the next ``wake_readers``.
 
         Raises:
             TimeoutError: nothing happened before ``ends``, in seconds of the loop's clock.
         """
-        if not (self.ready or self.error is not None or self._closed):
-            await self.wait_for_wakeup(ends)
-
-    async def wait_for_wakeup(self, ends: float | None) -> None:
-        """Return at the next ``wake_readers``. Raises TimeoutError at ``ends``."""
         await self._wakeup.wait(None if ends is None else ends - self._loop.time())
 
     def release(self, fetched: CompletedFetch) -> None:
@@ -139,12 +148,6 @@ class Fetcher:
         self.buffered_bytes -= fetched.size
         fetched.state.buffered_bytes -= fetched.size
         self.wake()
-
-    def drop_stale(self) -> None:
-        """After a seek: drop what was fetched for the old position."""
-        for fetched in [f for f in self.ready if f.stale]:
-            self.ready.remove(fetched)
-            self.release(fetched)
 
     def hasten(self, partition: TopicPartition) -> None:
         """After a seek: do not wait for a fetch that is waiting for data at the old position.
@@ -175,22 +178,26 @@ class Fetcher:
         with suppress(RuntimeError):  # the loop is closed, so nobody waits
             self._loop.call_soon_threadsafe(self.wake_readers)
 
-    def fail(self, error: Exception) -> None:
+    def fail(self, error: BaseException) -> None:
         """Report an error to the reader, once."""
         if self.error is None:
             self.error = error
         self._wakeup.notify_all()
 
     def stop(self, state: PartitionState, error: PegelError) -> None:
-        """Stop fetching this partition; the reader gets the error on every call until it seeks."""
+        """Stop fetching this partition; the reader gets the error repeatedly until it seeks."""
         state.stopped = error
         self._stopped[state.topic_partition] = state
         self._wakeup.notify_all()
 
-    def trouble(self) -> Exception | None:
-        """The error that the reader must see now: once, except for stopped partitions."""
+    def trouble(self, *, of_partitions: bool) -> BaseException | None:
+        """The error that the reader must see now: once, except for stopped partitions.
+
+        A stopped partition first returns the records before its error, or a seek past the error
+        would skip them.
+        """
         error, self.error = self.error, None
-        if self._stopped:
+        if self._stopped and of_partitions:
             states = self._subscription.states
             self._stopped = {
                 tp: s
@@ -198,7 +205,8 @@ class Fetcher:
                 if s.stopped is not None and states.get(tp) is s
             }
             if error is None:
-                error = next((s.stopped for s in self._stopped.values() if not s.paused), None)
+                due = (s for s in self._stopped.values() if not s.paused and not s.has_unread)
+                error = next((state.stopped for state in due), None)
         return error
 
     def close(self) -> None:
@@ -213,7 +221,7 @@ class Fetcher:
             if node.future is not None:
                 node.future.cancel()
         self._cluster.pool.drop_all(self._purpose)
-        self._positions.close()
+        self.positions.close()
         self.ready.clear()
         self._wakeup.notify_all()
 
@@ -226,14 +234,17 @@ class Fetcher:
         if self._watch is None:
             self._watch = self._loop.call_later(_WATCH_INTERVAL, self._on_watch)
         now = self._loop.time()
-        next_time = self._positions.run(now)
-        wanted: dict[Endpoint, dict[TopicPartition, PartitionRequest]] = {}
+        next_time = self.positions.run(now)
+        wanted: dict[Endpoint, list[PartitionState]] = {}
         full: set[Endpoint] = set()
         busy: set[Endpoint] = set()
         share = self._options.prefetch_bytes // max(1, len(self._subscription.states))
         most = max(2 * self._options.partition_fetch_bytes, share)
+        room = self._options.prefetch_bytes - self.buffered_bytes
+        backlog_room = int(self._options.prefetch_bytes * _BACKLOG_SHARE) - self.buffered_bytes
+        is_tight = backlog_room <= 0 < self.buffered_bytes
         for tp, state in self._subscription.states.items():
-            if state.paused or state.stopped or not self._positions.is_good(state):
+            if state.paused or state.stopped or not self.positions.is_good(state):
                 continue
             if state.retry_at > now:
                 next_time = min(next_time, state.retry_at)
@@ -245,9 +256,7 @@ class Fetcher:
                 self._cluster.metadata.want((tp.topic,))  # others may have stopped asking for it
                 self._cluster.metadata.request_refresh()
                 continue
-            if state.buffered_bytes >= most:
-                # Requesting only the others would delay this one for as long as the broker waits
-                # for their data. Its buffered records come before theirs anyway.
+            if state.buffered_bytes >= most or (is_tight and self._has_backlog(state)):
                 full.add(source)
                 continue
             node = self._nodes.get(source.node_id)
@@ -255,18 +264,30 @@ class Fetcher:
                 node.endpoint = source
                 busy.add(source)
                 continue
+            wanted.setdefault(source, []).append(state)
+        if room > 0:
+            usable = room // 2 if is_tight else backlog_room
+            limit = max(1, usable // max(1, len(wanted) + len(busy)))
+            for endpoint, states in wanted.items():
+                again = self._fetch(endpoint, states, limit, now, polls=endpoint in full)
+                next_time = min(next_time, again)
+        self._set_timer(next_time)
+
+    def _has_backlog(self, state: PartitionState) -> bool:
+        unfetched = state.high_watermark - state.fetch_offset
+        return state.has_unread or unfetched > self._options.max_records
+
+    def _requests(self, states: list[PartitionState]) -> dict[TopicPartition, PartitionRequest]:
+        """Those that have waited longest come first, because a broker fills a response in order."""
+        wanted: dict[TopicPartition, PartitionRequest] = {}
+        for state in sorted(states, key=attrgetter("fetched_turn")):
+            tp = state.topic_partition
             topic = self._view.topics[tp.topic]
             epoch = topic.partitions[tp.partition].leader_epoch
-            wanted.setdefault(source, {})[tp] = PartitionRequest(
+            wanted[tp] = PartitionRequest(
                 topic.topic_id, state.fetch_offset, epoch, state.max_bytes
             )
-        room = self._options.prefetch_bytes - self.buffered_bytes
-        if room > 0:
-            limit = max(1, room // max(1, len(wanted) + len(busy)))
-            for endpoint, partitions in wanted.items():
-                if endpoint not in full:
-                    next_time = min(next_time, self._fetch(endpoint, partitions, limit, now))
-        self._set_timer(next_time)
+        return wanted
 
     def _source(self, state: PartitionState, now: float) -> Endpoint | None:
         if state.read_replica >= 0:
@@ -278,23 +299,32 @@ class Fetcher:
     def _fetch(
         self,
         endpoint: Endpoint,
-        wanted: dict[TopicPartition, PartitionRequest],
+        states: list[PartitionState],
         limit: int,
         now: float,
+        *,
+        polls: bool,
     ) -> float:
-        """Send a request to a broker that has none outstanding; returns when to check again."""
+        """Send a request to a broker that has none outstanding; returns when to check again.
+
+        Args:
+            polls: another partition of this broker is left out for lack of room. The broker must
+                not wait for data, because that partition may need the next request at any moment.
+        """
         node = self._nodes.get(endpoint.node_id)
         if node is None:
             node = self._nodes[endpoint.node_id] = _Node(endpoint)
         node.endpoint = endpoint
-        if node.not_before > now:
-            return node.not_before
+        not_before = max(node.not_before, node.sent_at + _POLL_INTERVAL if polls else 0.0)
+        if not_before > now:
+            return not_before
         connection = self._cluster.pool.ready(endpoint, self._purpose)
         if connection is None:
             node.session.reset(keep_id=True)
             node.sent_at = now
             node.connecting = self._loop.create_task(self._connect(node))
             return float("inf")
+        wanted = self._requests(states)
         names_only = any(w.topic_id == NULL_UUID for w in wanted.values())
         topics, forgotten = node.session.plan(wanted)
         # The broker's session may still have outdated positions for these.
@@ -302,7 +332,7 @@ class Fetcher:
         options = self._options
         request = FetchRequest(
             replica_id=-1,
-            max_wait_ms=0 if behind else int(options.max_wait * 1000),
+            max_wait_ms=0 if behind or polls else int(options.max_wait * 1000),
             min_bytes=options.min_bytes,
             max_bytes=min(options.fetch_bytes, limit),
             isolation_level=options.isolation_level,
@@ -410,7 +440,7 @@ class Fetcher:
         state.last_stable_offset = data.last_stable_offset
         state.log_start_offset = data.log_start_offset
         if data.diverging_epoch.end_offset >= 0:
-            self._positions.on_truncated(state, data.diverging_epoch.end_offset)
+            self.positions.on_truncated(state, data.diverging_epoch.end_offset)
             return
         if data.preferred_read_replica >= 0:
             state.read_replica = data.preferred_read_replica
@@ -450,18 +480,7 @@ class Fetcher:
             if state.read_replica >= 0:  # the follower may be behind: ask the leader
                 state.read_replica = -1
                 return
-            if self._options.offset_reset == "none":
-                self.stop(
-                    state,
-                    OffsetOutOfRangeError(
-                        f"{tp}: offset {state.fetch_offset} is not in the log (any more), and "
-                        "nothing more is read from there: seek, or set offset_reset to earliest "
-                        "or latest"
-                    ),
-                )
-                return
-            earliest = self._options.offset_reset == "earliest"
-            state.request_reset(EARLIEST if earliest else LATEST)
+            self.positions.on_out_of_range(state)
             return
         if not code.retriable and code not in _RETRIED:
             self.stop(state, broker_error(data.error_code, str(tp), needs="read", name=tp.topic))

@@ -4,60 +4,50 @@ The member speaks the consumer protocol (``modern_member``) or the classic one (
 
 Partitions are revoked, and the user's rebalance hooks run, only while the reader waits here for
 more records ("at rest"): by then it has processed everything that it was given, so all of it can be
-committed. Heartbeats are independent of this (``cluster/keep_alive.py``).
+committed. An open transaction gets some time to commit what it has read. Heartbeats are independent
+of all this (``cluster/keep_alive.py``).
 """
 
 from __future__ import annotations
 
 import asyncio
-import inspect
 import logging
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import suppress
-from dataclasses import dataclass
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.keep_alive import HeartbeatRunner
-from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.backoff import Backoff
 from pegel.config import ConsumerOptions
 from pegel.consumer.classic_heartbeats import PollTimer
 from pegel.consumer.classic_member import ClassicMember
+from pegel.consumer.fetcher import Fetcher
+from pegel.consumer.group_offsets import NewOffsets
 from pegel.consumer.group_protocol import NO_GENERATION
+from pegel.consumer.hooks import Hook, RebalanceCallbacks, call_hook
 from pegel.consumer.member import Member, MemberContext
 from pegel.consumer.member_steps import Fail, MemberState, Revoke, Take, UseClassic, Wait
 from pegel.consumer.modern_heartbeats import fits
 from pegel.consumer.modern_member import ModernMember
 from pegel.consumer.offsets import (
-    AutoCommit,
     Keep,
-    by_hand,
-    commit_offsets,
-    fetch_offsets,
-    not_deleted,
 )
 from pegel.consumer.progress import Progress
-from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
+from pegel.consumer.subscription import Subscription
 from pegel.consumer.topics import Topics
-from pegel.errors import CommitFailedError, NoOffsetError, PegelError, in_words
+from pegel.errors import CommitFailedError, GroupError, PegelError, in_words
 from pegel.metrics.clients import ConsumerStats
 from pegel.protocol.errors import ErrorCode
+from pegel.runtime.limited_log import LimitedLog, some
+from pegel.runtime.timeouts import BroadcastEvent
 from pegel.types import CommittedOffset, TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
 
-Hook = Callable[[list[TopicPartition]], Awaitable[None] | None]
 _FEATURE = "group.version"  # finalized at 1 or more: all brokers know the consumer protocol
-
-
-@dataclass(frozen=True, slots=True)
-class RebalanceCallbacks:
-    """The user's rebalance callbacks; plain or async functions."""
-
-    assigned: Hook | None = None
-    revoked: Hook | None = None
-    lost: Hook | None = None
+# Seconds for which a rebalance waits for a transaction whose reader keeps asking for more records.
+_TRANSACTION_GRACE = 10.0
 
 
 class GroupSession:
@@ -66,8 +56,7 @@ class GroupSession:
     Args:
         progress: interrupted when the reader has to come back in the middle of a batch.
         changed: called after the partitions of ``subscription`` have changed.
-        fail: called with an error for the reader; its next call raises it.
-        stop: called with a partition that cannot be read, and the reason.
+        fetcher: gets errors for the reader, and wakes the reader after each step.
         keep: commits offsets, except those of transactions.
     """
 
@@ -82,16 +71,17 @@ class GroupSession:
         heartbeat_runner: HeartbeatRunner,
         progress: Progress,
         changed: Callable[[], None],
-        fail: Callable[[Exception], None],
-        stop: Callable[[PartitionState, PegelError], None],
+        fetcher: Fetcher,
+        new_offsets: NewOffsets,
         stats: ConsumerStats,
-        keep: Keep = commit_offsets,
+        keep: Keep,
     ) -> None:
         assert options.group is not None
         self._cluster, self._subscription, self._options = cluster, subscription, options
         self._keep = keep
         self._hooks, self._progress = hooks, progress
-        self._changed, self._fail, self._stop, self._stats = changed, fail, stop, stats
+        self._changed, self._fetcher, self._stats = changed, fetcher, stats
+        self._log = LimitedLog(_log, cluster.clock)
         self._loop = asyncio.get_running_loop()
         self._coordinator = Coordinator(cluster, options.group, needs="read")
         self._reader = PollTimer(options.max_poll_interval, cluster.clock, progress)
@@ -103,7 +93,7 @@ class GroupSession:
             coordinator=self._coordinator,
             reader=self._reader,
             woken=self._woken,
-            fail=fail,
+            fail=self._report,
         )
         self._member: Member
         automatic = options.group_protocol == "auto"
@@ -112,25 +102,25 @@ class GroupSession:
             self._member = ClassicMember(self._context)
         else:
             self._member = ModernMember(self._context, may_use_classic=automatic)
-        self._auto = AutoCommit(self._start_commit, fail) if options.commit == "batch" else None
-        # Whether processed records are committed automatically.
-        self.commits_by_itself = self._auto is not None
+        self.offsets = new_offsets(self._coordinator, self.send_commit)
         self._waiting = 0  # calls between ``came_back`` and ``went_away``
+        self._is_reader_busy = False
+        self._reader_changed = BroadcastEvent()
         self._wake = asyncio.Event()
-        self._processed = asyncio.Event()
-        self._processed.set()
-        self.open = asyncio.Event()  # while it is not set, no records are returned
-        self.open.set()
         self.stable = asyncio.Event()
         self._stepped = asyncio.Event()
-        # Whether partitions must be revoked as soon as the reader is at rest.
-        self.wants_rest = False
+        self._must_revoke = False  # the member's next step needs the reader at rest
+        self._step_needs_rest = False  # its current step does
+        self._is_grace_over = False  # that step no longer waits for a transaction
+        self.is_in_hook = False
         self._task: asyncio.Task[None] | None = None
+        self._has_begun = False
+        self._joined_as: tuple[str, int] | None = None  # member id, and earlier memberships
+        self._crash: PegelError | None = None
         self._ended = False
 
     def start(self) -> None:
         """Join in the background."""
-        self._member.begin()
         self._task = self._loop.create_task(self._run())
 
     @property
@@ -143,7 +133,8 @@ class GroupSession:
     def came_back(self) -> None:
         """The reader waits for more records, so it has processed what it was given."""
         self._member.came_back()
-        self._processed.set()
+        self._is_reader_busy = False
+        self._reader_changed.notify_all()
         self._waiting += 1
         self._reader.polling = True
 
@@ -153,12 +144,18 @@ class GroupSession:
         self._waiting -= 1
         self._reader.polling = self._waiting > 0
         if busy:
-            self._processed.clear()
+            self._is_reader_busy = True
+
+    def on_transaction_end(self) -> None:
+        """A rebalance that has waited for the transaction can go on."""
+        if not self.is_ready:
+            self._progress.interrupt()
+        self._reader_changed.notify_all()
 
     @property
     def failure(self) -> PegelError | None:
         """Why no more records are returned: other members may own the partitions now."""
-        return self.core.failure
+        return self._crash or self.core.failure
 
     async def stepped(self) -> None:
         """Return after the member's next step, or after a failure."""
@@ -167,68 +164,32 @@ class GroupSession:
 
     @property
     def is_ready(self) -> bool:
-        """Whether the reader may get records, i.e. no partitions have to be revoked first."""
-        return not self.wants_rest and self.open.is_set()
+        """Whether the reader may get records, or has to rest for a revocation or a hook."""
+        return not (self._must_revoke or self._step_needs_rest) or self._waits_for_transaction
 
-    async def ready(self) -> None:
-        """Return once ``is_ready``."""
-        while not self.is_ready:
-            await self.stepped()
+    @property
+    def _waits_for_transaction(self) -> bool:
+        """Whether an open transaction has read records, and can still commit them."""
+        return (
+            self._progress.in_transaction
+            and not self._is_grace_over
+            and self.core.generation != NO_GENERATION
+            and bool(self._progress.read_since())
+        )
 
-    def finished(self, tp: TopicPartition, committed: CommittedOffset) -> None:
-        """Everything before ``committed`` has been processed."""
-        if self._auto and self.commits_by_itself and tp in self._subscription.states:
-            self._auto.finished(tp, committed)
-
-    # -- committed offsets
-
-    async def commit(
-        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float
-    ) -> None:
-        """Commit explicitly, as this member.
-
-        Raises:
-            CommitFailedError: the group went on without this member, or is rebalancing. Never retry
-                with the same offsets: by then a partition may have a new owner that has committed
-                higher ones.
-            PegelError: not committed.
-        """
-        try:
-            async with by_hand(self._auto, offsets, timeout) as left:
-                await self._commit(offsets, left)
-        except CommitFailedError as error:
-            error.retriable = False
-            raise
-
-    async def commit_in_transaction(
-        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, keep: Keep
-    ) -> None:
-        """Commit as this member, in a transaction, while the reader still holds what it read.
-
-        So no partition is revoked before this returns, and a commit that is too late for one
-        generation can be repeated in the next.
-
-        Raises:
-            CommitFailedError: the group went on without this member. PegelError: not committed.
-        """
-        async with by_hand(self._auto, offsets, timeout) as left:
-            ends = self._loop.time() + left
-            while True:
-                try:
-                    return await self._commit(offsets, ends - self._loop.time(), keep)
-                except CommitFailedError as error:
-                    kept = offsets.keys() <= set(self.core.owned)
-                    if not error.retriable or not kept or self._loop.time() >= ends:
-                        raise
-                await asyncio.sleep(self._cluster.retry_pause(0))
-
-    async def _commit(
+    async def send_commit(
         self,
         offsets: Mapping[TopicPartition, CommittedOffset],
         timeout: float,
         keep: Keep | None = None,
     ) -> None:
-        """The error is retriable if this member stays in the group and keeps the partitions."""
+        """Commit as this member.
+
+        Raises:
+            CommitFailedError: the group is rebalancing, or went on without this member. The error
+                is retriable if the member stays in the group.
+            PegelError: not committed.
+        """
         keep = keep or self._keep
         ends = self._loop.time() + timeout
         while True:
@@ -248,33 +209,16 @@ class GroupSession:
                 if not repeats or not offsets.keys() <= set(self.core.owned):
                     raise
 
-    async def committed(
-        self, partitions: Sequence[TopicPartition], timeout: float
-    ) -> dict[TopicPartition, CommittedOffset]:
-        return await fetch_offsets(self._coordinator, partitions, timeout=timeout)
-
-    def _start_commit(
-        self, offsets: Mapping[TopicPartition, CommittedOffset]
-    ) -> asyncio.Task[None]:
-        # Revoked partitions have new owners, which may have committed higher offsets already.
-        ours = {tp: o for tp, o in offsets.items() if tp in self.core.owned}
-        ours = not_deleted(self._cluster.metadata, ours)
-        return self._loop.create_task(self._commit_ours(ours))
-
-    async def _commit_ours(self, offsets: Mapping[TopicPartition, CommittedOffset]) -> None:
-        if offsets:
-            await self._commit(offsets, self._cluster.options.request_timeout)
-
     # -- leaving
 
     async def close(self, timeout: float) -> None:
         """Commit what was processed, revoke all partitions, leave; within ``timeout`` seconds."""
         self._member.fall_silent()
         try:
-            if self._auto is not None:
+            if self._options.commit == "batch":
                 # During a rebalance, the group accepts commits only from members that rejoin.
                 with suppress(PegelError):
-                    await self._auto.flush(timeout / 4)
+                    await self.offsets.flush(timeout / 4)
                 timeout *= 3 / 4
             await self._end()
             async with asyncio.timeout(timeout):
@@ -288,8 +232,7 @@ class GroupSession:
             )
         finally:  # even if the caller is cancelled
             await self._end()
-            if self._auto is not None:
-                await self._auto.close()
+            await self.offsets.close()
             self._member.end()
 
     async def _end(self) -> None:
@@ -302,31 +245,62 @@ class GroupSession:
     async def _depart(self, timeout: float) -> None:
         core = self.core
         if core.generation != NO_GENERATION and core.owned:
-            await self._flush(timeout / 2)
+            await self.offsets.hand_over(timeout / 2)
             if core.owned:
-                await self._call(self._hooks.revoked, core.owned)
-        await self._member.leave(timeout / 2)
+                await self._call("on_revoked", self._hooks.revoked, core.owned)
+        if self._has_begun:
+            await self._member.leave(timeout / 2)
+            _log.info("group %r: left, because the consumer was closed", self._context.group)
 
     # -- the member's task
 
     async def _run(self) -> None:
         options = self._cluster.options
         pause = Backoff(options.retry_backoff, options.retry_backoff_max, self._cluster.random)
-        while True:
-            self._publish()
-            self._stepped.set()
+        while not self._ended:  # a hook may have swallowed the cancellation
             try:
+                self._publish()
+                self._stepped.set()
                 if not await self._step():
                     return
                 pause.reset()
             except PegelError as error:
-                _log.info("group %r: %s", self._context.group, error)
-                self._fail(error)
-                self._stepped.set()
+                self._report(error)
                 await asyncio.sleep(pause.next())
+            except Exception as error:
+                self._on_crash(error)
+                return
+
+    def _report(self, error: Exception) -> None:
+        """Pass an error to the reader. A consumer that has joined once outlasts any outage."""
+        if self._joined_as and isinstance(error, PegelError) and error.retriable:
+            self._log.warning("group %r: %s; still trying", self._context.group, error)
+        else:
+            self._log.info("group %r: %s", self._context.group, error)
+            self._fetcher.fail(error)
+            self._stepped.set()
+
+    def _on_crash(self, error: Exception) -> None:
+        """Stop the heartbeats too, or this member would keep partitions that it does not read."""
+        _log.error("group %r: this member has failed", self._context.group, exc_info=error)
+        self._crash = GroupError(
+            f"group {self._context.group!r}: this member has failed with {error!r}; close the "
+            "consumer, and open a new one"
+        )
+        self._crash.__cause__ = error
+        self._has_begun = False
+        self._member.end()
+        self._progress.interrupt()
+        self._report(self._crash)
 
     async def _step(self) -> bool:
         """Carry out one step; False if it was the last."""
+        if not self._has_begun:
+            await self.offsets.before_joining(self._cluster.options.request_timeout)
+            _log.debug("group %r: joining", self._context.group)
+            self._member.begin()
+            self._has_begun = True
+        self._note_join()
         step = self._member.next_step()
         match step:
             case Wait(settled=settled):
@@ -349,10 +323,21 @@ class GroupSession:
             case Take():
                 await self._add_partitions(step, self._cluster.options.request_timeout)
             case Fail(error=error):
-                self._fail(error)
+                self._fetcher.fail(error)
                 self._stepped.set()
                 return False
         return True
+
+    def _note_join(self) -> None:
+        member = self._member.identity.member_id, self.core.counts.lost
+        if self.core.generation != NO_GENERATION and member != self._joined_as:
+            self._joined_as = member
+            _log.info(
+                "group %r: joined as member %s, with the %s protocol",
+                self._context.group,
+                member[0],
+                "classic" if isinstance(self._member, ClassicMember) else "consumer",
+            )
 
     async def _revoke(self, step: Revoke) -> None:
         core = self.core
@@ -360,116 +345,94 @@ class GroupSession:
         # Partitions that were just being added are lost too: the user has been told about them.
         partitions = tuple(self._subscription.states) if step.lost else step.partitions
         if partitions:
-            await self._wait_until_processed()
-            if self._member.next_step() != step:
-                return  # lost while the reader was busy
-            self.open.clear()
-            try:
+            async with self._reader_at_rest():
+                if self._member.next_step() != step:
+                    return  # lost while the reader was busy
                 if not step.lost:
-                    await self._flush(self._cluster.options.request_timeout)
+                    await self.offsets.hand_over(self._cluster.options.request_timeout)
                     if self._member.next_step() != step:
                         return  # the commit revealed that they are lost
-                if self._auto is not None:
-                    self._auto.forget(partitions)
-                hook = self._hooks.lost if step.lost else self._hooks.revoked
-                await self._call(hook, partitions)
-                for tp in partitions:
-                    self._subscription.revoke(tp)
-            finally:
-                self.open.set()
-                self._changed()
+                await self._give_up(partitions, lost=step.lost)
         core.on_revoked(step)
+
+    async def _give_up(self, partitions: Sequence[TopicPartition], *, lost: bool) -> None:
+        if lost:
+            _log.warning(
+                "group %r went on without this member, which has lost %s; what was processed since "
+                "the last commit will be read again",
+                self._context.group,
+                some(partitions),
+            )
+            await self._call("on_lost", self._hooks.lost, partitions)
+        else:
+            _log.info("group %r: revoked %s", self._context.group, some(partitions))
+            await self._call("on_revoked", self._hooks.revoked, partitions)
+        self.offsets.forget(partitions)
+        self._progress.on_revoked(partitions)
+        for tp in partitions:
+            self._subscription.revoke(tp)
+        self._changed()
 
     async def _add_partitions(self, step: Take, timeout: float) -> None:
         new = [tp for tp in step.added if tp not in self._subscription.states]
         self._subscription.add(new, None)
         if new:  # otherwise this step is a retry, and the hook has run already
+            _log.info("group %r: assigned %s", self._context.group, some(new))
             if self._hooks.assigned is not None:
-                await self._wait_until_processed()
-                self.open.clear()
-            try:
-                await self._call(self._hooks.assigned, new)
-            finally:
-                self.open.set()
-        if step.added:
-            await self._find_positions(step.added, timeout)
+                async with self._reader_at_rest():
+                    await self._call("on_assigned", self._hooks.assigned, new)
+        await self.offsets.find_positions(step.added, timeout)
         self._stats.rebalances += 1
         self.core.on_taken(step)
         self._changed()
 
-    async def _find_positions(self, partitions: Sequence[TopicPartition], timeout: float) -> None:
-        """Start at the committed offsets; without one, follow ``offset_reset``."""
-        states = self._subscription.states
-        # The hook may have set a position already.
-        unset = [tp for tp in partitions if tp in states and states[tp].position == UNKNOWN]
-        found: dict[TopicPartition, CommittedOffset] = {}
-        while self._options.commit != "none" and unset:
-            try:
-                found = await self.committed(unset, timeout)
-                break
-            except PegelError as error:
-                self._fail(error)
-                if not error.retriable:
-                    raise
-                await asyncio.sleep(self._cluster.retry_pause(20))
-        set_positions(self._subscription, self._options, unset, found, self._stop)
-
-    async def _flush(self, timeout: float) -> None:
-        if self._auto is None:
-            return
+    @asynccontextmanager
+    async def _reader_at_rest(self) -> AsyncIterator[None]:
+        """Wait until the reader has processed its records; it gets no more during the block."""
+        self._step_needs_rest = True
+        self._progress.interrupt()
         try:
-            await self._auto.flush(timeout)
-        except PegelError as error:
-            _log.warning("%s", error)
+            grace = min(_TRANSACTION_GRACE, self._options.max_poll_interval / 2)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(grace):
+                    while self._is_reader_busy or self._waits_for_transaction:
+                        await self._reader_changed.wait()
+            self._is_grace_over = True
+            self._progress.interrupt()
+            while self._is_reader_busy:
+                await self._reader_changed.wait()
+            yield
+        finally:
+            self._step_needs_rest = self._is_grace_over = False
+            self._fetcher.wake_readers()
 
-    async def _wait_until_processed(self) -> None:
-        while not self._processed.is_set():
-            await self._processed.wait()
-
-    async def _call(self, hook: Hook | None, partitions: Sequence[TopicPartition]) -> None:
+    async def _call(
+        self, name: str, hook: Hook | None, partitions: Sequence[TopicPartition]
+    ) -> None:
         """Call a hook. If it fails, the reader gets the error, and the member carries on."""
-        if hook is None or not partitions:
+        if hook is None:
             return
+        self.is_in_hook = True
         try:
-            result = hook(list(partitions))
-            if inspect.isawaitable(result):
-                await result
-        except Exception as error:
-            self._fail(error)
+            error = await call_hook(name, hook, partitions)
+        finally:
+            self.is_in_hook = False
+        if error is None:
+            return
+        if self._ended or self._fetcher.error is not None:  # the reader would never get this one
+            _log.error("group %r: %s failed", self._context.group, name, exc_info=error)
+        else:
+            self._fetcher.fail(error)
 
     def _publish(self) -> None:
-        self.wants_rest = self.core.gives_back
-        if self.wants_rest or self.failure is not None:
+        had_to_revoke, self._must_revoke = self._must_revoke, self.core.gives_back
+        if self._must_revoke or self.failure is not None:
             self._progress.interrupt()
+            self._reader_changed.notify_all()  # lost partitions do not wait for a transaction
+        elif had_to_revoke:
+            self._fetcher.wake_readers()
         self._member.publish()
 
     def _woken(self) -> None:
         self._publish()
         self._wake.set()
-
-
-def set_positions(
-    subscription: Subscription,
-    options: ConsumerOptions,
-    partitions: Sequence[TopicPartition],
-    found: Mapping[TopicPartition, CommittedOffset],
-    stop: Callable[[PartitionState, PegelError], None],
-) -> None:
-    """Start at the committed offsets, or else follow ``offset_reset``; if it is "none", stop."""
-    for tp in partitions:
-        state = subscription.states.get(tp)
-        if state is None or state.position != UNKNOWN:
-            continue
-        committed = found.get(tp)
-        if committed is not None:
-            state.seek(committed.offset, committed.leader_epoch)
-        elif options.offset_reset == "none":
-            stop(
-                state,
-                NoOffsetError(
-                    f"group {options.group!r} has no offset for {tp}: seek it, or set offset_reset "
-                    "to earliest or latest"
-                ),
-            )
-        else:
-            state.request_reset(EARLIEST if options.offset_reset == "earliest" else LATEST)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Sequence
+from functools import partial
 
 from pegel.config import ConsumerOptions
 from pegel.consumer.group import GroupSession
@@ -10,6 +12,10 @@ from pegel.consumer.offsets import Keep
 from pegel.consumer.progress import Progress, RewindPoint
 from pegel.consumer.standalone import StandaloneGroup
 from pegel.errors import CommitFailedError, PegelError
+from pegel.types import CommittedOffset, TopicPartition
+
+# Seconds between attempts to commit while the group moves to its next generation.
+_RETRY_PAUSE = 0.02
 
 
 class InTransaction:
@@ -31,8 +37,7 @@ class InTransaction:
         assert options.group is not None
         self.group = options.group
         self._progress, self._session, self._go_back = progress, group, go_back
-        progress.begin(rest_is_committed=group.commits_by_itself)
-        group.commits_by_itself = False
+        group.offsets.begin_transaction()
 
     @property
     def read_anything(self) -> bool:
@@ -42,10 +47,26 @@ class InTransaction:
     async def commit(self, keep: Keep, timeout: float) -> None:
         """Use ``keep`` to add the offsets of what was read to the transaction, as this consumer.
 
+        A commit that is too late for one generation is repeated in the next, as long as the
+        consumer keeps the partitions.
+
         Raises:
             CommitFailedError: partitions that were read have been assigned to other members.
             PegelError: not committed.
         """
+        send = partial(self._session.send_commit, keep=keep)
+        loop = asyncio.get_running_loop()
+        ends = loop.time() + timeout
+        while True:
+            offsets, left = self._offsets(), ends - loop.time()
+            try:
+                return await self._session.offsets.commit_in_transaction(offsets, left, send)
+            except CommitFailedError as error:
+                if not error.retriable or loop.time() + _RETRY_PAUSE >= ends:
+                    raise
+            await asyncio.sleep(_RETRY_PAUSE)
+
+    def _offsets(self) -> dict[TopicPartition, CommittedOffset]:
         read = self._progress.read_since()
         offsets = {tp: committed for tp, committed in read.items() if committed is not None}
         if len(offsets) < len(read):
@@ -54,7 +75,7 @@ class InTransaction:
                 f"group {self.group!r} gave {gone} to another member while the transaction was "
                 "open; what was read from there will be read again"
             )
-        await self._session.commit_in_transaction(offsets, timeout, keep)
+        return offsets
 
     async def find_out(self, timeout: float) -> None:
         """After an unknown outcome, continue from the offsets that the group has.
@@ -63,7 +84,7 @@ class InTransaction:
         """
         partitions = list(self._progress.read_since())
         try:
-            found = await self._session.committed(partitions, timeout)
+            found = await self._session.offsets.committed(partitions, timeout)
         except PegelError:
             return
         marks = self._progress.end(committed=False)
@@ -74,7 +95,9 @@ class InTransaction:
                 for tp in [mark.state.topic_partition]
             ]
         )
+        self._session.on_transaction_end()
 
     def on_end(self, *, committed: bool) -> None:
         """The transaction has ended: read on, or go back to where it began."""
         self._go_back(self._progress.end(committed=committed))
+        self._session.on_transaction_end()

@@ -85,6 +85,14 @@ class InterceptedConsumer(Consumer[K, V]):
             self._show(batch)
         return batch
 
+    async def next_batches(
+        self, timeout: float | None = None, *, max_records: int | None = None
+    ) -> list[ConsumerBatch[K, V]]:
+        batches = await super().next_batches(timeout, max_records=max_records)
+        for batch in batches:
+            self._show(batch)
+        return batches
+
     def _show(self, batch: ConsumerBatch[Any, Any]) -> None:
         for one in self._interceptors:
             try:

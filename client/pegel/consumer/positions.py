@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Callable, Coroutine, Sequence
 
 from pegel.cluster.cluster import Cluster
@@ -17,7 +18,13 @@ from pegel.cluster.network.pool import Endpoint, ask
 from pegel.cluster.request_splitting import in_portions
 from pegel.config import ConsumerOptions
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
-from pegel.errors import LogTruncationError, PegelError, UnsupportedVersionError, broker_error
+from pegel.errors import (
+    LogTruncationError,
+    OffsetOutOfRangeError,
+    PegelError,
+    UnsupportedVersionError,
+    broker_error,
+)
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderEpochRequest,
@@ -26,8 +33,11 @@ from pegel.protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderTopic,
 )
 from pegel.protocol.schema import NULL_UUID
+from pegel.runtime.limited_log import some
 from pegel.runtime.plurals import no_partition
 from pegel.types import TopicPartition
+
+_log = logging.getLogger("pegel.consumer")
 
 # Older versions of OffsetForLeaderEpoch require the permissions of a broker (Kafka before 2.3).
 _FOR_READERS_FROM = 3
@@ -36,7 +46,12 @@ _FOR_READERS_FROM = 3
 class Positions:
     """Looks up and validates positions in the background.
 
-    ``is_good`` says which partitions can be fetched.
+    ``is_good`` says which partitions can be fetched. A position that the log no longer has is moved
+    only after the reader has processed what was fetched before, and never without a warning.
+
+    Args:
+        moved: called with a partition that got a position here, and with its earlier position
+            (``UNKNOWN`` if it had none).
     """
 
     def __init__(
@@ -44,11 +59,14 @@ class Positions:
         cluster: Cluster,
         subscription: Subscription,
         options: ConsumerOptions,
+        *,
         wake: Callable[[], None],
         stop: Callable[[PartitionState, PegelError], None],
+        moved: Callable[[PartitionState, int], None],
     ) -> None:
         self._cluster, self._subscription, self._options = cluster, subscription, options
-        self._wake, self._stop = wake, stop
+        self._wake, self._stop, self._moved = wake, stop, moved
+        self._reset_time = EARLIEST if options.offset_reset == "earliest" else LATEST
         self._loop = asyncio.get_running_loop()
         self._tasks: dict[asyncio.Task[None], None] = {}
 
@@ -76,7 +94,12 @@ class Positions:
                 and topic.topic_id != NULL_UUID  # an older broker does not send topic ids
             ):
                 if state.topic_id is not None and state.topic_id != topic.topic_id:
-                    # The topic was deleted and recreated: all of its records are new.
+                    _log.warning(
+                        "%s: the topic was deleted, with any records from offset %d on, and "
+                        "created again; reading the new topic from its beginning",
+                        state.topic_partition,
+                        max(0, state.position),
+                    )
                     state.request_reset(EARLIEST)
                     state.checked_epoch = UNKNOWN
                 state.topic_id = topic.topic_id
@@ -104,6 +127,22 @@ class Positions:
         for task in list(self._tasks):
             task.cancel()
 
+    def on_out_of_range(self, state: PartitionState) -> None:
+        """The leader's log does not contain the offset to fetch."""
+        if self._options.offset_reset == "none":
+            self._stop(
+                state,
+                OffsetOutOfRangeError(
+                    f"{state.topic_partition}: offset {state.fetch_offset} is not in the log (any "
+                    "more), and nothing more is read from there: seek, or set offset_reset to "
+                    "earliest or latest"
+                ),
+            )
+        elif state.has_unread:
+            self._ask_again_later(state)
+        else:
+            self._replace(state)
+
     def on_truncated(self, state: PartitionState, end_offset: int) -> None:
         """The leader's log diverges from what was read at ``end_offset``; -1: it cannot tell."""
         tp, read_to = state.topic_partition, state.fetch_offset
@@ -117,11 +156,57 @@ class Positions:
                     f"from {where} on: an unclean election lost them. Seek to go on"
                 ),
             )
+        elif state.has_unread:
+            self._ask_again_later(state)
         elif end_offset >= 0:
+            _log.warning(
+                "%s: records were read up to offset %d, but the log has lost those from offset %d "
+                "on; reading the records that replace them",
+                tp,
+                read_to,
+                end_offset,
+            )
             state.seek(min(end_offset, read_to))
+            self._moved(state, read_to)
         else:
-            earliest = self._options.offset_reset == "earliest"
-            state.request_reset(EARLIEST if earliest else LATEST)
+            self._replace(state)
+
+    def _ask_again_later(self, state: PartitionState) -> None:
+        state.on_trouble(self._loop.time(), self._cluster.retry_pause(state.attempts))
+
+    def _replace(self, state: PartitionState) -> None:
+        """Look up a new position. A group is owed all records that remain after its old one."""
+        keeps_offsets = self._options.group is not None and self._options.commit != "none"
+        state.request_reset(EARLIEST if keeps_offsets else self._reset_time, state.fetch_offset)
+
+    def on_found(self, state: PartitionState, offset: int) -> None:
+        """``offset`` is the result of the look-up of ``state.reset_time``."""
+        tp, before = state.topic_partition, state.reset_from
+        if before == UNKNOWN:
+            _log.debug("%s: reading from offset %d", tp, offset)
+        elif offset > before and state.reset_time == EARLIEST:
+            _log.warning(
+                "%s: offsets %d to %d were deleted before they were read, for example by "
+                "retention; reading on from offset %d",
+                tp,
+                before,
+                offset - 1,
+                offset,
+            )
+        elif state.reset_time != self._reset_time:  # the position was beyond the log's end
+            state.request_reset(self._reset_time, before)
+            return
+        else:
+            _log.warning(
+                '%s: offset %d is not in the log; offset_reset="%s" %s to offset %d',
+                tp,
+                before,
+                self._options.offset_reset,
+                "skips" if offset > before else "goes back",
+                offset,
+            )
+        state.seek(offset)
+        self._moved(state, before)
 
     def _spawn(self, work: Coroutine[None, None, None], states: list[PartitionState]) -> None:
         for state in states:
@@ -146,25 +231,34 @@ class Positions:
             self._on_trouble(states, error)
 
     async def _reset(self, leader: Endpoint, states: list[PartitionState]) -> None:
+        # The program may have sought since this task was created.
+        times = {s.topic_partition: s.reset_time for s in states if s.reset_time is not None}
+        states = [state for state in states if state.topic_partition in times]
         generations = {state.topic_partition: state.generation for state in states}
-        times: dict[TopicPartition, int] = {}
-        for state in states:
-            assert state.reset_time is not None
-            times[state.topic_partition] = state.reset_time
+        if not times:
+            return
         found, failed = await self._ask_offsets(leader, times)
         late = [tp for tp, answer in found.items() if answer.offset < 0]
         if late:  # no record is that recent: continue at the end
             ends, no_end = await self._ask_offsets(leader, dict.fromkeys(late, LATEST))
             found |= ends
             failed |= no_end
+        started: list[str] = []
         for state in states:
             tp = state.topic_partition
-            if state.generation != generations[tp]:
-                continue  # a seek happened in the meantime
+            if (
+                state.generation != generations[tp]
+                or self._subscription.states.get(tp) is not state
+            ):
+                continue  # a seek or a revocation happened in the meantime
             if tp in failed:
                 self._on_trouble([state], failed[tp])
-            else:
-                state.seek(found[tp].offset)
+                continue
+            if state.reset_from == UNKNOWN:
+                started.append(f"{tp} at {found[tp].offset}")
+            self.on_found(state, found[tp].offset)
+        if started:
+            _log.info("no committed offsets to continue from; starting %s", some(started))
 
     async def _ask_offsets(
         self, leader: Endpoint, times: dict[TopicPartition, int]

@@ -8,7 +8,7 @@ returned again.
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from pegel.consumer.completed_fetch import columns_from
@@ -34,28 +34,44 @@ class RewindPoint(NamedTuple):
     offset: int
 
 
+class _Held(NamedTuple):
+    """A batch that the reader has; ``epoch`` is the leader epoch of its records."""
+
+    batch: ConsumerBatch
+    cursor: Cursor
+    epoch: int
+
+
 class Progress:
-    """The batch that a reader is processing, as a whole or record by record.
+    """The batches that a reader is processing: one for each partition at most.
 
     Attributes:
-        busy: a reader has something that may not be processed yet.
         in_transaction: what is read belongs to an open transaction.
     """
 
     def __init__(self, subscription: Subscription) -> None:
         self._subscription = subscription
-        self._state: PartitionState | None = None
-        self._batch: ConsumerBatch | None = None
-        self._first = self._epoch = UNKNOWN  # the batch's first offset, and its leader epoch
-        self._at = nowhere()
+        self._held: dict[PartitionState, _Held] = {}
+        self._at = nowhere()  # in the latest batch, which may be read record by record
         self._reader: object = BY_HAND
         self._loop: Reader | None = None  # the latest
         self._repeated: tuple[TopicPartition, int] | None = None
         self._repeats = 0  # loops in a row that got this one first
-        self.busy = False
         self.in_transaction = False
         # Where reading since the last commit began.
         self._marks: dict[TopicPartition, RewindPoint] = {}
+        # Partitions that were revoked with records that a transaction has yet to commit.
+        self._lost_reads: dict[TopicPartition, None] = {}
+
+    @property
+    def busy(self) -> bool:
+        """Whether a reader has something that may not be processed yet."""
+        return bool(self._held)
+
+    def _holding(self, state: PartitionState | None) -> _Held | None:
+        """The reader's batch of this partition, unless a seek or a revocation has voided it."""
+        held = None if state is None else self._held.get(state)
+        return held if held is not None and held.cursor.holds else None
 
     def enter(self, reader: object) -> None:
         """Note that ``reader`` asks for records.
@@ -78,14 +94,13 @@ class Progress:
     def hand(self, batch: ConsumerBatch, reader: object) -> None:
         """Give a whole batch to ``reader`` (a loop, or ``BY_HAND``)."""
         state = self._subscription.states[TopicPartition(batch.topic, batch.partition)]
-        self._state, self._batch, self._reader = state, batch, reader
-        self._first, self._epoch = batch.offsets[0], state.position_epoch
+        first = batch.offsets[0]
         self._at.interrupt()
-        self._at = Cursor(state, self._first, state.position)
-        self.busy = True
+        self._at, self._reader = Cursor(state, first, state.position), reader
+        self._held[state] = _Held(batch, self._at, state.position_epoch)
         mark = self._marks.get(state.topic_partition)
         if mark is None or (mark.generation != state.generation and not self.in_transaction):
-            self._mark(state, self._first)
+            self._mark(state, first)
 
     def open(self, batch: ConsumerBatch[Any, Any]) -> ConsumerRecord[Any, Any]:
         """Read the batch just returned record by record; returns the first one."""
@@ -101,20 +116,18 @@ class Progress:
     def _singly(self, batch: ConsumerBatch[Any, Any]) -> Iterator[ConsumerRecord[Any, Any]]:
         return iter(batch)
 
-    def come_back(self, reader: object) -> tuple[TopicPartition, CommittedOffset] | None:
+    def come_back(self, reader: object) -> None:
         """``reader`` wants more: what it had has been processed, and may be committed.
 
         If another loop had it, that loop ended early, and its record or batch is returned again.
         """
-        state = self._state
-        if not self.busy or state is None or not self._at.holds:
-            return None
-        if self._reader is not BY_HAND and reader is not self._reader:
-            self._at.interrupt()
-            self._at.reached = self._at.finished
-            self._on_repeated(state.topic_partition, self._at.finished)
-        self._at.finished = self._at.reached
-        return self.finished()
+        has_ended_early = self._reader is not BY_HAND and reader is not self._reader
+        for state, (_, cursor, _) in self._held.items():
+            if has_ended_early and cursor.holds:
+                cursor.interrupt()
+                cursor.reached = cursor.finished
+                self._on_repeated(state.topic_partition, cursor.finished)
+            cursor.finished = cursor.reached
 
     def _on_repeated(self, tp: TopicPartition, offset: int) -> None:
         """Tell those who take each batch with a new loop, and wait for the second one forever."""
@@ -129,28 +142,27 @@ class Progress:
                 offset,
             )
 
-    def finished(self) -> tuple[TopicPartition, CommittedOffset] | None:
-        """How far the batch is known to be processed; ``None`` if nothing is, or after a seek."""
-        state = self._state
-        if not self.busy or state is None or not self._at.holds or self._at.finished == self._first:
-            return None
-        return state.topic_partition, CommittedOffset(self._at.finished, self._epoch)
+    def finished(self) -> dict[TopicPartition, CommittedOffset]:
+        """How far each batch is known to be processed, if any of it is."""
+        return {
+            state.topic_partition: CommittedOffset(cursor.finished, epoch)
+            for state, (batch, cursor, epoch) in self._held.items()
+            if cursor.holds and cursor.finished != batch.offsets[0]
+        }
 
-    def take_rest(self) -> tuple[PartitionState, ConsumerBatch] | None:
-        """After ``come_back``: what is left of the batch, to be returned before any other."""
-        state, batch = self._state, self._batch
+    def take_rests(self) -> list[tuple[PartitionState, ConsumerBatch]]:
+        """After ``come_back``: what is left of the batches, to be returned before any other."""
         self._at.interrupt()
-        self.busy, self._batch = False, None
-        if batch is None or state is None or not self._at.holds:
-            return None
-        columns = columns_from(batch.columns, self._at.reached)
-        if not columns.offsets:
-            return None
-        return state, ConsumerBatch(batch.topic, batch.partition, columns)
+        held, self._held = self._held, {}
+        return [
+            (state, ConsumerBatch(*state.topic_partition, columns_from(batch.columns, at.reached)))
+            for state, (batch, at, _) in held.items()
+            if at.holds and at.reached <= batch.offsets[-1]
+        ]
 
     def interrupt(self, state: PartitionState | None = None) -> None:
         """Return no more records of an open batch, if it is one of this partition."""
-        if state is None or state is self._state:
+        if state is None or state in self._held:
             self._at.interrupt()
 
     @property
@@ -163,30 +175,37 @@ class Progress:
 
         It wants that record again, but not those before it.
         """
-        if state is not self._state or not self.busy or not self._at.holds:
+        held = self._holding(state)
+        if held is None or not held.batch.offsets[0] < offset <= held.cursor.reached:
             return None
-        if not self._first < offset <= self._at.reached:
-            return None
-        return CommittedOffset(offset, self._epoch)
+        return CommittedOffset(offset, held.epoch)
 
     def committed(self, offsets: Mapping[TopicPartition, CommittedOffset]) -> None:
         """The user committed these offsets explicitly, so everything before them is processed."""
-        state = self._state
-        if state is not None and self.busy and self._at.holds:
-            found = offsets.get(state.topic_partition)
-            if found is not None:
-                self._at.finished = max(self._at.finished, min(found.offset, self._at.reached))
+        for tp, committed in offsets.items():
+            if (held := self._holding(self._subscription.states.get(tp))) is not None:
+                at = held.cursor
+                at.finished = max(at.finished, min(committed.offset, at.reached))
+            if (mark := self._marks.get(tp)) is not None:
+                done = min(committed.offset, self.position(mark.state))
+                self._marks[tp] = mark._replace(offset=max(mark.offset, done))
 
-    def position(self, state: PartitionState) -> int:
-        """Offset of the next record for the reader; ``UNKNOWN`` until it has been looked up."""
-        inside = state is self._state and self._batch is not None and self._at.holds
-        return self._at.reached if inside else state.position
+    def position(self, state: PartitionState, *, processed: bool = False) -> int:
+        """Offset of the next record for the reader; ``UNKNOWN`` until it has been looked up.
 
-    def positions(self) -> dict[TopicPartition, CommittedOffset]:
-        """All known positions."""
+        Args:
+            processed: stop before the records that the reader has not finished.
+        """
+        held = self._holding(state)
+        if held is None:
+            return state.position
+        return held.cursor.finished if processed else held.cursor.reached
+
+    def positions(self, *, processed: bool) -> dict[TopicPartition, CommittedOffset]:
+        """All known positions; see ``position``."""
         found: dict[TopicPartition, CommittedOffset] = {}
         for tp, state in self._subscription.states.items():
-            position = self.position(state)
+            position = self.position(state, processed=processed)
             if position != UNKNOWN:
                 found[tp] = CommittedOffset(position, state.position_epoch)
         return found
@@ -196,6 +215,28 @@ class Progress:
     def _mark(self, state: PartitionState, offset: int) -> None:
         self._marks[state.topic_partition] = RewindPoint(state, state.generation, offset)
 
+    def pass_over(self, state: PartitionState, before: int) -> bool:
+        """Note that the position has moved on from ``before`` without a record for the reader.
+
+        Returns whether all that the reader got from this partition is known to be committed.
+        """
+        mark = self._marks.get(state.topic_partition)
+        if mark is not None and mark.offset != before:
+            return False
+        self._marks.pop(state.topic_partition, None)
+        return True
+
+    def on_revoked(self, partitions: Iterable[TopicPartition]) -> None:
+        """Call this before the group takes these partitions away."""
+        for tp in partitions:
+            mark = self._marks.pop(tp, None)
+            if mark is None or self.position(mark.state) == mark.offset:
+                continue
+            # A loop that went on without a transaction has skipped its records. With explicit
+            # calls, the program may be gathering records for its next transaction.
+            if self.in_transaction or self._reader is BY_HAND:
+                self._lost_reads[tp] = None
+
     def begin(self, *, rest_is_committed: bool) -> None:
         """Begin a transaction that includes everything read since the last commit.
 
@@ -204,7 +245,7 @@ class Progress:
         """
         self.in_transaction = True
         if rest_is_committed:
-            self._mark_rest(self._at.finished)
+            self._mark_rests()
         else:
             self._marks = {tp: mark for tp, mark in self._marks.items() if self._reads(mark)}
 
@@ -220,24 +261,26 @@ class Progress:
                 found[tp] = None
             elif position != mark.offset:
                 found[tp] = CommittedOffset(position, mark.state.position_epoch)
-        return found
+        return found | self._lost_reads
 
     def end(self, *, committed: bool) -> list[RewindPoint]:
         """End the transaction; after an abort, returns the positions to go back to."""
         self.in_transaction = False
         marks = [] if committed else [mark for mark in self._marks.values() if self._reads(mark)]
         if committed:
-            self._at.finished = self._at.reached
-            self._mark_rest(self._at.reached)
+            for held in self._held.values():
+                held.cursor.finished = held.cursor.reached
+            self._mark_rests()
         else:
-            self._marks = {}
+            self._marks, self._lost_reads = {}, {}
         return marks
 
-    def _mark_rest(self, offset: int) -> None:
-        """Everything is dealt with, except the rest of the current batch from ``offset`` on."""
-        self._marks = {}
-        if self._state is not None and self._batch is not None and self._at.holds:
-            self._mark(self._state, offset)
+    def _mark_rests(self) -> None:
+        """Everything is dealt with, except what the reader has not finished of its batches."""
+        self._marks, self._lost_reads = {}, {}
+        for state, held in self._held.items():
+            if held.cursor.holds:
+                self._mark(state, held.cursor.finished)
 
     def _reads(self, mark: RewindPoint) -> bool:
         state = mark.state

@@ -3,25 +3,16 @@
 from __future__ import annotations
 
 import asyncio
-import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
-from pegel.config import ConsumerOptions
-from pegel.consumer.offsets import (
-    AutoCommit,
-    Keep,
-    by_hand,
-    commit_offsets,
-    fetch_offsets,
-    not_deleted,
-    not_in_time,
-)
+from pegel.consumer.fetcher import Fetcher
+from pegel.consumer.group_offsets import NewOffsets
+from pegel.consumer.offsets import Keep
 from pegel.errors import PegelError
+from pegel.runtime.timeouts import end_tasks
 from pegel.types import CommittedOffset, TopicPartition
-
-_log = logging.getLogger("pegel.consumer")
 
 
 class StandaloneGroup:
@@ -31,73 +22,54 @@ class StandaloneGroup:
     """
 
     is_ready = True
+    is_in_hook = False
     failure: PegelError | None = None
 
     def __init__(
-        self,
-        cluster: Cluster,
-        options: ConsumerOptions,
-        fail: Callable[[Exception], None],
-        keep: Keep = commit_offsets,
+        self, *, cluster: Cluster, group: str, fetcher: Fetcher, new_offsets: NewOffsets, keep: Keep
     ) -> None:
-        assert options.group is not None
-        self._cluster, self._keep = cluster, keep
-        self._coordinator = Coordinator(cluster, options.group, needs="read")
-        self._auto = AutoCommit(self._start_commit, fail) if options.commit == "batch" else None
-        self.commits_by_itself = self._auto is not None
+        self._cluster, self._fetcher, self._keep = cluster, fetcher, keep
+        self._coordinator = Coordinator(cluster, group, needs="read")
+        self.offsets = new_offsets(self._coordinator, self.send_commit)
+        self._look_ups: dict[asyncio.Task[None], None] = {}
 
     def came_back(self) -> None: ...
 
     def went_away(self, *, busy: bool) -> None: ...
 
-    async def ready(self) -> None: ...
+    def on_transaction_end(self) -> None: ...
 
-    def finished(self, tp: TopicPartition, committed: CommittedOffset) -> None:
-        """Everything before ``committed`` has been processed."""
-        if self._auto is not None and self.commits_by_itself:
-            self._auto.finished(tp, committed)
+    def on_assigned(self, partitions: Sequence[TopicPartition]) -> None:
+        """Look up the positions of partitions that the program has added, in the background."""
+        self._cluster.metadata.want(tp.topic for tp in partitions)
+        task = asyncio.get_running_loop().create_task(self._find_positions(partitions))
+        self._look_ups[task] = None
+        task.add_done_callback(self._look_ups.pop)
 
-    async def commit(
-        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float
+    async def _find_positions(self, partitions: Sequence[TopicPartition]) -> None:
+        options = self._cluster.options
+        while True:
+            try:
+                await self.offsets.find_positions(partitions, options.request_timeout)
+            except PegelError as error:
+                self._fetcher.fail(error)
+                await asyncio.sleep(options.retry_backoff_max)
+            else:
+                self._fetcher.wake()
+                return
+
+    async def send_commit(
+        self,
+        offsets: Mapping[TopicPartition, CommittedOffset],
+        timeout: float,
+        keep: Keep | None = None,
     ) -> None:
         """Raises CommitFailedError (the group has members) or PegelError."""
-        async with by_hand(self._auto, offsets, timeout) as left:
-            await self._commit(offsets, left)
-
-    async def commit_in_transaction(
-        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, keep: Keep
-    ) -> None:
-        """Same contract as in ``GroupSession``."""
-        async with by_hand(self._auto, offsets, timeout) as left:
-            await keep(self._coordinator, offsets, None, left)
-
-    async def _commit(
-        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float
-    ) -> None:
-        if offsets:
-            await self._keep(self._coordinator, offsets, None, timeout)
-
-    async def committed(
-        self, partitions: Sequence[TopicPartition], timeout: float
-    ) -> dict[TopicPartition, CommittedOffset]:
-        return await fetch_offsets(self._coordinator, partitions, timeout=timeout)
-
-    def _start_commit(
-        self, offsets: Mapping[TopicPartition, CommittedOffset]
-    ) -> asyncio.Task[None]:
-        known = not_deleted(self._cluster.metadata, offsets)
-        work = self._commit(known, self._cluster.options.request_timeout)
-        return asyncio.get_running_loop().create_task(work)
+        await (keep or self._keep)(self._coordinator, offsets, None, timeout)
 
     async def close(self, timeout: float) -> None:
-        if self._auto is None:
-            return
         try:
-            async with asyncio.timeout(timeout):
-                await self._auto.flush(timeout)
-        except TimeoutError:
-            _log.warning("%s", not_in_time(timeout))
-        except PegelError as error:
-            _log.warning("%s", error)
+            await end_tasks(self._look_ups)
+            await self.offsets.hand_over(timeout)
         finally:
-            await self._auto.close()
+            await self.offsets.close()

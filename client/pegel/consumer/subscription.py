@@ -26,6 +26,8 @@ class PartitionState:
         fetch_offset: next offset to request from the broker; ``UNKNOWN`` until a reset is done.
         position: next offset to return to the reader; lags ``fetch_offset`` by what is buffered.
         reset_time: time whose offset must be looked up; ``None`` if none is needed.
+        reset_from: the position that the log no longer has, during the look-up of a new one.
+        fetched_turn: increases with each response with data, over all partitions.
         fetched_epoch: leader epoch of the last batch fetched.
         checked_epoch: leader epoch in which the position was last known to be valid.
         position_epoch: leader epoch of the last batch returned to the reader.
@@ -45,6 +47,7 @@ class PartitionState:
         "fetch_generation",
         "fetch_offset",
         "fetched_epoch",
+        "fetched_turn",
         "generation",
         "high_watermark",
         "known_leader_epoch",
@@ -57,6 +60,7 @@ class PartitionState:
         "position_epoch",
         "read_replica",
         "read_replica_until",
+        "reset_from",
         "reset_time",
         "retry_at",
         "stopped",
@@ -72,7 +76,9 @@ class PartitionState:
         self.position = UNKNOWN
         self.position_epoch = UNKNOWN
         self.reset_time = reset_time
+        self.reset_from = UNKNOWN
         self.looking_up = False
+        self.fetched_turn = 0
         self.fetched_epoch = UNKNOWN
         self.checked_epoch = UNKNOWN
         self.known_leader_epoch = UNKNOWN
@@ -90,6 +96,16 @@ class PartitionState:
         self.read_replica = UNKNOWN
         self.read_replica_until = 0.0
 
+    @property
+    def needs_start(self) -> bool:
+        """Whether neither the group nor the program has said yet where reading starts."""
+        return self.position == UNKNOWN and self.reset_time is None and self.stopped is None
+
+    @property
+    def has_unread(self) -> bool:
+        """Whether fetched records wait for the reader, or the reader is still processing some."""
+        return self.buffered_bytes > 0
+
     def seek(self, offset: int, epoch: int = UNKNOWN) -> None:
         """Continue reading from ``offset``; ``epoch``: that of the record before it, if known."""
         assert offset >= 0
@@ -101,12 +117,12 @@ class PartitionState:
         self.retry_at = 0.0
         self.attempts = 0
 
-    def request_reset(self, time: int) -> None:
+    def request_reset(self, time: int, reset_from: int = UNKNOWN) -> None:
         """Look up the offset for ``time``: milliseconds, or a constant of ``list_offsets``."""
         self.generation = self.fetch_generation = next(_generations)
         self.fetch_offset = self.position = UNKNOWN
         self.fetched_epoch = self.position_epoch = UNKNOWN
-        self.reset_time = time
+        self.reset_time, self.reset_from = time, reset_from
         self.stopped = None
         self.retry_at = 0.0
 
@@ -132,6 +148,7 @@ class PartitionState:
         assert next_offset >= self.fetch_offset
         self.fetch_offset = next_offset
         self.fetched_epoch = epoch
+        self.fetched_turn = next(_generations)
         self.checked_epoch = max(self.checked_epoch, epoch)
         self.buffered_bytes += size
         self.attempts = 0

@@ -119,15 +119,20 @@ class TopicWatch:
 
     async def _look(self) -> None:
         timeout = self._cluster.options.request_timeout
-        described = await self._cluster.metadata.fetch(None, timeout=timeout)
-        names = {
-            topic.name
-            for topic in described.topics
-            if topic.name and not topic.is_internal and self._topics.match(topic.name)
-        }
-        found = tuple(sorted(names.union(self._topics.names)))
+        found = await find_topics(self._cluster, self._topics, timeout)
         if found != self._names:
             self._cluster.metadata.want(found)
             await self._cluster.metadata.refresh(timeout=timeout)
             self._names = found
             self._found(found)
+
+
+async def find_topics(cluster: Cluster, topics: Topics, timeout: float) -> tuple[str, ...]:
+    """Return the given names and those that match now. Raises PegelError."""
+    described = await cluster.metadata.fetch(None, timeout=timeout)
+    names = {
+        topic.name
+        for topic in described.topics
+        if topic.name and not topic.is_internal and topics.match(topic.name)
+    }
+    return tuple(sorted(names.union(topics.names)))

@@ -656,6 +656,13 @@ class Producer(Generic[K, V]):
         """
         return Transaction(self._needs_transactions(), consumer)
 
+    def _consumer_wait(self) -> float:
+        """Return the seconds for which a new consumer should expect to join a transaction here."""
+        if self._closed or self._options.transactional_id is None:
+            return 0.0
+        is_free = self._transactor is None or self._transactor.lacks_consumer
+        return self._options.transaction_timeout if is_free else 0.0
+
     async def begin_transaction(self, consumer: Consumer[Any, Any] | None = None) -> None:
         """Begin a transaction without a block; otherwise like ``transaction(consumer)``."""
         await self._needs_transactions().begin(consumer)

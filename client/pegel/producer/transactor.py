@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import weakref
 from collections.abc import Coroutine, Mapping
 from contextlib import suppress
 from typing import Any
@@ -71,6 +72,8 @@ class Transactor:
         self._reads: InTransaction | None = None
         self._began_at = 0.0
         self._explaining = False
+        self._writes_alone = False  # the last transaction had no consumer
+        self._last_consumer: weakref.ref[Consumer[Any, Any]] | None = None
 
     # -- called by the sender
 
@@ -129,6 +132,12 @@ class Transactor:
         """Whether there is no transaction to commit or abort."""
         return self._core.phase in {Phase.READY, Phase.NAMELESS}
 
+    @property
+    def lacks_consumer(self) -> bool:
+        """Whether there was no transaction yet, or the consumer of the last one is closed."""
+        last = None if self._last_consumer is None else self._last_consumer()
+        return not self._writes_alone and (last is None or last._closed)
+
     def check_takes_records(self, number: int = -1) -> int:
         """The number of the open transaction, which must be ``number`` if that is given.
 
@@ -176,9 +185,11 @@ class Transactor:
         self.sender.identify(self._core.identity)
         self._began_at = self._loop.time()
         self._reads = None
+        self._writes_alone = consumer is None
         if consumer is not None:
             try:
                 self._reads = await consumer._take_part(self._cluster)
+                self._last_consumer = weakref.ref(consumer)
             except BaseException:
                 await self.abort()
                 raise

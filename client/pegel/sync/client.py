@@ -27,7 +27,7 @@ from pegel.config import (
     OffsetReset,
     Partitioner,
 )
-from pegel.consumer.group import Hook
+from pegel.consumer.hooks import Hook
 from pegel.consumer.interceptors import ConsumerInterceptor
 from pegel.errors import ClosedError
 from pegel.producer.interceptors import ProducerInterceptor
@@ -187,6 +187,8 @@ class Client:
         key_serializer: Serializer[K] | None = None,
         value_serializer: Serializer[V] | None = None,
         interceptors: Sequence[ProducerInterceptor[K, V]] = (),
+        max_in_flight: int = 5,
+        request_bytes: int = 4 * 1024 * 1024,
     ) -> Producer[K, V]:
         """Create a producer with its own settings (see ``ProducerOptions``).
 
@@ -216,6 +218,8 @@ class Client:
                 key_serializer=key_serializer,
                 value_serializer=value_serializer,
                 interceptors=interceptors,
+                max_in_flight=max_in_flight,
+                request_bytes=request_bytes,
             ),
         )
 
@@ -244,6 +248,8 @@ class Client:
         key_deserializer: Callable[[bytes], K] | None = None,
         value_deserializer: Callable[[bytes], V] | None = None,
         interceptors: Sequence[ConsumerInterceptor[K, V]] = (),
+        min_bytes: int = 1,
+        fetch_bytes: int = 16 * 1024 * 1024,
     ) -> Consumer[K, V]:
         """Create a consumer of ``topics`` or of ``partitions``; see ``ConsumerOptions``.
 
@@ -258,7 +264,8 @@ class Client:
         Args:
             on_assigned, on_revoked, on_lost: called with the partitions that were assigned, that
                 are being revoked (if you commit manually, do it now), and that were lost (too late
-                to commit); plain or async functions, called between two batches.
+                to commit); plain or async functions, called between two batches. Closing the
+                consumer calls ``on_revoked`` too. The next read raises a callback's exception.
             key_deserializer, value_deserializer: convert the bytes of keys and values. If one
                 fails, using that key or value raises a ``DeserializationError``.
             interceptors: see each batch before it is returned, and the offsets that are committed.
@@ -294,6 +301,8 @@ class Client:
                 key_deserializer=key_deserializer,
                 value_deserializer=value_deserializer,
                 interceptors=interceptors,
+                min_bytes=min_bytes,
+                fetch_bytes=fetch_bytes,
             ),
         )
 

@@ -53,6 +53,8 @@ class Consumer(ABC, Generic[K, V]):
     def start(self) -> None:
         """Look up the topics and join the group. Fetching starts when records are first awaited.
 
+        With ``offset_reset="latest"``, the records that are written from now on are read.
+
         Raises:
             TopicNotFoundError, ConnectionFailedError, ValueError: a partition that does not exist.
         """
@@ -148,7 +150,8 @@ class Consumer(ABC, Generic[K, V]):
 
         Raises:
             OffsetOutOfRangeError, LogTruncationError, NoOffsetError: with ``offset_reset="none"``,
-                on every call until you seek in that partition (or pause it, to read the others).
+                until you seek in that partition or pause it. Every other call may still return a
+                batch of another partition.
             GroupError: the group does not accept this consumer (any more).
             ConcurrentReadError: another thread or task is in a loop over this consumer.
             CorruptResponseError: the broker sent malformed data; seek past it.
@@ -156,11 +159,33 @@ class Consumer(ABC, Generic[K, V]):
         """
         return self._portal.call(self._inner.next_batch(timeout))
 
+    def next_batches(
+        self, timeout: float | None = None, *, max_records: int | None = None
+    ) -> list[ConsumerBatch[K, V]]:
+        """The records that have arrived from all partitions, in one batch for each partition.
+
+        Waits only for the first record. The list is empty if none arrives within ``timeout``
+        seconds, or after ``stop``. As with ``next_batch``, calling this means that everything
+        returned by the previous call has been processed.
+
+        Args:
+            max_records: the most records in all batches together; by default, the consumer's
+                ``max_records``.
+
+        Raises:
+            PegelError: as ``next_batch``. ValueError: ``max_records`` is not 1 or more.
+        """
+        return self._portal.call(self._inner.next_batches(timeout, max_records=max_records))
+
     def commit(self, offsets: Offsets | None = None, *, timeout: float | None = None) -> None:
         """Commit the consumer's position, or the given offsets (of the next records to read).
 
         Without ``offsets``, everything returned so far counts as processed, including the current
         batch or record; if the loop then ends, a new loop does not get that batch or record again.
+        In a rebalance callback, a batch or record that the reader has not finished is left out.
+
+        Offsets of partitions that the group has revoked are left out with a warning, because their
+        new owner may have committed higher ones.
 
         Raises:
             TypeError, ValueError: an invalid offset (they start at 0), or an open transaction,
@@ -281,6 +306,8 @@ class Consumer(ABC, Generic[K, V]):
 
     def assign(self, partitions: Iterable[TopicPartition | tuple[str, int]]) -> None:
         """Read exactly these partitions from now on; those already assigned keep their positions.
+
+        The others start at the group's committed offsets, or else according to ``offset_reset``.
 
         Raises:
             ValueError: the partitions of this consumer are assigned by a group.

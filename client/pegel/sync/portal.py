@@ -25,7 +25,7 @@ from typing import Any, Generic, TypeVar
 import uvloop
 
 from pegel.cluster.network.pool import forked
-from pegel.consumer.group import Hook
+from pegel.consumer.hooks import Hook
 from pegel.errors import ClosedError, RequestTimeoutError
 from pegel.producer import unclosed
 from pegel.runtime.caller import calling_thread
@@ -50,6 +50,14 @@ def _end_threads() -> None:
     unclosed.at_exit()  # needs the threads, and is registered earlier, so it would run later
     for portal in list(_portals):
         portal.end_thread()
+
+
+class _HookExitError(Exception):
+    """Carries a callback's ``sys.exit()`` to the reader's thread, past the event loop's."""
+
+    def __init__(self, cause: SystemExit | KeyboardInterrupt) -> None:
+        super().__init__(repr(cause))
+        self.cause = cause
 
 
 class Caller(ABC):
@@ -182,6 +190,8 @@ class Portal(Caller):
             return call.task.result()
         except asyncio.CancelledError:
             raise ClosedError(_CLOSED_MEANWHILE) from None
+        except _HookExitError as error:
+            raise error.cause from None
         finally:
             del call  # otherwise an error would refer to itself, through its traceback
 
@@ -273,8 +283,16 @@ class Portal(Caller):
         if function is None:
             return None
 
+        def run(partitions: list[TopicPartition]) -> Awaitable[None] | None:
+            try:
+                return function(partitions)
+            except (SystemExit, KeyboardInterrupt) as error:
+                raise _HookExitError(error) from error
+            except StopIteration as error:  # a future refuses this one, and would never be done
+                raise RuntimeError("a rebalance callback raised StopIteration") from error
+
         async def call(partitions: list[TopicPartition]) -> None:
-            result = await asyncio.to_thread(function, partitions)
+            result = await asyncio.to_thread(run, partitions)
             if isinstance(result, Awaitable):
                 await result
 

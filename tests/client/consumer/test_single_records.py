@@ -81,6 +81,7 @@ async def test_an_aborted_transaction_goes_back_from_any_record():
             ):
                 for offset in range(victim + 1):
                     assert (await anext(consumer)).offset == offset
+                await consumer.commit({T0: victim})
                 await producer.begin_transaction(consumer)
                 await producer.abort_transaction()
                 assert (await anext(consumer)).offset == victim

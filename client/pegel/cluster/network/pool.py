@@ -7,6 +7,7 @@ separate connections: a fetch that waits half a second for data must not delay a
 from __future__ import annotations
 
 import asyncio
+import logging
 import os
 import random
 from collections import Counter
@@ -19,12 +20,15 @@ from pegel.config import ClientOptions
 from pegel.errors import ClosedError, PegelError, RequestTimeoutError, client_user
 from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
+from pegel.runtime.limited_log import LimitedLog
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import retrieve
 from pegel.security.credentials import PasswordCredentials
 
 M = TypeVar("M", bound=Message)
+
+_log = logging.getLogger("pegel.cluster")
 
 CONTROL = "control"
 PRODUCE = "produce"
@@ -35,6 +39,8 @@ _RECONNECT_BACKOFF = 0.02
 # %).
 _SESSION_SHARE = 0.85
 _NEVER = float("inf")
+# After so many seconds without an attempt, a broker may have been back in the meantime.
+_NEW_SERIES_AFTER = 5.0
 
 
 class Endpoint(NamedTuple):
@@ -46,6 +52,14 @@ class Endpoint(NamedTuple):
 
     def __str__(self) -> str:
         return write_address(self.host, self.port)
+
+
+class ConnectFailure(NamedTuple):
+    """A series of failed attempts to connect: when it began, and the last one's end and error."""
+
+    since: float
+    last: float
+    reason: str
 
 
 async def ask(
@@ -96,6 +110,8 @@ class ConnectionPool:
         # By address: how long to wait before the next attempt. Removed when a connection succeeds.
         self._backoffs: dict[tuple[str, int], Backoff] = {}
         self._not_before: dict[tuple[str, int], float] = {}
+        self._failures: dict[tuple[str, int], ConnectFailure] = {}
+        self._log = LimitedLog(_log, clock)
         # The ApiVersions version for brokers that reject the newest one; forgotten when connecting
         # fails.
         self._greetings: dict[tuple[str, int], int] = {}
@@ -164,6 +180,18 @@ class ConnectionPool:
         """Whether the last connection attempt failed."""
         return (endpoint.host, endpoint.port) in self._not_before
 
+    def failure(self, endpoint: Endpoint) -> ConnectFailure | None:
+        """Why the last connection attempt failed, if it did."""
+        return self._failures.get((endpoint.host, endpoint.port))
+
+    def _note_failure(self, endpoint: Endpoint, began: float, error: PegelError) -> None:
+        self._log.info("no connection to %s: %s", str(endpoint), error)
+        earlier = self.failure(endpoint)
+        if earlier is not None and began - earlier.last < _NEW_SERIES_AFTER:
+            began = min(began, earlier.since)
+        failure = ConnectFailure(began, self._clock.monotonic(), str(error))
+        self._failures[endpoint.host, endpoint.port] = failure
+
     async def get(self, endpoint: Endpoint, purpose: str = CONTROL) -> Connection:
         """The open connection, or a new one; concurrent callers share the attempt.
 
@@ -211,6 +239,7 @@ class ConnectionPool:
             pause = self._not_before.get(address, 0.0) - self._clock.monotonic()
             if pause > 0:
                 await asyncio.sleep(pause)
+            began = self._clock.monotonic()
             try:
                 connection = await Connection.open(
                     self._network,
@@ -222,7 +251,8 @@ class ConnectionPool:
                     credentials=self._options.credentials,
                     greeting=self._greetings.get(address, NEWEST_GREETING),
                 )
-            except PegelError:
+            except PegelError as error:
+                self._note_failure(endpoint, began, error)
                 self._greetings.pop(address, None)
                 backoff = self._backoffs.get(address)
                 if backoff is None:
@@ -232,6 +262,9 @@ class ConnectionPool:
                 self._not_before[address] = self._clock.monotonic() + backoff.next()
                 raise
             self.greeted = True
+            _log.debug("connected to %s for %s requests", endpoint, key[1])
+            if self._failures.pop(address, None) is not None:
+                self._log.info("connected to %s again", str(endpoint))
             if connection.features_epoch > self._features_epoch:
                 self.features = connection.features
                 self._features_epoch = connection.features_epoch

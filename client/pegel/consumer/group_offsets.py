@@ -1,0 +1,289 @@
+"""Keeps one rule: once a group has a position, the program gets every later record at least once.
+
+Every offset that a consumer takes from its group or gives to it passes through ``GroupOffsets``:
+
+* A partition starts at its committed offset. Without one, ``StartPoints`` chooses the start, which
+  is committed so that the partition's next owner does not choose a later one.
+* Only the program's own commits can include a record that the program has not processed.
+* What a transaction will commit is not committed outside it.
+* Nothing is committed for a revoked partition, because its new owner may have committed more.
+
+If the log itself has lost records, ``Positions`` goes on with those that remain, and warns.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+
+from pegel.cluster.cluster import Cluster
+from pegel.cluster.coordinator import Coordinator
+from pegel.cluster.list_offsets import EARLIEST, LATEST
+from pegel.config import ConsumerOptions
+from pegel.consumer.commit_hold import CommitHold
+from pegel.consumer.fetcher import Fetcher
+from pegel.consumer.offsets import AutoCommit, by_hand, fetch_offsets, not_deleted
+from pegel.consumer.progress import Progress
+from pegel.consumer.starts import StartPoints
+from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
+from pegel.errors import NoOffsetError, PegelError
+from pegel.runtime.limited_log import LimitedLog, some
+from pegel.types import CommittedOffset, TopicPartition
+
+_log = logging.getLogger("pegel.consumer")
+
+# Sends one commit within the given seconds; raises PegelError.
+SendCommit = Callable[[Mapping[TopicPartition, CommittedOffset], float], Awaitable[None]]
+
+
+class GroupOffsets:
+    """The committed offsets of the partitions that one consumer reads.
+
+    Args:
+        starts: for ``offset_reset="latest"``; ``None``: look up each partition's start when needed.
+        transaction_wait: see ``CommitHold``.
+    """
+
+    def __init__(
+        self,
+        coordinator: Coordinator,
+        send: SendCommit,
+        *,
+        cluster: Cluster,
+        options: ConsumerOptions,
+        subscription: Subscription,
+        progress: Progress,
+        fetcher: Fetcher,
+        starts: StartPoints | None,
+        transaction_wait: Callable[[], float],
+    ) -> None:
+        self._coordinator, self._send = coordinator, send
+        self._cluster, self._options, self._subscription = cluster, options, subscription
+        self._progress, self._fetcher, self._starts = progress, fetcher, starts
+        self._log = LimitedLog(_log, cluster.clock)
+        is_automatic = options.commit == "batch"
+        self._auto = AutoCommit(self._start_commit, fetcher.fail) if is_automatic else None
+        self._hold = CommitHold(transaction_wait, self._commit_soon)
+        self._uses_transactions = False
+        # With commit="manual", starts wait here until the program gives the group a position.
+        self._unsaved_starts: dict[TopicPartition, CommittedOffset] = {}
+
+    async def committed(
+        self, partitions: Sequence[TopicPartition], timeout: float
+    ) -> dict[TopicPartition, CommittedOffset]:
+        return await fetch_offsets(self._coordinator, partitions, timeout=timeout)
+
+    async def _all_committed(self, timeout: float) -> dict[TopicPartition, CommittedOffset]:
+        return await fetch_offsets(self._coordinator, None, timeout=timeout, require_stable=False)
+
+    # -- where reading starts
+
+    async def before_joining(self, timeout: float) -> None:
+        """Find out whether the group is new. Raises a retriable PegelError.
+
+        After joining, the starts that the other first members commit would make it look old.
+        """
+        if self._starts is None:
+            return
+        try:
+            self._starts.on_earlier_offsets(await self._all_committed(timeout))
+        except PegelError as error:
+            if error.retriable:  # otherwise joining fails too, and its error says more
+                raise
+
+    async def find_positions(self, partitions: Iterable[TopicPartition], timeout: float) -> None:
+        """Give a position to those of these partitions that lack one. Raises PegelError."""
+        states = self._subscription.states
+        unset = [states[tp] for tp in partitions if tp in states and states[tp].needs_start]
+        found: dict[TopicPartition, CommittedOffset] = {}
+        if unset and self._options.commit != "none":
+            found = await self.committed([state.topic_partition for state in unset], timeout)
+        await self.start_at(unset, found, timeout)
+
+    async def start_at(
+        self,
+        states: Sequence[PartitionState],
+        found: Mapping[TopicPartition, CommittedOffset],
+        timeout: float,
+    ) -> None:
+        """Start at the committed offsets in ``found``, and elsewhere as ``offset_reset`` says."""
+        chosen: list[tuple[PartitionState, int]] = []
+        for state in states:
+            tp = state.topic_partition
+            if not state.needs_start or self._subscription.states.get(tp) is not state:
+                continue  # the program has sought, or the partition is gone
+            if (committed := found.get(tp)) is not None:
+                _log.debug("%s: reading from the committed offset %d", tp, committed.offset)
+                state.seek(committed.offset, committed.leader_epoch)
+            elif self._options.offset_reset == "none":
+                self._fetcher.stop(state, _no_offset(self._coordinator.name, tp))
+            elif (start := self._choose_start(tp)) in {EARLIEST, LATEST}:
+                state.request_reset(start)
+            else:
+                self._save_start(tp, start)
+                chosen.append((state, start))
+        if chosen:
+            listed = some(f"{state.topic_partition} at {start}" for state, start in chosen)
+            _log.info("group %r has no offsets yet; starting %s", self._coordinator.name, listed)
+            try:
+                await self._flush_or_warn(timeout)  # the first record may crash the program
+            finally:
+                for state, start in chosen:
+                    if state.needs_start:
+                        state.seek(start)
+
+    def _choose_start(self, tp: TopicPartition) -> int:
+        if self._starts is not None:
+            return self._starts.start(tp)
+        return EARLIEST if self._options.offset_reset == "earliest" else LATEST
+
+    def _save_start(self, tp: TopicPartition, offset: int) -> None:
+        if self._auto is not None:
+            self._auto.finished(tp, CommittedOffset(offset))
+        elif self._options.commit == "manual":
+            self._unsaved_starts[tp] = CommittedOffset(offset)
+
+    # -- automatic commits
+
+    def on_processed(self, tp: TopicPartition, position: CommittedOffset) -> None:
+        """The program has processed everything before ``position``."""
+        if self._auto is not None and not self._uses_transactions:
+            self._hold.add(tp, position)
+
+    def on_moved(self, state: PartitionState, before: int) -> None:
+        """A position has moved, with no record for the program in between.
+
+        Args:
+            before: the earlier position; ``UNKNOWN`` if the partition has just got its start.
+        """
+        tp, position = state.topic_partition, CommittedOffset(state.position, state.position_epoch)
+        if before == UNKNOWN:
+            if self._starts is not None:  # otherwise the next owner starts no later anyway
+                self._save_start(tp, state.position)
+        elif self._progress.pass_over(state, before):
+            self._commit_soon(tp, position)
+        else:
+            self.on_processed(tp, position)
+
+    def _commit_soon(self, tp: TopicPartition, position: CommittedOffset) -> None:
+        if self._auto is not None:
+            self._auto.finished(tp, position)
+
+    def _start_commit(
+        self, offsets: Mapping[TopicPartition, CommittedOffset]
+    ) -> asyncio.Task[None]:
+        known = not_deleted(self._cluster.metadata, offsets)
+        work = self._send_owned(known, self._cluster.options.request_timeout)
+        return asyncio.get_running_loop().create_task(work)
+
+    async def _send_owned(
+        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float
+    ) -> None:
+        revoked = self._subscription.revoked
+        if owned := {tp: offset for tp, offset in offsets.items() if tp not in revoked}:
+            await self._send(owned, timeout)
+
+    # -- the program's commits
+
+    async def commit(
+        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float
+    ) -> None:
+        """Commit what the program asks for, except for revoked partitions. Raises PegelError."""
+        async with by_hand(self._auto, offsets, timeout) as left:
+            if gone := [tp for tp in offsets if tp in self._subscription.revoked]:
+                self._log.warning(
+                    "group %r: not committing %s, which this member no longer owns; the next "
+                    "owner reads those records again, unless you commit in on_revoked",
+                    self._coordinator.name,
+                    some(f"{tp} at {offsets[tp].offset}" for tp in gone),
+                )
+            self._forget_waiting(offsets)
+            await self._send_with_starts(offsets, left)
+
+    async def _send_with_starts(
+        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float
+    ) -> None:
+        starts = not_deleted(self._cluster.metadata, self._unsaved_starts)
+        await self._send_owned({**starts, **offsets}, timeout)
+        self._forget_waiting(starts)
+
+    def begin_transaction(self) -> None:
+        """From now on, only transactions commit the records that the program gets."""
+        has_committed = self._hold.is_released and not self._uses_transactions
+        if has_committed:
+            _log.warning(
+                "group %r: records that were processed before this consumer's first transaction "
+                'are committed already, and an abort does not bring them back; use commit="manual" '
+                "if they belong to the transaction",
+                self._coordinator.name,
+            )
+        self._uses_transactions = True
+        self._hold.discard()
+        self._progress.begin(rest_is_committed=has_committed)
+
+    async def commit_in_transaction(
+        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, send: SendCommit
+    ) -> None:
+        """Add offsets to a transaction with ``send``. Raises PegelError."""
+        async with by_hand(self._auto, offsets, timeout) as left:
+            await self._send_with_starts({}, left)
+            await send(offsets, left)
+
+    # -- giving partitions up
+
+    async def flush(self, timeout: float) -> None:
+        """Wait for the automatic commits. Raises PegelError."""
+        if self._auto is not None:
+            await self._auto.flush(timeout)
+
+    async def _flush_or_warn(self, timeout: float) -> None:
+        try:
+            await self.flush(timeout)
+        except PegelError as error:
+            _log.warning("%s", error)
+
+    async def hand_over(self, timeout: float) -> None:
+        """Commit what the partitions' next owners need; a failure is logged."""
+        await self._flush_or_warn(timeout)
+        try:
+            if self._unsaved_starts and (
+                self._uses_transactions or await self._all_committed(timeout / 2)
+            ):
+                await self._send_with_starts({}, timeout / 2)
+        except PegelError as error:
+            _log.warning("%s", error)
+
+    def forget(self, partitions: Sequence[TopicPartition]) -> None:
+        """Drop the commits that wait for these partitions, which get new owners."""
+        if self._auto is not None:
+            self._auto.forget(partitions)
+        self._forget_waiting(partitions)
+
+    def _forget_waiting(self, partitions: Iterable[TopicPartition]) -> None:
+        for tp in partitions:
+            self._hold.forget(tp)
+            self._unsaved_starts.pop(tp, None)
+
+    def on_closing(self, *, has_failed: bool) -> None:
+        """No transaction will come, but a program that has failed may have been preparing one."""
+        if has_failed:
+            self._hold.discard()
+        else:
+            self._hold.release()
+
+    async def close(self) -> None:
+        self._hold.discard()
+        if self._auto is not None:
+            await self._auto.close()
+
+
+# Creates the ``GroupOffsets`` of a consumer, given its coordinator and its way to commit.
+NewOffsets = Callable[[Coordinator, SendCommit], GroupOffsets]
+
+
+def _no_offset(group: str, tp: TopicPartition) -> NoOffsetError:
+    return NoOffsetError(
+        f"group {group!r} has no offset for {tp}: seek it, or set offset_reset to earliest or "
+        "latest"
+    )
