@@ -176,7 +176,9 @@ async def test_options_that_an_old_broker_does_not_support_are_rejected_and_not_
         with pytest.raises(UnsupportedVersionError, match="ListOffsets"):
             await client.admin.list_offsets({TopicPartition("t", 0): MAX_TIMESTAMP})
         with pytest.raises(UnsupportedVersionError, match="group_instance_id='one'"):
-            async with client.consumer("t", group="g", instance_id="one") as consumer:
+            async with client.consumer(
+                "t", group="g", instance_id="one", offset_reset="earliest"
+            ) as consumer:
                 await consumer.next_batch(timeout=1)
         asked = {type(message) for _, message in cluster.log[before:]}
         assert asked <= {MetadataRequest, FindCoordinatorRequest}

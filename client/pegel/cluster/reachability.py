@@ -40,7 +40,7 @@ class Reachability:
         before, self._brokers = self._brokers, dict(self._view.brokers)
         for node_id, broker in before.items():
             if node_id not in self._brokers:
-                self._log.info("lost broker %d at %s: it has left the cluster", node_id, broker)
+                self._log.info("broker %d at %s has left the cluster", node_id, broker)
         for node_id, broker in self._brokers.items():
             if before and before.get(node_id) != broker:
                 self._log.info("broker %d has joined the cluster at %s", node_id, broker)

@@ -537,7 +537,8 @@ class Consumer(Generic[K, V]):
         In a rebalance callback, a batch or record that the reader has not finished is left out.
 
         Offsets of partitions that the group has revoked are left out with a warning, because their
-        new owner may have committed higher ones.
+        new owner may have committed higher ones. If such a partition has come back, that applies to
+        offsets below the one at which it came back, until you ``seek``.
 
         Raises:
             TypeError, ValueError: an invalid offset (they start at 0), or an open transaction,
@@ -560,7 +561,7 @@ class Consumer(Generic[K, V]):
         if chosen:
             wait = self._cluster.options.request_timeout if timeout is None else timeout
             try:
-                await group.offsets.commit(chosen, wait)
+                await group.offsets.commit(chosen, wait, in_hook=group.is_in_hook)
             except CommitFailedError as error:
                 error.retriable = False  # by then, a partition may have a new owner
                 raise

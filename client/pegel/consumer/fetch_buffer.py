@@ -77,7 +77,7 @@ class FetchBuffer:
         self._sizer.on_back(self._clock.monotonic())
         most, wanted = self._max_records, self._sizer.wanted
         if singly:
-            most = min(most, max(wanted, _SHORTEST_RUN))
+            most = wanted = min(most, max(wanted, _SHORTEST_RUN))
         batch = self._take(most, min(most, wanted), ())
         if batch is not None:
             self._sizer.on_taken(len(batch), self._clock.monotonic())

@@ -24,7 +24,7 @@ from pegel.config import ConsumerOptions
 from pegel.consumer.commit_hold import CommitHold
 from pegel.consumer.fetcher import Fetcher
 from pegel.consumer.offsets import AutoCommit, by_hand, fetch_offsets, not_deleted
-from pegel.consumer.progress import Progress
+from pegel.consumer.progress import Progress, RewindPoint
 from pegel.consumer.starts import StartPoints
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.errors import NoOffsetError, PegelError
@@ -68,6 +68,8 @@ class GroupOffsets:
         self._uses_transactions = False
         # With commit="manual", starts wait here until the program gives the group a position.
         self._unsaved_starts: dict[TopicPartition, CommittedOffset] = {}
+        # Partitions that were revoked at some time; with the committed offset at their return.
+        self._given_up: dict[TopicPartition, RewindPoint | None] = {}
 
     async def committed(
         self, partitions: Sequence[TopicPartition], timeout: float
@@ -116,6 +118,8 @@ class GroupOffsets:
             if (committed := found.get(tp)) is not None:
                 _log.debug("%s: reading from the committed offset %d", tp, committed.offset)
                 state.seek(committed.offset, committed.leader_epoch)
+                if tp in self._given_up:
+                    self._given_up[tp] = RewindPoint(state, state.generation, committed.offset)
             elif self._options.offset_reset == "none":
                 self._fetcher.stop(state, _no_offset(self._coordinator.name, tp))
             elif (start := self._choose_start(tp)) in {EARLIEST, LATEST}:
@@ -187,19 +191,31 @@ class GroupOffsets:
     # -- the program's commits
 
     async def commit(
-        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float
+        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, *, in_hook: bool
     ) -> None:
-        """Commit what the program asks for, except for revoked partitions. Raises PegelError."""
-        async with by_hand(self._auto, offsets, timeout) as left:
-            if gone := [tp for tp in offsets if tp in self._subscription.revoked]:
-                self._log.warning(
-                    "group %r: not committing %s, which this member no longer owns; the next "
-                    "owner reads those records again, unless you commit in on_revoked",
-                    self._coordinator.name,
-                    some(f"{tp} at {offsets[tp].offset}" for tp in gone),
-                )
-            self._forget_waiting(offsets)
-            await self._send_with_starts(offsets, left)
+        """Commit what the program asks for, except for outdated offsets. Raises PegelError."""
+        if not in_hook:  # ``on_assigned`` may commit the offsets at which partitions are to start
+            await self.find_positions((tp for tp in offsets if tp in self._given_up), timeout)
+        current = {tp: at for tp, at in offsets.items() if not self._is_outdated(tp, at.offset)}
+        if len(current) < len(offsets):
+            self._log.warning(
+                "group %r: not committing %s, because the group has revoked those partitions since "
+                "they were read; commit in on_revoked instead",
+                self._coordinator.name,
+                some(f"{tp} at {at.offset}" for tp, at in offsets.items() if tp not in current),
+            )
+        async with by_hand(self._auto, current, timeout) as left:
+            self._forget_waiting(current)
+            await self._send_with_starts(current, left)
+
+    def _is_outdated(self, tp: TopicPartition, offset: int) -> bool:
+        """Whether committing ``offset`` could undo what another owner has committed."""
+        if tp in self._subscription.revoked:
+            return True
+        resumed = self._given_up.get(tp)
+        if resumed is None or resumed.state.generation != resumed.generation:
+            return False  # after a seek, the program goes back on purpose
+        return offset < resumed.offset
 
     async def _send_with_starts(
         self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float
@@ -259,6 +275,7 @@ class GroupOffsets:
         if self._auto is not None:
             self._auto.forget(partitions)
         self._forget_waiting(partitions)
+        self._given_up |= dict.fromkeys(partitions)
 
     def _forget_waiting(self, partitions: Iterable[TopicPartition]) -> None:
         for tp in partitions:

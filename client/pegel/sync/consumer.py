@@ -185,7 +185,8 @@ class Consumer(ABC, Generic[K, V]):
         In a rebalance callback, a batch or record that the reader has not finished is left out.
 
         Offsets of partitions that the group has revoked are left out with a warning, because their
-        new owner may have committed higher ones.
+        new owner may have committed higher ones. If such a partition has come back, that applies to
+        offsets below the one at which it came back, until you ``seek``.
 
         Raises:
             TypeError, ValueError: an invalid offset (they start at 0), or an open transaction,

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+import pegel
 from pegel.runtime import version as module
 from pegel.runtime.version import NUMBER, current_version, version_of
 
@@ -80,3 +81,7 @@ def test_the_version_command_shows_it() -> None:
     )
     assert said.stdout == f"pegel, version {current_version()} (interpreted)\n"
     assert current_version().startswith(NUMBER)
+
+
+def test_the_package_has_the_version():
+    assert pegel.__version__ == current_version()

@@ -70,6 +70,7 @@ def test_recipe(system: System, number: int, code: str, caplog: pytest.LogCaptur
 def test_examples_of_transactions(system: System) -> None:
     purchases, bills, prefix = (f"{w}-{uuid.uuid4().hex[:12]}" for w in ("p", "bills", "id"))
     names = {
+        ",localhost:9093": "",
         "localhost:9092": system.bootstrap,
         '"purchases"': f'"{purchases}"',
         '"bills"': f'"{bills}"',

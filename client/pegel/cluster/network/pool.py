@@ -185,7 +185,10 @@ class ConnectionPool:
         return self._failures.get((endpoint.host, endpoint.port))
 
     def _note_failure(self, endpoint: Endpoint, began: float, error: PegelError) -> None:
-        self._log.info("no connection to %s: %s", str(endpoint), error)
+        if endpoint.node_id >= 0 and any(node == endpoint.node_id for node, _ in self.opened):
+            self._log.info("lost broker %d at %s: %s", endpoint.node_id, endpoint, error)
+        else:
+            self._log.info("no connection to %s: %s", str(endpoint), error)
         earlier = self.failure(endpoint)
         if earlier is not None and began - earlier.last < _NEW_SERIES_AFTER:
             began = min(began, earlier.since)

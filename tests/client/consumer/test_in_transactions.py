@@ -1,0 +1,79 @@
+"""What a transaction has read is committed by that transaction, or read again."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+
+import pytest
+
+import pegel
+from tests.client.consumer.simulated import read, simulated
+
+STARTS = {0: 0, 1: 0, 2: 0}
+
+
+@simulated
+async def test_the_first_transaction_includes_what_was_gathered_for_it(site):
+    async with site.client.producer(transactional_id="x") as producer, site.member() as consumer:
+        await site.write(b"order", count=10)
+        assert len(await read(consumer)) == 30
+        assert await site.offsets() == STARTS
+        await producer.begin_transaction(consumer)
+        await producer.abort_transaction()
+        assert len(await read(consumer)) == 30
+
+
+@pytest.mark.parametrize("fails", [False, True])
+@simulated
+async def test_without_a_transaction_only_a_clean_close_commits_what_was_held(site, fails):
+    with suppress(ZeroDivisionError):
+        async with site.client.producer(transactional_id="x"), site.member() as consumer:
+            await site.write(b"order")
+            await read(consumer)
+            if fails:
+                raise ZeroDivisionError
+    assert await site.offsets() == dict.fromkeys(range(3), 0 if fails else 1)
+
+
+@pytest.mark.parametrize("reason", ["writes alone", "is closed", "stays idle"])
+@simulated
+async def test_a_consumer_commits_beside_a_producer_that_is_not_meant_for_it(site, reason):
+    producer = site.client.producer(transactional_id="x", transaction_timeout=5.0)
+    async with producer, site.member() as consumer:
+        await site.write(b"order")
+        await read(consumer)
+        if reason == "writes alone":
+            await producer.begin_transaction()
+        elif reason == "is closed":
+            await producer.close()
+        await asyncio.sleep(5.0 if reason == "stays idle" else 1.0)
+        assert await site.offsets() == {0: 1, 1: 1, 2: 1}
+
+
+@simulated
+async def test_a_rebalance_waits_for_a_transaction_that_reads_on(site):
+    async with site.client.producer(transactional_id="x") as producer, site.member() as first:
+        await site.write(b"order")
+        second = site.member()
+        async with producer.transaction(first):
+            await read(first)
+            await second.start()
+            await read(first, 3.0)
+        assert await read(second, 3.0) == []
+        assert second.assignment
+        await second.close()
+
+
+@simulated
+async def test_a_transaction_fails_if_another_member_got_what_was_gathered(site):
+    async with site.client.producer(transactional_id="x") as producer, site.member() as first:
+        await site.write(b"order")
+        await read(first)
+        async with site.member() as second:
+            moved = await read(second, 3.0)
+            await producer.begin_transaction(first)
+            with pytest.raises(pegel.TransactionAbortedError) as caught:
+                await producer.commit_transaction()
+            assert caught.value.retriable
+            assert len(moved + await read(first)) == 3
