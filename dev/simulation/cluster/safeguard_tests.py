@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dev.simulation.cluster.applications import safeguards as of_consumers
+
 _DIVERGENCE = "tests/broker/replication/test_divergence.py"
 _BELOW_MIN_ISR = "test_the_high_watermark_does_not_advance_below_min_isr"
 _FAULTS = "tests/broker/log/test_faults.py"
@@ -34,6 +36,7 @@ _SHARED_STATE = "tests/controller/addons/locks/test_control.py"
 _SESSION = "test_a_session_ends_with_its_keys_unless_it_is_renewed"
 _DISASTER = "tests/system/simulation/test_disasters.py::test_a_disaster_breaks_no_promise"
 BY_TESTS = {
+    **{row.name: f"tests/client/consumer/{row.test}" for row in of_consumers.ROWS},
     "an empty controller that its cluster calls does not form another one": (
         f"{_DISASTER}[former-founder]"
     ),

@@ -17,6 +17,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
+from dev.simulation.cluster.applications import safeguards as of_consumers
+
 
 @dataclass(frozen=True, slots=True)
 class Safeguard:
@@ -592,6 +594,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "(lambda *a, **k: None)(",
     ),
     # -- guarantees for consumers
+    *((row.name, row.where, row.old, row.new) for row in of_consumers.ROWS),
     (
         "a follower deletes no records that its leader still has",
         "pegel_broker.replication.follower.fetcher:ReplicaFetcher._take_offsets",

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from random import Random
 from unittest.mock import patch
 
+from dev.simulation.cluster.applications.run import has_applications, run_applications
 from dev.simulation.cluster.checks import INTERVAL, Checker, Observer
 from dev.simulation.cluster.cluster import Cluster
 from dev.simulation.cluster.compacted_table import (
@@ -338,6 +339,8 @@ def simulate(
     began = time.process_time()
     with _collected_at_the_end():
         report = _simulate(seed, only, Trace(keep=keep_trace, hashed=digest))
+        if has_applications(seed):
+            report.violations += run_applications(seed)
         if (disaster := disaster_of(seed)) is not None:
             report.violations += run_disaster(disaster, seed)
     report.took = time.process_time() - began
