@@ -58,12 +58,14 @@ def test_a_stopped_loop_commits_its_last_record() -> None:
     with served() as cluster, Client(cluster.bootstrap) as client:
         client.create_topic("sales")
         client.send_many("sales", [b"%d" % i for i in range(5)])
-        [code] = examples(
-            "guides/python-client.md",
-            "Shut down gracefully",
+        code, _ = examples(
+            "guides/services.md",
+            "Process every record at least once",
             **{
-                "localhost:9092": cluster.bootstrap,
-                '"reading", record.offset': "record.offset == 2 and os.kill(os.getpid(), 15)",
+                "localhost:9092,localhost:9093": cluster.bootstrap,
+                "logging.basicConfig(level=logging.INFO)": "",
+                '"orders", group="shipping"': '"sales", group="archive"',
+                '"processed", record.value': "record.offset == 2 and os.kill(os.getpid(), 15)",
             },
         )
         try:

@@ -29,7 +29,10 @@ def test_a_record_is_read_back_and_a_killed_leader_loses_nothing(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with LocalCluster(brokers=3, settings=PATIENT, data_dir=tmp_path / "pegel-data") as cluster:
-        exec(_example("Produce and consume").replace("localhost:9092", cluster.bootstrap), {})
+        two = ",".join(cluster.nodes[node].client for node in (1, 2))
+        program = _example("Produce and consume").replace("localhost:9092,localhost:9093", two)
+        assert two in program
+        exec(program, {})
         assert capsys.readouterr().out.endswith(" 0 b'alice' b'hello'\n")
 
         elsewhere = "--data-dir", str(tmp_path)
@@ -50,3 +53,6 @@ def test_a_record_is_read_back_and_a_killed_leader_loses_nothing(
         assert f"pegel server --config pegel-data/node-{killed[1]}/server.properties" in shown
         assert "2000" in shown.split()
         assert f"because broker {killed[1]}, the previous leader, was killed" in shown
+
+        exec(program, {})
+        assert capsys.readouterr().out.endswith(" 1 b'alice' b'hello'\n")
