@@ -77,8 +77,10 @@ class CoordinatorManager:
         static_configs: Mapping[str, str] = MappingProxyType({}),
         node_id: int = -1,
         group_kinds: Sequence[GroupKind] = (),
+        expiry_ms: Callable[[], int] | None = None,
     ) -> None:
         self._clock = world.clock
+        self._expiry_ms = expiry_ms
         self._replicas = replicas
         self._producer_ids = producer_ids
         self._preparing: asyncio.Task[None] | None = None
@@ -146,7 +148,12 @@ class CoordinatorManager:
                 runtime.notify(partition, lambda machine, _now: forget_topics(machine, deleted))
 
         runtime = CoordinatorRuntime(
-            kind.topic, self._clock, new_machine, commit_timeout=commit_timeout, on_loaded=forget
+            kind.topic,
+            self._clock,
+            new_machine,
+            commit_timeout=commit_timeout,
+            on_loaded=forget,
+            expiry_ms=self._expiry_ms,
         )
         self.runtimes.append(runtime)
         self._forget_topics[kind.topic] = forget

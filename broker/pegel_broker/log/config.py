@@ -15,6 +15,11 @@ from pegel_controller.config import (
 
 __all__ = ["LONG_MAX", "LogConfig"]
 
+# ``retention.bytes`` is spread over at least this many segments.
+SEGMENTS_RETAINED = 4
+# Segments are not made smaller than this, unless ``segment.bytes`` asks for that.
+ROLL_BYTES_MIN = 1 << 20
+
 PRODUCER_EXPIRATION = "producer.id.expiration.ms"
 _DEFAULTS: Mapping[str, Value] = {
     **{name: default_value(key) for name, key in TOPIC_CONFIGS.items()},
@@ -27,6 +32,9 @@ class LogConfig:
     """The settings of one log.
 
     Sizes are in bytes and times in ms. A retention limit of -1 means no limit.
+
+    ``roll_bytes`` is the size at which a segment is closed. It is below ``segment_bytes`` if
+    ``retention_bytes`` is small, because retention removes only whole segments.
     """
 
     flush_messages: int
@@ -37,6 +45,7 @@ class LogConfig:
     retention_bytes: int
     retention_ms: int
     segment_bytes: int
+    roll_bytes: int
     segment_index_bytes: int
     segment_ms: int
     timestamp_after_max_ms: int
@@ -74,6 +83,9 @@ class LogConfig:
         stamp = given.get("message.timestamp.type", _DEFAULTS["message.timestamp.type"])
         ratio = given.get("min.cleanable.dirty.ratio", _DEFAULTS["min.cleanable.dirty.ratio"])
         assert isinstance(ratio, int | float)
+        roll_bytes = number("segment.bytes")
+        if "delete" in policies and (retained := number("retention.bytes")) >= 0:
+            roll_bytes = min(roll_bytes, max(retained // SEGMENTS_RETAINED, ROLL_BYTES_MIN))
         return cls(
             flush_messages=number("flush.messages"),
             flush_ms=number("flush.ms"),
@@ -83,6 +95,7 @@ class LogConfig:
             retention_bytes=number("retention.bytes"),
             retention_ms=number("retention.ms"),
             segment_bytes=number("segment.bytes"),
+            roll_bytes=roll_bytes,
             segment_index_bytes=number("segment.index.bytes"),
             segment_ms=number("segment.ms"),
             timestamp_after_max_ms=number("message.timestamp.after.max.ms"),

@@ -535,7 +535,7 @@ class PartitionLog:
         """
         config = self.state.config
         grown = segment.size + size
-        if grown > config.segment_bytes or grown > self._directory.segment_bytes_max:
+        if grown > config.roll_bytes or grown > self._directory.segment_bytes_max:
             return True
         first = segment.first_timestamp
         age = timestamp - first if first >= 0 and timestamp >= 0 else now_ms - segment.created_ms
@@ -731,13 +731,25 @@ class PartitionLog:
             )
         self._log_start.begin_at(offset)
 
-    def retention(self, now_ms: int) -> int:
+    def retention(self, now_ms: int, *, leads: bool = True) -> int:
         """Remove segments that exceed ``retention.ms`` or ``retention.bytes``.
+
+        Unless this replica ``leads``, only the segments below the log start offset are removed.
 
         Returns the number of segments that were removed.
         """
         self._writer.saver.expire_producers(now_ms - self.state.config.producer_id_expiration_ms)
-        return self._log_start.apply_retention(now_ms)
+        return self._log_start.apply_retention(now_ms, by_time=leads, by_size=leads)
+
+    @property
+    def has_excess(self) -> bool:
+        """Whether the log exceeds ``retention.bytes``, or its files hold deleted records."""
+        has_deleted = self.log_start_offset > self._segments.first_offset
+        return has_deleted or 0 <= self.config.retention_bytes < self.size_bytes
+
+    def remove_excess(self, *, leads: bool) -> None:
+        """Like ``retention``, except that nothing is removed because of its age."""
+        self._log_start.apply_retention(0, by_time=False, by_size=leads)
 
     def may_have_forgotten(self, now_ms: int) -> bool:
         """Whether this log may have forgotten a producer.

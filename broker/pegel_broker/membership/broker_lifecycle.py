@@ -264,6 +264,8 @@ class BrokerSession:
             loading=self._status.loading(),
             set_aside=self._status.set_aside(),
             slow_brokers=self._status.slow_brokers(),
+            wall_ms=sent_ms,
+            precautions=self._status.precautions(),
             is_punctual=sent_at > self._late_at + PUNCTUAL_FOR,
         )
         self._expect_response()
@@ -282,6 +284,8 @@ class BrokerSession:
         )
         self._known.append((now, self.image.index))
         self._answered_at = now
+        if response.cluster_time is not None:
+            self._listener.on_cluster_time(response.cluster_time)
         if response.wall_ms >= 0:
             # Use the clock that shows more: a host that was suspended, or whose time was changed,
             # must not blame others.

@@ -8,7 +8,7 @@ from uuid import UUID
 
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 from pegel_controller.rpc.messages import HandOver, SlowBroker
-from pegel_controller.rpc.node_messages import AddressCheck, SetAside
+from pegel_controller.rpc.node_messages import AddressCheck, ClusterTime, Precautions, SetAside
 from pegel_controller.rpc.recovery_messages import LogEnd, Wanted
 
 
@@ -25,6 +25,7 @@ class SessionListener:
             that are waiting for one.
         acknowledge: waits briefly until earlier writes to these partitions are acknowledged.
         on_slow_brokers: called with the brokers that hold up writes, as all leaders report them.
+        on_cluster_time: called with the time that most nodes' clocks show.
         on_silence: called again and again while no controller responds.
         on_rival: called again and again while another process runs with this broker's id.
         on_failed: called with the reason if the session cannot continue.
@@ -36,6 +37,7 @@ class SessionListener:
     on_hand_over: Callable[[tuple[HandOver, ...]], tuple[HandOver, ...]] = lambda _partitions: ()
     acknowledge: Callable[[tuple[HandOver, ...]], Awaitable[None]] | None = None
     on_slow_brokers: Callable[[tuple[SlowBroker, ...]], None] = lambda _slow: None
+    on_cluster_time: Callable[[ClusterTime], None] = lambda _time: None
     on_silence: Callable[[], None] = lambda: None
     on_rival: Callable[[], None] = lambda: None
     on_failed: Callable[[str], None] = lambda _reason: None
@@ -56,6 +58,7 @@ class BrokerStatus:
         slow_brokers: the brokers that keep holding up writes to the partitions led here.
         log_ends: the log ends of these leaderless partitions, as far as they no longer change.
         set_aside: the folders with records that no replica uses.
+        precautions: the expiry that it holds back, and what it has corrected.
         address_check: whether its advertised address leads to this process.
     """
 
@@ -68,4 +71,5 @@ class BrokerStatus:
     slow_brokers: Callable[[], tuple[SlowBroker, ...]] = lambda: ()
     log_ends: Callable[[tuple[Wanted, ...]], tuple[LogEnd, ...]] = lambda _wanted: ()
     set_aside: Callable[[], SetAside | None] = lambda: None
+    precautions: Callable[[], Precautions] = Precautions
     address_check: Callable[[], AddressCheck] = lambda: AddressCheck.NOT_NEEDED

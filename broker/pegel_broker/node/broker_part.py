@@ -9,6 +9,7 @@ from __future__ import annotations
 import logging
 import uuid
 from collections.abc import Callable
+from dataclasses import replace
 from functools import cached_property, partial
 
 from pegel.protocol.schema import Message
@@ -57,7 +58,7 @@ from pegel_controller.node.node import ControllerNode
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.channel import ControllerChannel
 from pegel_controller.rpc.framing import RpcRefusedError
-from pegel_controller.rpc.node_messages import SET_ASIDE_NAMED_MAX, SetAside
+from pegel_controller.rpc.node_messages import SET_ASIDE_NAMED_MAX, Precautions, SetAside
 
 _log = logging.getLogger("pegel.broker")
 
@@ -120,7 +121,7 @@ class BrokerPart:
         )
         self.obstacle = ""  # why this process must not be the broker
         self.session: BrokerSession = self._new_session()
-        self.maintenance = LogMaintenance(context, self.broker)
+        self.maintenance = LogMaintenance(context, self.broker, storage)
         self.group_lag = GroupLag(
             world,
             self.replicas,
@@ -131,13 +132,14 @@ class BrokerPart:
     # -- assembly
 
     def _world_at(self, listener: ListenerConfig) -> World:
-        """The node's world, with the network of this listener."""
-        return self._context.networks.of_broker(
+        """The node's world, with the network of this listener and the checked clock."""
+        world = self._context.networks.of_broker(
             listener.name,
             self._is_encrypted,
             lambda: self.listener.counters,
             encrypted=listener.encrypted,
         )
+        return replace(world, clock=self._storage.clock)
 
     def _new_replicas(self, world: World) -> ReplicaManager:
         config, number = self._config, self._config.number_at_start
@@ -181,6 +183,7 @@ class BrokerPart:
             static_configs=config.settings,
             node_id=config.node_id,
             group_kinds=[addon.group_kind for addon in addons if addon.group_kind],
+            expiry_ms=self._storage.clock.expiry_ms,
         )
         return Broker(
             world=world,
@@ -234,6 +237,7 @@ class BrokerPart:
                 on_hand_over=replicas.hand_over,
                 on_slow_brokers=replicas.on_slow_brokers,
                 acknowledge=partial(replicas.acknowledge, timeout=HAND_OVER_TIMEOUT),
+                on_cluster_time=self._storage.clock.on_cluster_time,
                 on_silence=self._on_silence,
                 on_rival=self._own_address.on_rival,
                 on_failed=self._context.fail,
@@ -248,6 +252,7 @@ class BrokerPart:
                 slow_brokers=replicas.slow_brokers,
                 log_ends=replicas.log_ends,
                 set_aside=self._set_aside,
+                precautions=self._precautions,
                 address_check=lambda: self._own_address.check,
             ),
             interval=number("broker.heartbeat.interval.ms") / 1000,
@@ -448,6 +453,9 @@ class BrokerPart:
     def _set_aside(self) -> SetAside | None:
         paths = self._storage.logs.set_aside()
         return SetAside(len(paths), tuple(paths[:SET_ASIDE_NAMED_MAX])) if paths else None
+
+    def _precautions(self) -> Precautions:
+        return Precautions(self._storage.clock.held_back_ms())
 
     def _unreachable(self) -> tuple[int, ...]:
         now = self._context.world.clock.monotonic()

@@ -39,6 +39,7 @@ class NodeContext:
         self.config = config
         self.files = files
         self.addons = addons
+        self.value_now = value_now
         self.controller_extension = next((a.controller for a in addons if a.controller), None)
         self.tls = NodeTls(world.disk.read_small, value_now)
         self.networks = NodeNetworks(world, self.tls)

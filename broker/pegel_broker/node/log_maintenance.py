@@ -3,21 +3,39 @@
 from __future__ import annotations
 
 import asyncio
+import logging
+from functools import partial
 
+from pegel.runtime.log_events import Event
 from pegel_broker.handlers.context import Broker
 from pegel_broker.log.compaction.cleaner import Cleaner
+from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.node.context import NodeContext
+from pegel_broker.node.storage_part import StoragePart
+from pegel_broker.replication.partition.partition import Leader
+
+_log = logging.getLogger("pegel.broker")
+
+# Seconds between checks of logs that have grown, and from the end of a segment to its check. By
+# then, the segment is usually written and committed.
+SIZE_CHECK_DELAY = 0.1
 
 
 class LogMaintenance:
     """Deletes old segments and compacts logs. The cleaner follows changes of its settings."""
 
-    def __init__(self, context: NodeContext, broker: Broker) -> None:
+    def __init__(self, context: NodeContext, broker: Broker, storage: StoragePart) -> None:
         self._context = context
         self._broker = broker
+        self._clock = storage.clock
+        self._last_time = storage.last_time
+        self._logs = storage.logs
+        # The logs whose size is about to be checked, by topic and partition.
+        self._grown: dict[tuple[str, int], None] = {}
+        self._has_grown = asyncio.Event()
         replicas = broker.replicas
         self.cleaner = Cleaner(
-            context.world,
+            broker.world,
             replicas.logs,
             replicas.are_all_in_sync,
             table_bytes=self.compaction_memory,
@@ -25,11 +43,13 @@ class LogMaintenance:
             bytes_per_second=self.compaction_limit,
             topic_stats=replicas.topic_stats,
             must_wait=broker.coordinators.is_loading,
+            expiry_ms=self._clock.expiry_ms,
         )
 
     def start(self, caught_up: asyncio.Event) -> None:
         """``caught_up`` is set once the broker has the current metadata."""
         self._context.spawn(self._apply_retention(caught_up), "retention")
+        self._context.spawn(self._limit_sizes(caught_up), "retention-by-size")
         if self._context.config.value_at_start("log.cleaner.enable"):
             self._context.spawn(self.cleaner.run(), "compaction")
 
@@ -39,8 +59,49 @@ class LogMaintenance:
         await caught_up.wait()
         interval = self._context.config.number_at_start("log.retention.check.interval.ms") / 1000
         while True:
+            self._save_time()
             await asyncio.sleep(interval)
-            self._broker.replicas.logs.retention(self._context.world.clock.wall_ms())
+            now_ms = self._clock.expiry_ms()
+            if held_back_ms := self._clock.held_back_ms():
+                _log.warning(Event("expiry_held_back", by_ms=held_back_ms))
+            self._logs.retention(now_ms, self._leads)
+
+    def _leads(self, log: PartitionLog) -> bool:
+        """Only a leader applies retention. Its followers remove what is below its log start."""
+        replica = self._broker.replicas.replica(log.topic, log.partition)
+        if replica is None or not isinstance(replica.core.state, Leader):
+            return False
+        return self._broker.replicas.may_act(replica)
+
+    def _save_time(self) -> None:
+        time = self._clock.to_save()
+        if self._clock.is_only_clock and self._last_time.is_outdated(time):
+            self._logs.directories[0].run("background", partial(self._last_time.save, time))
+
+    async def _limit_sizes(self, caught_up: asyncio.Event) -> None:
+        """Apply ``retention.bytes`` early, because a small disk fills up between two checks."""
+        await caught_up.wait()
+        for directory in self._logs.directories:
+            directory.on_rolled = self._check_soon
+            directory.on_full = self._check_all_soon
+        while True:
+            await self._has_grown.wait()
+            await asyncio.sleep(SIZE_CHECK_DELAY)
+            self._has_grown.clear()
+            grown, self._grown = self._grown, {}
+            for key in grown:
+                if (log := self._logs.get(*key)) is not None:
+                    log.remove_excess(leads=self._leads(log))
+
+    def _check_soon(self, topic: str, partition: int) -> None:
+        log = self._logs.get(topic, partition)
+        if log is not None and log.has_excess:
+            self._grown[topic, partition] = None
+            self._has_grown.set()
+
+    def _check_all_soon(self) -> None:
+        for log in self._logs.logs():
+            self._check_soon(log.topic, log.partition)
 
     def compaction_memory(self) -> int:
         return self._broker.number_now("log.cleaner.dedupe.buffer.size")

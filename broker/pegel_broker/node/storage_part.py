@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import logging
+from dataclasses import replace
 
 from pegel.runtime.disk import Disk
 from pegel.runtime.disk_retry import lacks_room
 from pegel.runtime.log_events import Event
 from pegel_broker.log.manager.log_manager import LogManager
+from pegel_broker.membership.cluster_clock import ClusterClock
 from pegel_broker.node.context import NodeContext
 from pegel_broker.node.data_directory import DataDirectory
+from pegel_broker.node.last_time import LastTime
 
 _log = logging.getLogger("pegel.broker")
 
@@ -18,15 +21,20 @@ BOOT_ID_FILE = "boot-id"
 
 
 class StoragePart:
-    """The log manager, and the host's boot id, which tells whether the page cache has survived."""
+    """The log manager, the clock by which data expires, and the host's boot id.
+
+    The boot id tells whether the page cache has survived.
+    """
 
     def __init__(self, context: NodeContext, directory: DataDirectory, *, cluster_id: str) -> None:
         self._context = context
         self.cluster_id = cluster_id
         self._boot_id_file = f"{directory.path}/{BOOT_ID_FILE}"
         self.boot_id, self._page_cache_lost = read_boot_id(context.world.disk, self._boot_id_file)
+        self.last_time = LastTime(context.world.disk, directory.path)
+        self.clock = ClusterClock(context.world.clock, self._doubt_ms, self.last_time.saved)
         self.logs = LogManager(
-            context.world,
+            replace(context.world, clock=self.clock),
             [directory.log_path],
             files=context.files,
             reserve=context.config.number_at_start("log.dir.reserved.bytes"),
@@ -43,6 +51,11 @@ class StoragePart:
 
     async def close(self, *, broker_epoch: int) -> None:
         await self.logs.close(broker_epoch=broker_epoch)
+
+    def _doubt_ms(self) -> int:
+        value = self._context.value_now("clock.doubt.ms", "")
+        assert isinstance(value, int)
+        return value
 
     def _write_boot_id(self) -> None:
         """Store the boot id, even on a full disk.

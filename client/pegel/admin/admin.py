@@ -637,6 +637,10 @@ class Admin(
                 tuple(node.set_aside),
                 node.second_process,
                 node.slow,
+                node.disk_full,
+                node.expiry_held_back_ms,
+                node.correction_count,
+                tuple(node.corrections),
             )
             for node in response.nodes
         ]

@@ -437,6 +437,11 @@ class NodeDescription:
     ``set_aside`` has the paths of the first five. ``second_process`` is the host, if any, from
     which another process tries to register with this node's id. ``slow`` describes the evidence
     that this broker keeps holding up writes, or is empty.
+
+    ``disk_full`` is true while the broker refuses records for lack of space. Data expires
+    ``expiry_held_back_ms`` later while the broker doubts the time. ``correction_count`` is the
+    number of offsets and transactions that the broker has recently corrected because a log lost its
+    end; ``corrections`` describes the last five.
     """
 
     node_id: int
@@ -447,6 +452,10 @@ class NodeDescription:
     set_aside: tuple[str, ...] = ()
     second_process: str = ""
     slow: str = ""
+    disk_full: bool = False
+    expiry_held_back_ms: int = 0
+    correction_count: int = 0
+    corrections: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, order=True)

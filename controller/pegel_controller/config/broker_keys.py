@@ -77,6 +77,10 @@ BROKER_CONFIGS = table([
               "Id of the cluster. A new cluster gets this id; a node does not join a cluster with "
               "another one. By default, the first active controller generates an id.",
               listed=False),
+    ConfigKey("clock.doubt.ms", _T.LONG, "3600000",
+              "For how long data expires by the earlier time after the clocks have jumped ahead, "
+              "or while no majority of them agrees. 0 accepts the later time at once.",
+              dynamic=True, minimum=0),
     ConfigKey("connection.failed.authentication.delay.ms", _T.INT, "100",
               "Delay before a client is told that its authentication failed.", minimum=0),
     ConfigKey("connections.max.idle.ms", _T.LONG, "600000",
@@ -282,7 +286,8 @@ BROKER_CONFIGS = table([
     ConfigKey("log.flush.scheduler.interval.ms", _T.LONG, str(LONG_MAX),
               "Sync at least this often, if log.flush.interval.ms is not set.", minimum=0),
     ConfigKey("log.retention.check.interval.ms", _T.LONG, "300000",
-              "How often logs are checked for records to delete.", minimum=1),
+              "How often logs are checked for records to delete. retention.bytes is also applied "
+              "whenever a segment is full, and while the disk is full.", minimum=1),
     ConfigKey("log.retention.hours", _T.INT, "168", "log.retention.ms in hours."),
     ConfigKey("log.retention.minutes", _T.INT, None,
               "log.retention.ms in minutes; takes precedence over log.retention.hours."),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from statistics import median_high, median_low
 
 from pegel.runtime.clock import Clock
 from pegel.runtime.version import current_version
@@ -10,10 +11,13 @@ from pegel_controller.control.controller import Controller
 from pegel_controller.node.second_processes import SecondProcesses
 from pegel_controller.raft.runner import RaftRunner
 from pegel_controller.raft.views import FollowerView
-from pegel_controller.rpc.node_messages import NodesResponse, NodeStatus, SetAside
+from pegel_controller.rpc.messages import HeartbeatRequest
+from pegel_controller.rpc.node_messages import ClusterTime, NodesResponse, NodeStatus
 
 # A controller that votes reports several times a second.
 HEARD_WITHIN = 2.0
+# Seconds for which the clock of a silent broker still counts.
+CLOCK_KNOWN_FOR = 10.0
 # Versions that are remembered, and the length of each: peers choose both.
 VERSIONS_MAX = 10_000
 VERSION_MAX = 64
@@ -32,11 +36,25 @@ class NodeLinks:
         self._reports: dict[int, tuple[float, tuple[int, ...]]] = {}
         # Of each node that has connected since this one was started, the latest last.
         self._versions: dict[int, str] = {}
-        self._set_aside: dict[int, SetAside | None] = {}  # by broker
+        # By broker: when its latest heartbeat arrived, and that heartbeat.
+        self._heartbeats: dict[int, tuple[float, HeartbeatRequest]] = {}
         self.second_processes = SecondProcesses()
 
-    def on_set_aside_reported(self, broker_id: int, set_aside: SetAside | None) -> None:
-        self._set_aside[broker_id] = set_aside
+    def on_heartbeat(self, request: HeartbeatRequest) -> None:
+        self._heartbeats[request.broker_id] = self._clock.monotonic(), request
+
+    def cluster_time(self) -> ClusterTime | None:
+        """Compare this node's clock with the brokers'. None while other brokers are unheard."""
+        now, own = self._clock.monotonic(), self._raft.node_id
+        times = [
+            heartbeat.wall_ms + round((now - at) * 1000)
+            for node_id, (at, heartbeat) in self._heartbeats.items()
+            if node_id != own and heartbeat.wall_ms >= 0 and now - at < CLOCK_KNOWN_FOR
+        ]
+        if not times and self._controller.committed.brokers.keys() - {own}:
+            return None
+        times.append(self._clock.wall_ms())
+        return ClusterTime(median_low(times), median_high(times), len(times))
 
     def on_unreachable_reported(self, node_id: int, unreachable: tuple[int, ...]) -> None:
         """A controller is alive, and cannot reach the nodes in ``unreachable``."""
@@ -88,16 +106,23 @@ class NodeLinks:
         return NodesResponse(
             nodes=tuple(
                 replace(
-                    node,
+                    self._with_heartbeat(node),
                     unreachable=tuple(i for i in node.unreachable if i in live),
                     version=versions.get(node_id, ""),
-                    set_aside=self._set_aside.get(node_id),
                     second_process=second_hosts.get(node_id, ""),
                     slow=slow.get(node_id, ""),
                 )
                 for node_id, node in sorted(found.items())
                 if node_id in live
             )
+        )
+
+    def _with_heartbeat(self, node: NodeStatus) -> NodeStatus:
+        if node.node_id not in self._heartbeats:
+            return node
+        _, said = self._heartbeats[node.node_id]
+        return replace(
+            node, set_aside=said.set_aside, disk_full=said.disk_full, precautions=said.precautions
         )
 
     def _live(self) -> set[int]:

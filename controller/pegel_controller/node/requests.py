@@ -226,12 +226,17 @@ class ControllerRequests:
             result, depends_on_uncommitted=depends_on_uncommitted
         )
         assert isinstance(response, m.HeartbeatResponse)
-        return replace(response, wall_ms=self._clock.wall_ms(), has_rival=has_rival)
+        return replace(
+            response,
+            wall_ms=self._clock.wall_ms(),
+            has_rival=has_rival,
+            cluster_time=self._node_links.cluster_time(),
+        )
 
     def _note_heartbeat(self, request: m.HeartbeatRequest) -> bool:
         """Keep what health reports. Returns whether another process claims the broker's address."""
         links, broker = self._node_links, self._controller.proposed.image.brokers[request.broker_id]
-        links.on_set_aside_reported(broker.node_id, request.set_aside)
+        links.on_heartbeat(request)
         address = broker.host, broker.port
         return links.second_processes.on_heartbeat(self._clock.monotonic(), broker.node_id, address)
 

@@ -21,7 +21,15 @@ from pegel_controller.rpc.feature_messages import (
     UpdateFeaturesRequest,
     UpdateFeaturesResponse,
 )
-from pegel_controller.rpc.node_messages import AddressCheck, NodesRequest, NodesResponse, SetAside
+from pegel_controller.rpc.node_messages import (
+    NO_PRECAUTIONS,
+    AddressCheck,
+    ClusterTime,
+    NodesRequest,
+    NodesResponse,
+    Precautions,
+    SetAside,
+)
 from pegel_controller.rpc.quorum_messages import (
     AddVoterRequest,
     ChangeVoterResponse,
@@ -93,7 +101,7 @@ class HeartbeatRequest(Wire):
     earlier controller may have received. `clock_ahead_ms` and `unreachable`: see `NodeStatus`.
     `loading`: (topic id, partition) whose standby coordinators have much left to replay.
     `slow_brokers`: as measured in the partitions that this broker leads. `is_punctual`: it has
-    sent its recent heartbeats on time.
+    sent its recent heartbeats on time. `wall_ms`: its host's clock; -1 from an earlier release.
     """
 
     broker_id: int
@@ -110,6 +118,8 @@ class HeartbeatRequest(Wire):
     set_aside: SetAside | None = None
     slow_brokers: tuple[SlowBroker, ...] = ()
     is_punctual: bool = True
+    wall_ms: int = -1
+    precautions: Precautions = NO_PRECAUTIONS
 
 
 @immutable
@@ -121,7 +131,7 @@ class HeartbeatResponse(Wire):
     no leader in that leader epoch; the broker reports their log ends with `report_log_ends`.
     `wall_ms`: the controller's wall clock; -1 from an earlier release. `has_rival`: another process
     with this id has found that this broker's advertised address leads to that process.
-    `slow_brokers`: what all leaders have reported.
+    `slow_brokers`: what all leaders have reported. `cluster_time`: None if too few are compared.
     """
 
     error: int = 0
@@ -135,6 +145,7 @@ class HeartbeatResponse(Wire):
     wall_ms: int = -1
     has_rival: bool = False
     slow_brokers: tuple[SlowBroker, ...] = ()
+    cluster_time: ClusterTime | None = None
 
 
 @immutable

@@ -31,6 +31,35 @@ class SetAside(Wire):
 
 
 @immutable
+class ClusterTime(Wire):
+    """The two middle readings of so many wall `clocks`; they are equal if the number is odd.
+
+    The right time lies between the two unless most of the clocks are wrong.
+    """
+
+    earliest_ms: int
+    latest_ms: int
+    clocks: int
+
+
+@immutable
+class Precautions(Wire):
+    """What a broker does, or has done, so that no records are lost or skipped.
+
+    `expiry_held_back_ms`: data expires this much later, because the broker doubts the time.
+    `correction_count`: how many offsets and transactions it has recently corrected after logs lost
+    their ends. `corrections` describes the latest ones.
+    """
+
+    expiry_held_back_ms: int = 0
+    correction_count: int = 0
+    corrections: tuple[str, ...] = ()
+
+
+NO_PRECAUTIONS = Precautions()
+
+
+@immutable
 class NodeStatus(Wire):
     """`unreachable`: live nodes that do not respond to this one.
 
@@ -38,6 +67,7 @@ class NodeStatus(Wire):
     behind); 0 for a node that is not a broker. `version`: of its release; empty for releases before
     0.2.0. `second_process`: the host from which another process tries to register with its id.
     `slow`: the evidence that this broker keeps holding up writes; empty if it does not.
+    `disk_full`: this broker refuses clients' records for lack of space.
     """
 
     node_id: int
@@ -47,6 +77,8 @@ class NodeStatus(Wire):
     set_aside: SetAside | None = None
     second_process: str = ""
     slow: str = ""
+    disk_full: bool = False
+    precautions: Precautions = NO_PRECAUTIONS
 
 
 @immutable

@@ -126,7 +126,8 @@ async def _full_disks(client: AsyncClient, brokers: list[int], timeout: float) -
     except PegelError:
         return set()
     reserved = await read_reserved(client, set(brokers), timeout)
-    return {d.node_id for d in found if is_full(d, reserved)}
+    nodes = await read_nodes(client, timeout)
+    return {d.node_id for d in found if is_full(d, reserved, nodes)}
 
 
 async def find_obstacles(

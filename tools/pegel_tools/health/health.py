@@ -68,6 +68,7 @@ def find_problems(
     *,
     fenced_for: Mapping[int, str] | None = None,
     brokers: Brokers | None = None,
+    nodes: Sequence[NodeDescription] = (),
 ) -> list[Problem]:
     """All problems, worst first.
 
@@ -77,6 +78,7 @@ def find_problems(
         reserved: log.dir.reserved.bytes by broker, for those that have it.
         fenced_for: by fenced broker, the controller's keyword for the reason.
         brokers: what else is known about them.
+        nodes: what they report about themselves.
     """
     brokers = brokers or Brokers({b.node_id for b in cluster.brokers if not b.fenced})
     problems = _broker_problems(cluster, brokers, fenced_for or {})
@@ -91,7 +93,7 @@ def find_problems(
         for d in log_dirs
         if d.error
     ]
-    problems += _short_of_room(log_dirs, reserved or {}, topics)
+    problems += _short_of_room(log_dirs, reserved or {}, topics, nodes)
     damaged = _damaged(topics, failed or {})
     problems += damaged[:_NAMED_MAX]
     if len(damaged) > _NAMED_MAX:
@@ -304,8 +306,8 @@ def clock_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
         Problem(
             Health.DEGRADED,
             f"the clock of node {node.node_id} is {span(abs(off) / 1000)} "
-            f"{'ahead' if off > 0 else 'behind'}: records get wrong timestamps, so retention and "
-            "searches by time go wrong",
+            f"{'ahead' if off > 0 else 'behind'}: records may get wrong timestamps, and a "
+            "second wrong clock could make data expire early",
             "run timedatectl on its host",
             "clock off",
             {"node": node.node_id, "seconds": off / 1000},
@@ -418,15 +420,25 @@ def led_from(
                 yield topic, p
 
 
-def is_full(d: LogDir, reserved: Mapping[int, int]) -> bool:
-    """Whether the broker rejects clients' records; others than Pegel's have no reserve."""
+def is_full(d: LogDir, reserved: Mapping[int, int], nodes: Sequence[NodeDescription]) -> bool:
+    """Whether the broker says that it rejects clients' records, or is certain to reject the next.
+
+    No broker's word is available without a controller, from earlier releases, or while a broker is
+    idle and does not look at its disk. Less free space than the reserve is proof enough then.
+    Brokers other than Pegel's have no reserve.
+    """
+    if any(node.disk_full for node in nodes if node.node_id == d.node_id):
+        return True
     if d.error or d.total_bytes <= 0 or d.usable_bytes < 0 or d.node_id not in reserved:
         return False
     return d.usable_bytes < reserve_of(d.total_bytes, reserved[d.node_id])
 
 
 def _short_of_room(
-    log_dirs: Sequence[LogDir], reserved: Mapping[int, int], topics: Sequence[TopicDescription]
+    log_dirs: Sequence[LogDir],
+    reserved: Mapping[int, int],
+    topics: Sequence[TopicDescription],
+    nodes: Sequence[NodeDescription],
 ) -> list[Problem]:
     """Disks that are full or nearly full; the warning comes long before brokers reject records."""
     found = []
@@ -443,7 +455,7 @@ def _short_of_room(
             "free": d.usable_bytes,
             "total": d.total_bytes,
         }
-        if is_full(d, reserved):
+        if is_full(d, reserved, nodes):
             # If other brokers can lead in its place, nothing is rejected.
             led = sum(1 for _ in led_from(d, topics))
             text = f"{where} is full ({left}): it refuses writes until there is space"

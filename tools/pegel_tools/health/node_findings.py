@@ -1,4 +1,4 @@
-"""What nodes report that only an operator can settle: clones, and records set aside. Pure."""
+"""What nodes report for an operator: clones, records set aside, and their precautions. Pure."""
 
 from __future__ import annotations
 
@@ -7,8 +7,11 @@ from collections.abc import Sequence
 from pathlib import PurePosixPath
 
 from pegel.admin.types import NodeDescription
-from pegel.runtime.plurals import counted
+from pegel.runtime.plurals import counted, span
 from pegel_tools.health.problem import Health, Problem
+
+# The default retention. Smaller jumps are everyday events, such as a laptop that wakes up.
+_LARGE_JUMP_SECONDS = 7 * 86_400
 
 
 def second_process_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
@@ -52,3 +55,39 @@ def set_aside_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
         }
         found.append(Problem(Health.DEGRADED, text, command, "set aside", about))
     return found
+
+
+def held_expiry_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
+    """Brokers that doubt the time, and will delete by that time unless it is corrected."""
+    found = []
+    for node in nodes:
+        if seconds := node.expiry_held_back_ms / 1000:
+            text = (
+                f"broker {node.node_id} holds deletions back: its clock is {span(seconds)} ahead "
+                "of its earlier time, or of another node's"
+            )
+            command = (
+                "check the clocks (timedatectl): after clock.doubt.ms, an hour by default, data "
+                "expires by the later time"
+            )
+            health = Health.DEGRADED if seconds >= _LARGE_JUMP_SECONDS else Health.HEALTHY
+            about = {"broker": node.node_id, "seconds": seconds}
+            found.append(Problem(health, text, command, "expiry held", about))
+    return found
+
+
+def correction_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
+    """What brokers have corrected. Nothing is left to repair, so the cluster is healthy."""
+    return [
+        Problem(
+            Health.HEALTHY,
+            f"logs have lost their last records, so broker {node.node_id} has made "
+            f"{counted(node.correction_count, 'correction')}: {'; '.join(node.corrections)}",
+            "send the lost records again if you can; flush.messages=1 keeps records through a "
+            "power cut",
+            "corrected",
+            {"broker": node.node_id, "n": node.correction_count, "latest": list(node.corrections)},
+        )
+        for node in nodes
+        if node.correction_count
+    ]

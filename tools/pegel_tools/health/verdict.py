@@ -35,7 +35,12 @@ from pegel_tools.health.health import (
 )
 from pegel_tools.health.local_nodes import NOWHERE, LocalNodes
 from pegel_tools.health.losses import Loss, among_live, foresee
-from pegel_tools.health.node_findings import second_process_problems, set_aside_problems
+from pegel_tools.health.node_findings import (
+    correction_problems,
+    held_expiry_problems,
+    second_process_problems,
+    set_aside_problems,
+)
 from pegel_tools.health.problem import Health, Problem, document, worst
 from pegel_tools.health.racks import shared_rack_problems
 from pegel_tools.health.writes import Brokers, Writes, count, name_brokers
@@ -91,7 +96,7 @@ class ClusterFacts:
     @property
     def full_dirs(self) -> list[LogDir]:
         """Log directories in which brokers reject clients' records."""
-        return [d for d in self.log_dirs if is_full(d, self.reserved)]
+        return [d for d in self.log_dirs if is_full(d, self.reserved, self.nodes)]
 
     @property
     def live_nodes(self) -> list[NodeDescription]:
@@ -149,6 +154,7 @@ def judge(facts: ClusterFacts) -> HealthVerdict:
         facts.reserved,
         fenced_for=facts.fenced_for,
         brokers=brokers,
+        nodes=facts.nodes,
     )
     if undecided is None:
         if facts.quorum is not None:
@@ -158,6 +164,7 @@ def judge(facts: ClusterFacts) -> HealthVerdict:
         # Otherwise, the disk explains it.
         suspected = [pair for pair in facts.stalled if brokers.why_missing(pair[1]) == "stalled"]
         found += [*second_process_problems(facts.nodes), *set_aside_problems(facts.nodes)]
+        found += [*held_expiry_problems(facts.nodes), *correction_problems(facts.nodes)]
         found += link_problems(facts.live_nodes, suspected)
         found += clock_problems([node for node in facts.nodes if node.node_id in known])
         found += [*shared_rack_problems(cluster, topics), *settings_problems(facts.settings)]

@@ -44,13 +44,13 @@ class CleanupStep:
     """The results of one cleanup step. This object is the ``context`` of the step's write.
 
     Attributes:
-        expired: how many of the tombstones are for expired offsets.
+        expired: by group, how many of the tombstones are for expired offsets.
         checks: how many groups and offsets the step has looked at.
         is_done_with_some: whether the step found a group in which nothing is left to remove.
     """
 
     tombstones: list[Record] = field(default_factory=list)
-    expired: int = 0
+    expired: dict[str, int] = field(default_factory=dict)
     checks: int = 0
     is_done_with_some: bool = False
 
@@ -123,8 +123,10 @@ class Cleanup:
         if not group.offsets.has_topic(topic):
             self._index.discard(_Topic(topic, topic_id), group.group_id)
 
-    def on_written(self, now: Moment, step: CleanupStep) -> None:
-        self._counters.expired_offsets += step.expired
+    def on_written(self, now: Moment, step: CleanupStep, effects: Effects) -> None:
+        for group_id, count in step.expired.items():
+            self._counters.expired_offsets += count
+            effects.log("offsets_deleted", group=group_id, count=count, reason="expired")
         self._is_writing = False
         self._schedule_step(now.seconds)
 
@@ -230,8 +232,9 @@ class Cleanup:
             self._add_tombstone(step, group, topic, partition)
             if len(step.tombstones) >= steps.TOMBSTONES_PER_STEP:
                 break
-        step.expired += len(step.tombstones) - before
-        return len(step.tombstones) > before
+        if count := len(step.tombstones) - before:
+            step.expired[group.group_id] = count
+        return count > 0
 
     def _expire_group(self, group: Group, step: CleanupStep, effects: Effects) -> bool:
         """Delete the group if it has neither members nor offsets; return whether it was deleted."""
@@ -292,5 +295,5 @@ def _expired(now: Moment, group: Group, retention_ms: int) -> Iterable[tuple[str
             return ()
         subscribed = found
     return group.offsets.expired(
-        now.wall_ms, retention_ms, idle_since_ms=idle_since, subscribed=subscribed
+        now.expiry_ms, retention_ms, idle_since_ms=idle_since, subscribed=subscribed
     )

@@ -326,7 +326,7 @@ class GroupShard:
         elif isinstance(context, GroupWrite):
             self._order.committed(effects, context)
         elif isinstance(context, CleanupStep):
-            self._cleanup.on_written(now, context)
+            self._cleanup.on_written(now, context, effects)
         elif isinstance(context, GroupAssignment | StaticRejoin):
             group = self._classic(context.group_id)
             if group is not None and isinstance(context, GroupAssignment):

@@ -29,11 +29,18 @@ class Moment(NamedTuple):
     """The current time, according to two clocks.
 
     ``seconds`` is the monotonic time, which is used for decisions. ``wall_ms`` is the wall-clock
-    time, which is stored in records and shown to users.
+    time, which is stored in records and shown to users. Timers also get ``trusted_ms``, which is
+    earlier than ``wall_ms`` while the clock is in doubt.
     """
 
     seconds: float
     wall_ms: int
+    trusted_ms: int | None = None
+
+    @property
+    def expiry_ms(self) -> int:
+        """The time by which stored state expires."""
+        return self.wall_ms if self.trusted_ms is None else self.trusted_ms
 
 
 class Record(NamedTuple):
@@ -76,6 +83,11 @@ class Effects:
 
     replies: list[tuple[Handle, object]] = field(default_factory=list)
     writes: list[Write] = field(default_factory=list)
+    events: tuple[tuple[str, dict[str, object]], ...] = ()
+
+    def log(self, name: str, **fields: object) -> None:
+        """Have an event written to the broker's log."""
+        self.events += ((name, fields),)
 
     def reply(self, handle: Handle, answer: object) -> None:
         self.replies.append((handle, answer))

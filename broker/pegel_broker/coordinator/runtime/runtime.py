@@ -31,6 +31,7 @@ from pegel.protocol.record_batch.compression import Codec, CorruptBatchError
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime import Clock
+from pegel.runtime.log_events import Event
 from pegel.runtime.plurals import counted
 from pegel_broker.coordinator.runtime import replaying
 from pegel_broker.coordinator.runtime.effects import (
@@ -219,6 +220,7 @@ class CoordinatorRuntime(Generic[S]):
     The function ``make`` creates the state machine of a given partition. ``commit_timeout`` limits
     how many seconds a requester waits for its write. A write that times out is not undone. The
     callback ``on_loaded`` is called with a partition's number when that partition is ready.
+    ``expiry_ms`` returns the time by which stored state expires.
     """
 
     def __init__(
@@ -229,9 +231,11 @@ class CoordinatorRuntime(Generic[S]):
         *,
         commit_timeout: float = 5.0,
         on_loaded: Callable[[int], None] | None = None,
+        expiry_ms: Callable[[], int] | None = None,
     ) -> None:
         self.topic = topic
         self._clock = clock
+        self._expiry_ms = expiry_ms or clock.wall_ms
         self._make = make
         self._commit_timeout = commit_timeout
         self._on_loaded = on_loaded
@@ -437,6 +441,8 @@ class CoordinatorRuntime(Generic[S]):
                 error = self._append(shard, now, write)
                 if error:
                     todo.append(shard.machine.on_failed(now, write, error))
+            for name, fields in current.events:
+                _log.info(Event(name, **fields))
             if current.replies:
                 _send_replies(current)
 
@@ -509,6 +515,7 @@ class CoordinatorRuntime(Generic[S]):
                 self._arm_at(now.seconds + NO_LEASE_RETRY)
             elif due and ran < TIMERS_AT_ONCE:
                 ran += 1
+                now = now._replace(trusted_ms=self._expiry_ms())
                 self._perform(shard, now, shard.machine.on_time(now))
             else:
                 self._arm(shard)

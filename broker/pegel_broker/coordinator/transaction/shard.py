@@ -189,6 +189,9 @@ class TransactionShard:
                 effects.reply(handle, context.answer)
             self._release(now, (transactional_id,), effects)
         elif isinstance(context, _Expired):
+            effects.log(
+                "transactional_ids_deleted", ids=list(context.transactional_ids), reason="expired"
+            )
             self._release(now, context.transactional_ids, effects)
             self._schedule_expiry_step(now.seconds)
         self._schedule_expiry(now)
@@ -482,7 +485,7 @@ class TransactionShard:
         if transactional_id not in self._writing:
             ended = self._prepare(now, known, State.PREPARE_ABORT, self._level(), fence=True)
         if ended is None:
-            self._set_timeout(now, transactional_id, known)
+            self._timers.set(_TimerKey(_TimerKind.TIMEOUT, transactional_id), now.seconds + RETRY)
         else:
             self._write(transactional_id, ended, effects)
 
@@ -490,8 +493,10 @@ class TransactionShard:
         timer = _TimerKey(_TimerKind.TIMEOUT, transactional_id)
         if known.ends_ms is None:
             self._timers.cancel(timer)
-        else:
-            left = (known.ends_ms - now.wall_ms) / 1000
+        elif timer not in self._timers:
+            # The transaction may have begun under a clock that was ahead. Once the timer is set,
+            # the wall clock no longer matters.
+            left = min(known.ends_ms - now.wall_ms, known.timeout_ms) / 1000
             self._timers.set(timer, now.seconds + max(RETRY, left))
 
     def _schedule_expiry(self, now: Moment) -> None:
@@ -505,7 +510,7 @@ class TransactionShard:
 
     def _expire(self, now: Moment, effects: Effects) -> None:
         """Delete the next few transactional ids that have not been used for a long time."""
-        oldest = now.wall_ms - self.options.id_expiration_ms
+        oldest = now.expiry_ms - self.options.id_expiration_ms
         expired: list[str] = []
         for _ in range(min(len(self._unchecked), steps.CHECKS_PER_STEP)):
             transactional_id = self._unchecked.pop()

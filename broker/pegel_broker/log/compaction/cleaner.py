@@ -59,6 +59,7 @@ class Cleaner:
     returns the current limit on the memory for keys, ``bytes_per_second`` returns the limit for
     reading and writing, and ``interval`` returns the seconds between two checks for work.
     ``topic_stats`` has the counters of each topic; topics without an entry are not counted.
+    ``expiry_ms`` returns the time that decides which records are old enough to be removed.
 
     Compaction pauses while ``must_wait()`` is true. That is the case when clients are waiting for
     other work, which would be slowed down by sharing the GIL with compaction.
@@ -75,6 +76,7 @@ class Cleaner:
         bytes_per_second: Callable[[], float] = lambda: math.inf,
         topic_stats: Mapping[str, TopicStats] = MappingProxyType({}),
         must_wait: Callable[[], bool] = lambda: False,
+        expiry_ms: Callable[[], int] | None = None,
     ) -> None:
         self._world = world
         self._logs = logs
@@ -85,6 +87,7 @@ class Cleaner:
         self._bytes_per_second = bytes_per_second
         self._topic_stats = topic_stats
         self._must_wait = must_wait
+        self._expiry_ms = expiry_ms or world.clock.wall_ms
         self._queue: DiskQueue | None = None
         self._began_ms = world.clock.wall_ms()
         # In each round, every log that needs compaction gets one pass. This queue holds the logs
@@ -214,7 +217,7 @@ class Cleaner:
             or log in self._failed_at
         ):
             return None
-        now_ms, config = self._world.clock.wall_ms(), log.config
+        now_ms, config = self._expiry_ms(), log.config
         spans = _cleanable(log, now_ms)
         is_due = decisions.is_due(
             spans,
@@ -231,7 +234,7 @@ class Cleaner:
         Returns False if there is not enough disk space for the new segments, which are written next
         to the old ones, or if the process lacks memory or file descriptors.
         """
-        spans = _cleanable(log, self._world.clock.wall_ms())
+        spans = _cleanable(log, self._expiry_ms())
         if not spans or not _may_compact(log):
             return True
         before = log.size_bytes
@@ -281,6 +284,7 @@ class Cleaner:
         return decisions.Rules(
             now_ms=self._world.clock.wall_ms(),
             delete_retention_ms=log.config.delete_retention_ms,
+            expiry_ms=self._expiry_ms(),
             producer_ends={},
             epoch_starts=frozenset(start for _, start in log.epochs.entries()),
             all_in_sync=self._all_in_sync(log.topic, log.partition),

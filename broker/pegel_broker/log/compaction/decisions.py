@@ -187,6 +187,7 @@ class Rules(NamedTuple):
         epoch_starts: start offsets of the leader epochs.
         all_in_sync: whether every replica is in the ISR. A replica outside the ISR might still have
             a key's old value, and lack the tombstone that deletes that value.
+        expiry_ms: later delete horizons have not passed, even if ``now_ms`` says so.
     """
 
     now_ms: int
@@ -195,6 +196,7 @@ class Rules(NamedTuple):
     epoch_starts: Collection[int] = ()
     all_in_sync: bool = True
     marked_epochs: Mapping[int, int] = MappingProxyType({})
+    expiry_ms: int = _LATEST_MS
 
     @property
     def horizon_ms(self) -> int | None:
@@ -305,7 +307,7 @@ def _has_expired(header: BatchHeader, keys: KeyMap, rules: Rules) -> bool:
     """
     return (
         header.has_delete_horizon
-        and rules.now_ms >= header.base_timestamp
+        and min(rules.now_ms, rules.expiry_ms) >= header.base_timestamp
         # A tombstone in the dirty part never counts as expired. This pass is the first to apply the
         # tombstone, so the delete horizon starts anew.
         and header.last_offset < keys.start_offset

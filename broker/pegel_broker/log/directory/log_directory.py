@@ -20,6 +20,7 @@ from pegel.runtime.disk import Disk, DiskResult, File
 from pegel.runtime.disk_retry import RetryingDiskQueue, is_temporary, lacks_room
 from pegel.runtime.log_events import Event
 from pegel.runtime.reserved_space import AUTOMATIC, ReservedSpace
+from pegel_broker.log.config import ROLL_BYTES_MIN
 from pegel_broker.log.directory.disk_reserve import DiskReserve
 from pegel_broker.log.errors import CorruptLogError, LogError, NoRoomError
 from pegel_broker.log.open_files import UNLIMITED_FILES, OpenFiles
@@ -61,6 +62,9 @@ MAX_SENDING_FILES = 256
 # and the second while the disk is full.
 LOOK_INTERVAL = 1.0
 LOOK_INTERVAL_FULL = 0.5
+# At least this many segments fit on the disk, whatever ``segment.bytes`` is. Only whole segments
+# are removed, so a small disk must not fill up with active ones.
+SEGMENTS_PER_DISK = 128
 
 
 @dataclass(slots=True)
@@ -244,6 +248,9 @@ class LogDirectory:
         self._look_timer: asyncio.TimerHandle | None = None
         self._on_offline = on_offline
         self.on_exhausted: Callable[[], None] = lambda: None  # called when the disk rejects a write
+        self.on_full: Callable[[], None] = lambda: None  # called repeatedly while the disk is full
+        # Called with the topic and partition of a log that has closed a segment.
+        self.on_rolled: Callable[[str, int], None] = lambda _topic, _partition: None
         self._dirty: dict[WritableLog, None] = {}
         self._writing: list[WriteBatch] | None = None
         self._writing_since = 0.0  # when the current write began, in monotonic seconds
@@ -467,6 +474,11 @@ class LogDirectory:
             if self.room.exhausted and is_held and not self._short:
                 self.room.exhausted = False
             self.room.look(total, free, self.unwritten_bytes)
+            if total > 0:
+                share = max(total // SEGMENTS_PER_DISK, ROLL_BYTES_MIN)
+                self.segment_bytes_max = min(self._files.size_max, share)
+        if self.room.refuses_clients:
+            self.on_full()
         self._watch_room()
 
     def _watch_room(self) -> None:

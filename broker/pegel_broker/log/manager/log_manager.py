@@ -344,9 +344,11 @@ class LogManager:
 
         done.add_done_callback(free)
 
-    def retention(self, now_ms: int) -> int:
+    def retention(
+        self, now_ms: int, leads: Callable[[PartitionLog], bool] = lambda _log: True
+    ) -> int:
         """Apply retention to every log. Returns how many segments were removed."""
-        return sum(log.retention(now_ms) for log in self.logs())
+        return sum(log.retention(now_ms, leads=leads(log)) for log in self.logs())
 
     def _on_directory_offline(self, directory: LogDirectory, reason: str) -> None:
         for checkpoints in self._checkpoints:

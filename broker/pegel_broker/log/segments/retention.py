@@ -44,3 +44,12 @@ def expired_segments(
         excess -= segment.size
         count += 1
     return count
+
+
+def removal_reason(segment: SegmentFacts, log_start_offset: int, oldest_ms: int | None) -> str:
+    """Say why an expired segment is removed. ``oldest_ms`` is the oldest time that is retained."""
+    if segment.next_base <= log_start_offset:
+        return "log_start"
+    if oldest_ms is not None and segment.largest_timestamp < oldest_ms:
+        return "retention_time"
+    return "retention_size"

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Sequence
+from itertools import groupby
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE
+from pegel.runtime.log_events import Event
 from pegel_broker.log.checkpoint_files import LOG_START_FILE
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.producers.aborted_transactions import replaced_between
 from pegel_broker.log.segments.reading import newest_in_file
-from pegel_broker.log.segments.retention import SegmentFacts, expired_segments
+from pegel_broker.log.segments.retention import SegmentFacts, expired_segments, removal_reason
 from pegel_broker.log.segments.segment import (
     Segment,
     open_batches,
@@ -19,6 +22,8 @@ from pegel_broker.log.segments.segment import (
 )
 from pegel_broker.log.state import LogState
 from pegel_broker.log.write.writing import LogWriter
+
+_log = logging.getLogger("pegel.broker")
 
 # This many batch headers are read at a time. Other work in the same disk queue has to wait
 # meanwhile.
@@ -65,14 +70,14 @@ class LogStart:
         state = self._state
         reached = state.segments.number_of(state.log_start_offset)
         count = min(reached, self._removable())
-        self._directory.stats.deleted["log_start"] += count
+        self._report(["log_start"] * count)
         self._remove_oldest(count)
         return count
 
-    def apply_retention(self, now_ms: int) -> int:
+    def apply_retention(self, now_ms: int, *, by_time: bool, by_size: bool) -> int:
         """Remove segments that exceed the retention limits, and return their number.
 
-        Even the active segment is removed if it is old enough.
+        Even the active segment is removed if it is old enough, or below the log start offset.
         """
         state, config = self._state, self._state.config
         if state.offline is not None or state.deleted or state.truncation is not None:
@@ -81,33 +86,50 @@ class LogStart:
             return self.remove_below_start()
         segments = state.segments.all
         facts = _facts(segments, state.log_end_offset, now_ms)
+        retention_ms = config.retention_ms if by_time else -1
         count = expired_segments(
             facts,
             now_ms=now_ms,
             log_start_offset=state.log_start_offset,
             high_watermark=state.high_watermark,
-            retention_ms=config.retention_ms,
-            retention_bytes=config.retention_bytes,
+            retention_ms=retention_ms,
+            retention_bytes=config.retention_bytes if by_size else -1,
         )
         count = min(count, self._removable())
-        if count < len(segments) and segments[count].doubtful:
+        if by_time and count < len(segments) and segments[count].doubtful:
             self._look_for_newer(segments[count], now_ms)
         if count == 0:
             return 0
-        oldest = now_ms - config.retention_ms
-        by_time = sum(
-            config.retention_ms >= 0 and f.largest_timestamp < oldest for f in facts[:count]
-        )
-        deleted = self._directory.stats.deleted
-        deleted["retention_time"] += by_time
-        deleted["retention_size"] += count - by_time
+        oldest_ms = now_ms - retention_ms if retention_ms >= 0 else None
+        self._report([removal_reason(f, state.log_start_offset, oldest_ms) for f in facts[:count]])
         if count == len(segments):
-            self._writer.roll(now_ms)
+            self._writer.roll(self._directory.clock.wall_ms())
         new_start = state.segments.all[count].base_offset
         if new_start > state.log_start_offset:
             self._raise_start(new_start)
         self._remove_oldest(count)
         return count
+
+    def _report(self, reasons: Sequence[str]) -> None:
+        """Count and log the removal of the oldest segments, given the reason for each."""
+        state, first = self._state, 0
+        segments = state.segments.all
+        for reason, alike in groupby(reasons):
+            end = first + len(list(alike))
+            self._directory.stats.deleted[reason] += end - first
+            end_offset = segments[end].base_offset if end < len(segments) else state.log_end_offset
+            _log.info(
+                Event(
+                    "segments_deleted",
+                    partition=f"{state.topic}-{state.partition}",
+                    reason=reason,
+                    first_offset=segments[first].base_offset,
+                    last_offset=end_offset - 1,
+                    bytes=sum(segment.size for segment in segments[first:end]),
+                    newest_ms=max(segment.largest_timestamp for segment in segments[first:end]),
+                )
+            )
+            first = end
 
     def _removable(self) -> int:
         """Return how many segments may be removed now. A later call removes the others.
@@ -160,7 +182,7 @@ class LogStart:
                 directory.run("background", lambda: look(position), looked, self._writer)
                 return
             segment.doubtful = False
-            self.apply_retention(directory.clock.wall_ms())
+            self.apply_retention(now_ms, by_time=True, by_size=True)
 
         directory.run("background", lambda: look(0), looked, self._writer)
 

@@ -8,11 +8,13 @@ segment, when it is closed, and whenever its tail has grown long.
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
 from pegel.runtime.disk import Disk
+from pegel.runtime.log_events import Event
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.producers.aborted_transactions import entries_from
 from pegel_broker.log.producers.store import FrozenProducers
@@ -28,6 +30,8 @@ from pegel_broker.log.segments.segment import (
     take_unsaved,
 )
 from pegel_broker.log.state import LogState
+
+_log = logging.getLogger("pegel.broker")
 
 # A log's tail is what was appended since its last save. The log is saved again once the cost of
 # recovering the tail reaches this value (see ``BATCH_COST``). That happens after 32 MiB, or after
@@ -236,9 +240,17 @@ class LogSaver:
         # Keep a reference to the current store, because a truncation may give the log a new store
         # before the producers have been packed into a new snapshot.
         store = producers.store
+
+        def adopt(packed: FrozenProducers) -> None:
+            before = len(store)
+            store.adopt(packed)
+            if (count := before - len(store)) > 0:
+                name = f"{self._state.topic}-{self._state.partition}"
+                _log.info(Event("producers_deleted", partition=name, count=count, reason="expired"))
+
         if len(store):
             pack = partial(store.freeze().packed, expire_until_ms=until_ms)
-            self._checkpoints.directory.run("background", pack, store.adopt)
+            self._checkpoints.directory.run("background", pack, adopt)
 
     def release(self) -> None:
         """Withdraw any request for a save, because the log is deleted or has failed."""

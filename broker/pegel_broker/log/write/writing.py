@@ -126,6 +126,7 @@ class LogWriter:
         fresh.index = SegmentIndex()
         segments.all.append(fresh)
         self._directory.stats.rolled += 1
+        self._directory.on_rolled(state.topic, state.partition)
 
     def _on_saved(self, point: SavePoint) -> None:
         """Advance the recovery point once the files of a save point are written and synced.

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Clock
+from pegel.runtime.log_events import Event
 from pegel_broker.log.errors import LogError
 from pegel_broker.replication.partition.delayed_operations import DelayedDeleteRecords
 from pegel_broker.replication.partition.lease import Lease
@@ -15,6 +17,8 @@ from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
 from pegel_broker.replication.results import DeleteRecordsResult
 from pegel_controller.metadata.image import INTERNAL_TOPICS
+
+_log = logging.getLogger("pegel.broker")
 
 HIGH_WATERMARK = -1
 
@@ -64,6 +68,15 @@ class RecordDeletion:
         except LogError as error:
             return DeleteRecordsResult(error.code)
         if log.log_start_offset > before:
+            _log.info(
+                Event(
+                    "records_deleted",
+                    partition=replica.name,
+                    reason="request",
+                    first_offset=before,
+                    last_offset=offset - 1,
+                )
+            )
             replica.announce_log_start()
         reached = self._low_watermark(replica)
         if reached >= offset:

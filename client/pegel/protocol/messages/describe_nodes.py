@@ -5,7 +5,7 @@ Only Pegel has this API. Each live broker reports to the active controller what 
 
 from __future__ import annotations
 
-from pegel.protocol.schema import Message, Struct, array, int16, int32, int64, string
+from pegel.protocol.schema import Message, Struct, array, boolean, int16, int32, int64, string
 
 
 class DescribeNodesRequest(Message):
@@ -27,6 +27,13 @@ class DescribedNode(Struct):
     second_process: str = string("0+", tag=3)
     # The evidence that it keeps holding up writes; empty if it does not.
     slow: str = string("0+", tag=4)
+    # Whether it refuses clients' records for lack of space.
+    disk_full: bool = boolean("0+", tag=5)
+    # Data expires this much later, because it doubts the time.
+    expiry_held_back_ms: int = int64("0+", tag=6)
+    # How many offsets and transactions it has recently corrected, and the latest corrections.
+    correction_count: int = int32("0+", tag=7)
+    corrections: list[str] = array("string", "0+", tag=8)
 
 
 class DescribeNodesResponse(Message):

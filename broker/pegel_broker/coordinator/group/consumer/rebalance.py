@@ -121,7 +121,7 @@ def _resolve(work: GroupOperation, group: ConsumerGroup, pattern: str) -> bool:
     if (
         known is not None
         and known.version >= work.topics.created_at
-        and now_ms < known.time_ms + work.options.regex_refresh_interval_ms
+        and abs(now_ms - known.time_ms) < work.options.regex_refresh_interval_ms
     ):
         return False
     try:

@@ -1,0 +1,130 @@
+"""A broker's wall clock, checked against the other nodes' clocks and against its own past.
+
+A clock that is ahead makes data look old at once. A clock that is behind writes timestamps that
+look old to the next leader, or once the clock is corrected. So a broker takes the later of the
+plausible times for timestamps, and the earliest one to decide what has expired.
+
+Times are kept as *origins*: the wall-clock time, in ms, at which the monotonic clock showed 0. An
+origin stays the same while time passes, and changes when a clock jumps.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from pegel.runtime import Clock
+from pegel_controller.rpc.node_messages import ClusterTime
+
+# Smaller jumps and differences are ignored, so data may expire this much too early.
+TOLERANCE_MS = 60_000
+# A broker that has not learned the cluster's time for this long has only its own clock to go by.
+ALONE_AFTER_MS = 30_000
+# A single node cannot tell its downtime from a jump. A longer downtime than this counts as a jump.
+DOWNTIME_MAX_MS = 86_400_000
+
+
+class _Jump(NamedTuple):
+    """Since when (monotonic ms) the time with this origin has been in doubt."""
+
+    since_ms: int
+    origin: int
+
+
+class SavedTime(NamedTuple):
+    """What a run leaves for the next: the time it trusted, and the time at which doubt began."""
+
+    trusted_ms: int
+    doubted_ms: int
+
+
+class ClusterClock:
+    """A ``Clock`` on top of the host's clock ``own``.
+
+    Args:
+        hold_ms: returns for how long a doubtful time is not used to delete anything.
+        saved: the result of ``to_save`` in the previous run of a single node.
+
+    Attributes:
+        is_only_clock: whether the cluster has no other clock to compare with.
+    """
+
+    def __init__(
+        self, own: Clock, hold_ms: Callable[[], int], saved: SavedTime | None = None
+    ) -> None:
+        self._own = own
+        self.monotonic = own.monotonic
+        self._hold_ms = hold_ms
+        self._saved = saved
+        self.is_only_clock = False
+        self._heard_at_ms = self._monotonic_ms()
+        # The most likely time. It moves only when most clocks contradict it.
+        self._agreed = own.wall_ms() - self._heard_at_ms
+        self._earliest = self._agreed  # differs if the clocks are split evenly
+        # The agreed time without its recent jumps ahead; None until the first comparison.
+        self._steady: int | None = None
+        self._jump: _Jump | None = None
+        self._split_since_ms: int | None = None
+
+    def _monotonic_ms(self) -> int:
+        return int(self._own.monotonic() * 1000)
+
+    def wall_ms(self) -> int:
+        """Return the time for timestamps: the host's, unless the host's clock is far behind.
+
+        A clock that is ahead is not overruled. Its host may have been suspended, and would refuse
+        records as coming from the future until the next heartbeat.
+        """
+        own_ms, agreed_ms = self._own.wall_ms(), self._agreed + int(self._own.monotonic() * 1000)
+        return agreed_ms if own_ms < agreed_ms - TOLERANCE_MS else own_ms
+
+    def expiry_ms(self) -> int:
+        """Return the time by which data expires; 0 while the clock is not checked yet."""
+        now_ms = self._monotonic_ms()
+        if now_ms - self._heard_at_ms > ALONE_AFTER_MS:
+            own = self._own.wall_ms() - now_ms
+            self._compare(now_ms, own, own)
+        if self._steady is None:
+            return 0
+        trusted_ms, wall_ms = self._agreed + now_ms - self.held_back_ms(), self.wall_ms()
+        return trusted_ms if wall_ms > trusted_ms + TOLERANCE_MS else wall_ms
+
+    def held_back_ms(self) -> int:
+        """Return how far expiry stays behind the most likely time, because that is in doubt."""
+        if self._steady is None:
+            return 0
+        trusted, since_ms = self._steady, self._split_since_ms
+        if since_ms is not None and self._monotonic_ms() - since_ms < self._hold_ms():
+            trusted = min(trusted, self._earliest)
+        return self._agreed - trusted
+
+    def to_save(self) -> SavedTime:
+        trusted_ms, jump = self.expiry_ms(), self._jump
+        return SavedTime(trusted_ms, trusted_ms if jump is None else jump.origin + jump.since_ms)
+
+    def on_cluster_time(self, time: ClusterTime) -> None:
+        """Compare with the time that the active controller has just reported."""
+        self._heard_at_ms = now_ms = self._monotonic_ms()
+        self.is_only_clock = time.clocks == 1
+        saved, self._saved = self._saved, None
+        if self.is_only_clock and saved is not None:
+            is_settled = time.earliest_ms - saved.doubted_ms >= self._hold_ms()
+            last_ms = saved.doubted_ms if is_settled else saved.trusted_ms
+            if time.earliest_ms - last_ms > DOWNTIME_MAX_MS:
+                self._steady = last_ms - now_ms
+        self._compare(now_ms, time.earliest_ms - now_ms, time.latest_ms - now_ms)
+
+    def _compare(self, now_ms: int, earliest: int, latest: int) -> None:
+        self._earliest = earliest
+        self._agreed = agreed = min(max(self._agreed, earliest), latest)
+        if agreed - earliest <= TOLERANCE_MS:
+            self._split_since_ms = None
+        elif self._split_since_ms is None:
+            self._split_since_ms = now_ms
+        if self._jump is not None and now_ms - self._jump.since_ms >= self._hold_ms():
+            # A further jump in the meantime gets a hold of its own.
+            self._steady, self._jump = self._jump.origin, None
+        if self._steady is None or agreed - self._steady <= TOLERANCE_MS:
+            self._steady, self._jump = agreed, None
+        elif self._jump is None:
+            self._jump = _Jump(now_ms, agreed)
