@@ -23,6 +23,9 @@ from pegel_broker.coordinator.group.registry import CLASSIC, state_of, type_of
 from pegel_broker.coordinator.group.shard import GroupShard
 from pegel_broker.coordinator.group_settings import GroupSettings
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
+from pegel_broker.coordinator.lost_ends.corrections import Corrections
+from pegel_broker.coordinator.lost_ends.offsets import OffsetCheck
+from pegel_broker.coordinator.lost_ends.transactions import OrphanCheck
 from pegel_broker.coordinator.producer_ids import ProducerIds
 from pegel_broker.coordinator.runtime.effects import Effects, StateMachine
 from pegel_broker.coordinator.runtime.kinds import (
@@ -122,6 +125,11 @@ class CoordinatorManager:
             commit_timeout=math.inf,
         )
         self.markers = MarkerSender(peers, lambda: self.image, self.transactions)
+        self.corrections = Corrections(world.clock)
+        self.offset_check: OffsetCheck = OffsetCheck(
+            world.clock, lambda: self.image, self.groups, peers, self.corrections
+        )
+        self.orphans = OrphanCheck(replicas, peers, self.corrections)
 
     def add(
         self,
@@ -147,12 +155,17 @@ class CoordinatorManager:
             if forget_topics is not None:
                 runtime.notify(partition, lambda machine, _now: forget_topics(machine, deleted))
 
+        def on_loaded(partition: int) -> None:
+            forget(partition)
+            if kind is GROUPS:
+                self.offset_check.on_loaded()
+
         runtime = CoordinatorRuntime(
             kind.topic,
             self._clock,
             new_machine,
             commit_timeout=commit_timeout,
-            on_loaded=forget,
+            on_loaded=on_loaded,
             expiry_ms=self._expiry_ms,
         )
         self.runtimes.append(runtime)
@@ -172,6 +185,13 @@ class CoordinatorManager:
             for partition, change in () if changed is None else changed.partitions.items():
                 self._take_partition(runtime, partition, change.new)
         self.markers.on_metadata()
+        changes = (c for topic in delta.topics_changed.values() for c in topic.partitions.values())
+        if any(
+            c.new.unclean_epochs and (c.old is None or c.old.leader_epoch != c.new.leader_epoch)
+            for c in changes
+        ):
+            self.offset_check.task.wake()
+            self.orphans.task.wake()
         if delta.topics_deleted:
             deleted = {topic_id: topic.name for topic_id, topic in delta.topics_deleted.items()}
             for runtime in self.runtimes:
@@ -286,6 +306,8 @@ class CoordinatorManager:
 
     async def close(self) -> None:
         """Stop all coordinators. Pending requests are told to look for another coordinator."""
+        await self.offset_check.task.close()
+        await self.orphans.task.close()
         for runtime in self.runtimes:
             await runtime.close()
         await self.markers.close()

@@ -24,7 +24,6 @@ from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.coordinator.runtime.kinds import TRANSACTIONS
 from pegel_broker.log.errors import LogError
-from pegel_broker.log.producers.verification import VerificationState
 from pegel_broker.replication.partition.replica import LocalReplica
 
 _log = logging.getLogger("pegel.broker")
@@ -97,7 +96,14 @@ class TransactionVerification:
             return ErrorCode.NONE
         if not self._questions:
             asyncio.get_running_loop().call_soon(self._send)
-        answered = _granting(verification, epoch, on_answer)
+
+        def answered(error: ErrorCode) -> None:
+            if not error and self._coordinators.orphans.abort_older(replica, producer_id, epoch):
+                error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS  # The producer will try again.
+            if not error:
+                verification.grant(epoch)
+            on_answer(error)
+
         self._questions.append(
             _PendingVerification(producer, TopicPartition(*replica.key), answered)
         )
@@ -158,17 +164,6 @@ class TransactionVerification:
 
     async def close(self) -> None:
         await end_tasks(self._tasks)
-
-
-def _granting(
-    verification: VerificationState, epoch: int, on_answer: Callable[[ErrorCode], None]
-) -> Callable[[ErrorCode], None]:
-    def answered(error: ErrorCode) -> None:
-        if not error:
-            verification.grant(epoch)
-        on_answer(error)
-
-    return answered
 
 
 def split_into_requests(

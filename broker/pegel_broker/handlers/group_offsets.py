@@ -116,6 +116,10 @@ def known_offsets(
                 commit_timestamp=now_ms,
                 expire_timestamp=expires,
                 topic_id=state.topic_id,
+                # The client may have heard of a new leader before this broker has.
+                log_epoch=max(
+                    state.partitions[p.partition_index].leader_epoch, p.committed_leader_epoch
+                ),
             )
             offsets.append(OffsetToCommit(topic.name, p.partition_index, value))
     return offsets, unknown
@@ -197,7 +201,7 @@ def _fetched(
     wanted = (
         None if message.topics is None else [(t.name, t.partition_indexes) for t in message.topics]
     )
-    error, shard = _shard_of(broker, unsettled, message.group_id)
+    error, shard = _shard_of(broker, unsettled, message.group_id, wanted)
     if error and request.version >= 2:
         return OffsetFetchResponse(error_code=error)
     return OffsetFetchResponse(
@@ -223,14 +227,22 @@ def _fetched(
 
 
 def _shard_of(
-    broker: Broker, unsettled: frozenset[int], group_id: str
+    broker: Broker,
+    unsettled: frozenset[int],
+    group_id: str,
+    wanted: list[tuple[str, list[int]]] | None,
 ) -> tuple[ErrorCode, GroupShard | None]:
     coordinators = broker.coordinators
     partition = coordinators.group_partition(group_id)
     error = coordinators.groups.check(partition)
     if not error and partition in unsettled:
         error = ErrorCode.NOT_COORDINATOR  # all clients retry after this error
-    return error, None if error else coordinators.groups.machine(partition)
+    if error:
+        return error, None
+    shard = coordinators.groups.machine(partition)
+    if coordinators.offset_check.must_wait(shard, group_id, wanted):
+        return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, None
+    return ErrorCode.NONE, shard
 
 
 def _fetch_group(
@@ -243,7 +255,7 @@ def _fetch_group(
     wanted = None
     if asked.topics is not None:
         wanted = [(topic.name, topic.partition_indexes) for topic in asked.topics]
-    error, shard = _shard_of(broker, unsettled, group_id)
+    error, shard = _shard_of(broker, unsettled, group_id, wanted)
     group = None if shard is None else shard.consumers.get(group_id)
     if group is not None:
         error = may_fetch(group, asked.member_id, asked.member_epoch)

@@ -35,6 +35,7 @@ class LogConfig:
 
     ``roll_bytes`` is the size at which a segment is closed. It is below ``segment_bytes`` if
     ``retention_bytes`` is small, because retention removes only whole segments.
+    With ``flush_transactions``, batches of transactions are synced before they are acknowledged.
     """
 
     flush_messages: int
@@ -64,6 +65,7 @@ class LogConfig:
     compression_zstd_level: int
     segment_jitter_ms: int
     fencing_lock: str
+    flush_transactions: bool = False
 
     @classmethod
     def from_values(cls, values: Mapping[str, Value] | None = None) -> LogConfig:

@@ -513,6 +513,8 @@ class PartitionLog:
                 self._end_transaction(header, batch, base_offset)
             else:
                 state.producers.update(header, base_offset)
+            if state.config.flush_transactions and header.is_transactional:
+                self._writer.sync_soon()
         self._writer.append(segment, base_offset, batch, size)
         state.log_end_offset = last_offset + 1
 

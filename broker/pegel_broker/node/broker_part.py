@@ -455,7 +455,8 @@ class BrokerPart:
         return SetAside(len(paths), tuple(paths[:SET_ASIDE_NAMED_MAX])) if paths else None
 
     def _precautions(self) -> Precautions:
-        return Precautions(self._storage.clock.held_back_ms())
+        count, latest = self.broker.coordinators.corrections.recent()
+        return Precautions(self._storage.clock.held_back_ms(), count, latest)
 
     def _unreachable(self) -> tuple[int, ...]:
         now = self._context.world.clock.monotonic()

@@ -41,6 +41,8 @@ RESOURCE_GROUP = 32
 # Deleted topics to remember: a broker that was down may still have their files. When the limit is
 # reached, the older half is dropped.
 REMOVED_TOPICS_MAX = 10_000
+# Unclean elections to remember for each partition.
+UNCLEAN_EPOCHS_MAX = 8
 # Brokers write these for their own use; clients see them marked as internal.
 INTERNAL_TOPICS = frozenset({"__consumer_offsets", "__share_group_state", "__transaction_state"})
 
@@ -61,6 +63,9 @@ class PartitionState(Wire):
 
     `stand_ins`: replicas of the target that the controller put on a rack that had one already,
     because no other rack was available.
+
+    `unclean_epochs`: the latest leader epochs whose leader came from outside ISR and ELR, and so
+    may have given the offsets of committed records to new ones.
     """
 
     replicas: tuple[int, ...]
@@ -77,6 +82,17 @@ class PartitionState(Wire):
     original: tuple[int, ...] = ()
     stand_ins: tuple[int, ...] = ()
     is_last_known_empty: bool = False
+    unclean_epochs: tuple[int, ...] = ()
+
+    def last_epoch_before_loss(self, epoch: int) -> int | None:
+        """Return the epoch at whose end the log may have lost records that it had in ``epoch``.
+
+        Returns None if every later leader was known to have all committed records.
+        """
+        later = [unclean for unclean in self.unclean_epochs if unclean > epoch]
+        if not later:
+            return None
+        return epoch if len(later) == UNCLEAN_EPOCHS_MAX else later[0] - 1
 
     @property
     def preferred_leader(self) -> int:
@@ -103,6 +119,9 @@ class PartitionState(Wire):
 def changed_partition(old: PartitionState, r: PartitionChangeRecord) -> PartitionState:
     """The partition after this change."""
     moves = bool(r.replicas)
+    unclean_epochs = old.unclean_epochs
+    if r.leader_recovery_state and r.leader not in (NO_LEADER, *old.isr, *old.elr):
+        unclean_epochs = (*unclean_epochs, r.leader_epoch)[-UNCLEAN_EPOCHS_MAX:]
     return PartitionState(
         replicas=r.replicas or old.replicas,
         isr=r.isr,
@@ -118,6 +137,7 @@ def changed_partition(old: PartitionState, r: PartitionChangeRecord) -> Partitio
         original=r.original if moves else old.original,
         stand_ins=r.stand_ins if moves else old.stand_ins,
         is_last_known_empty=r.is_last_known_empty,
+        unclean_epochs=unclean_epochs,
     )
 
 

@@ -112,6 +112,10 @@ class Cleanup:
         if count > 1:
             self._committing[record.key] = count - 1
 
+    def is_committing(self, record: Record) -> bool:
+        """Whether a commit with this record's key is in the log, but not replayed yet."""
+        return record.key in self._committing
+
     def on_offset_added(self, group_id: str, topic: str, topic_id: UUID) -> None:
         added = _Topic(topic, topic_id)
         if self._index.add(added, group_id) and not self._exists(added):

@@ -13,7 +13,7 @@ from pegel.protocol.wire import uuid_of
 
 NO_EXPIRY = -1
 # A packed row has the fields of a ``CommittedOffset``, in the same order. The metadata is left out.
-_ROW = struct.Struct("=qiqq16sq")
+_ROW = struct.Struct("=qiqq16sqi")
 
 
 class CommittedOffset(NamedTuple):
@@ -24,6 +24,9 @@ class CommittedOffset(NamedTuple):
     ``expire_timestamp`` is -1 if the retention setting applies. ``reached_timestamp`` is when the
     group first committed this offset. It stays the same while consumers commit the same offset
     again and again.
+
+    ``log_epoch`` is the partition's leader epoch at the time of the commit, or -1 if an earlier
+    release has stored the offset. Unlike ``leader_epoch``, it does not depend on the client.
     """
 
     offset: int
@@ -33,6 +36,7 @@ class CommittedOffset(NamedTuple):
     expire_timestamp: int
     topic_id: uuid.UUID
     reached_timestamp: int = -1
+    log_epoch: int = -1
 
 
 class _TopicOffsets:
@@ -62,7 +66,7 @@ class _TopicOffsets:
         return row, row < len(self.partitions) and self.partitions[row] == partition
 
     def _read(self, row: int, partition: int) -> CommittedOffset:
-        offset, epoch, committed, expires, topic_id, reached = _ROW.unpack_from(
+        offset, epoch, committed, expires, topic_id, reached, log_epoch = _ROW.unpack_from(
             self._rows, row * _ROW.size
         )
         metadata = self._metadata.get(partition, "")
@@ -74,6 +78,7 @@ class _TopicOffsets:
             expire_timestamp=expires,
             topic_id=uuid_of(topic_id),
             reached_timestamp=reached,
+            log_epoch=log_epoch,
         )
 
     def get(self, partition: int) -> CommittedOffset | None:
@@ -82,18 +87,18 @@ class _TopicOffsets:
 
     def put(self, partition: int, new: CommittedOffset) -> bool:
         """Store the offset; return whether the partition had none before."""
-        offset, epoch, metadata, committed, expires, topic_id, reached = new
+        offset, epoch, metadata, committed, expires, topic_id, reached, log_epoch = new
         row, is_there = self._find(partition)
         start = end = row * _ROW.size
         if is_there:
             end += _ROW.size
             before = _ROW.unpack_from(self._rows, start)
             if before[0] == offset:
-                reached = before[-1]
+                reached = before[-2]
         else:
             self.partitions.insert(row, partition)
         self._rows[start:end] = _ROW.pack(
-            offset, epoch, committed, expires, topic_id.bytes, reached
+            offset, epoch, committed, expires, topic_id.bytes, reached, log_epoch
         )
         if metadata:
             self._metadata[partition] = metadata

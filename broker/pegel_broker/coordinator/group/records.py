@@ -3,9 +3,9 @@
 A key starts with an int16 type: 0 and 1 mean an offset commit, 2 the metadata of a classic group.
 Types from 3 on belong to newer kinds of groups (KIP-848).
 
-Pegel adds one thing to the format. An offset with its own expiration time needs version 1 of the
-value, which has no topic id. A new topic of the same name could then inherit the offset. So Pegel
-appends the topic id after the last field, where Kafka and earlier releases do not look.
+Pegel adds two things to the format, in places where Kafka does not look. An offset has the tagged
+field ``log_epoch``. And an offset with its own expiration time needs version 1 of the value, which
+has no tagged fields, so the topic id and ``log_epoch`` follow its last field.
 """
 
 from __future__ import annotations
@@ -46,6 +46,7 @@ NEWEST_READABLE_VERSION = 4
 FLEXIBLE_FROM = 4
 _WITH_EPOCH_FROM = 3
 _TOPIC_ID_TAG, _ID_BYTES = 0, 16
+_LOG_EPOCH_TAG = 10_000  # far above the tags that Kafka assigns
 _INT16, _INT64 = struct.Struct(">h"), struct.Struct(">q")
 _VERSION_AND_OFFSET = struct.Struct(">hq")
 
@@ -65,6 +66,7 @@ class OffsetCommitValue(Struct):
     commit_timestamp: int = int64("0+")
     expire_timestamp: int = int64("1", NO_EXPIRY)
     topic_id: uuid.UUID = uuid_("4+", tag=0)
+    log_epoch: int = int32("4+", -1, tag=_LOG_EPOCH_TAG)
 
 
 class GroupMetadataKey(Struct):
@@ -123,6 +125,7 @@ def offset_record(
             expire_timestamp=value.expire_timestamp,
             topic_id=value.topic_id,
             reached_timestamp=value.commit_timestamp,
+            log_epoch=value.log_epoch,
         )
         expires = value.expire_timestamp != NO_EXPIRY
         # The only record version that can store an expiration time cannot store a leader epoch.
@@ -132,6 +135,8 @@ def offset_record(
         encoded = _value(value, version)
         if expires and value.topic_id.int:
             encoded += value.topic_id.bytes
+            if value.log_epoch >= 0:
+                encoded += _INT32.pack(value.log_epoch)
     encoded_key = encode(key, OFFSET_COMMIT_KEY_VERSION, flexible=False)
     return Record(encoded_key, encoded, OffsetRecord(group, topic, partition, offset))
 
@@ -200,7 +205,7 @@ def _read_offset(data: bytes) -> CommittedOffset:
     A broker reads every committed offset when it starts, and the generic decoder would take most of
     that time. A test checks that this function and the generic decoder agree.
     """
-    epoch, expires, topic_id = -1, NO_EXPIRY, NULL_UUID
+    epoch, expires, topic_id, log_epoch = -1, NO_EXPIRY, NULL_UUID, -1
     try:
         version, offset = _VERSION_AND_OFFSET.unpack_from(data)
         if not 0 <= version <= NEWEST_READABLE_VERSION:
@@ -221,22 +226,27 @@ def _read_offset(data: bytes) -> CommittedOffset:
         (committed,) = _INT64.unpack_from(data, at + length)
         at += length + _INT64.size
         if version >= FLEXIBLE_FROM:
-            topic_id = _tagged_topic_id(memoryview(data), at)
+            topic_id, log_epoch = _tagged_fields(memoryview(data), at)
         elif version == OFFSET_COMMIT_WITH_EXPIRY_VERSION:
             (expires,) = _INT64.unpack_from(data, at)
-            if expires != NO_EXPIRY and len(data) == at + _INT64.size + _ID_BYTES:
-                topic_id = uuid_of(data[-_ID_BYTES:])
+            added = data[at + _INT64.size :]
+            if expires != NO_EXPIRY and len(added) in (_ID_BYTES, _ID_BYTES + _INT32.size):
+                topic_id = uuid_of(added[:_ID_BYTES])
+                if len(added) > _ID_BYTES:
+                    (log_epoch,) = _INT32.unpack_from(added, _ID_BYTES)
     except (struct.error, IndexError, ValueError) as error:
         raise RecordError(f"OffsetCommitValue: {error}") from None
-    return CommittedOffset(offset, epoch, metadata, committed, expires, topic_id, committed)
+    return CommittedOffset(
+        offset, epoch, metadata, committed, expires, topic_id, committed, log_epoch
+    )
 
 
-def _tagged_topic_id(data: memoryview, at: int) -> uuid.UUID:
-    """Return the topic id from the tagged fields that start at position ``at``.
+def _tagged_fields(data: memoryview, at: int) -> tuple[uuid.UUID, int]:
+    """Return the topic id and log epoch from the tagged fields that start at position ``at``.
 
-    Raises IndexError or ValueError.
+    Raises IndexError, ValueError or struct.error.
     """
-    topic_id = NULL_UUID
+    topic_id, log_epoch = NULL_UUID, -1
     count, at = read_unsigned_varint(data, at)
     for _ in range(count):
         tag, at = read_unsigned_varint(data, at)
@@ -245,8 +255,10 @@ def _tagged_topic_id(data: memoryview, at: int) -> uuid.UUID:
             raise ValueError("a tagged field ends beyond the end of its record")
         if tag == _TOPIC_ID_TAG:
             topic_id = uuid_of(bytes(data[at : at + size]))
+        elif tag == _LOG_EPOCH_TAG:
+            (log_epoch,) = _INT32.unpack(data[at : at + size])
         at += size
-    return topic_id
+    return topic_id, log_epoch
 
 
 def _value(value: Struct, version: int) -> bytes:

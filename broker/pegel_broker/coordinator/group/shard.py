@@ -636,6 +636,25 @@ class GroupShard:
             effects.reply(handle, tuple(errors))
         return effects
 
+    def replace_offset(
+        self, group_id: str, old: CommittedOffset, new: OffsetToCommit, handle: Handle
+    ) -> Effects:
+        """Commit ``new`` in the place of ``old``; respond with a tuple of one ErrorCode.
+
+        This is refused if a client's commit has replaced ``old``, or is about to.
+        """
+        effects, record = Effects(), offset_record(group_id, *new)
+        if (
+            self.offset(group_id, new.topic, new.partition) != old
+            or self.is_open(group_id, new.topic, new.partition)
+            or self._cleanup.is_committing(record)
+        ):
+            effects.reply(handle, (ErrorCode.UNSTABLE_OFFSET_COMMIT,))
+        else:
+            self._cleanup.on_commit_begun([record])
+            effects.write([record], _Answer(handle, (ErrorCode.NONE,)))
+        return effects
+
     def offset(self, group_id: str, topic: str, partition: int) -> CommittedOffset | None:
         """Return the committed offset. A deleted topic has none, even if its name is reused."""
         group = self.groups.get(group_id)

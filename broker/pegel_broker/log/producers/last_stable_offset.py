@@ -50,6 +50,10 @@ class OpenTransactions:
         first_offset = self.first_offset
         return None if first_offset is None else self._open.get(first_offset)
 
+    def without_marker(self) -> list[tuple[int, int]]:
+        """Return the first offset and the producer id of each transaction that has no marker."""
+        return list(self._open.items())
+
     def begin(self, first_offset: int, producer_id: int) -> None:
         self._open[first_offset] = producer_id
         if self.first_offset is None:

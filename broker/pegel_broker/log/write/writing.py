@@ -249,9 +249,10 @@ class LogWriter:
     def sync_within(self, milliseconds: int) -> None:
         """Schedule a sync of the appended batches within this time, for ``flush.ms``."""
         if self._flushed_offset < self._state.log_end_offset:
-            self._checkpoints.syncs.within(milliseconds / 1000, self._sync_soon)
+            self._checkpoints.syncs.within(milliseconds / 1000, self.sync_soon)
 
-    def _sync_soon(self) -> None:
+    def sync_soon(self) -> None:
+        """Make the next write sync the log."""
         self._sync_due = True
         self._directory.enqueue(self)
 
@@ -314,7 +315,7 @@ class LogWriter:
         """Drop the batches of a deleted log, and fail the callers that wait for the log."""
         self.saver.unwritten.clear()
         self._stop_writing()
-        self._checkpoints.syncs.forget(self._sync_soon)
+        self._checkpoints.syncs.forget(self.sync_soon)
         self._directory.forget(self)
 
     def _stop_writing(self) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pegel_broker.replication.follower.fetchers import ReplicaFetchers
-from pegel_broker.replication.partition.metadata_cache import MetadataCache
+from pegel_broker.replication.partition.metadata_cache import TRANSACTION_LOGS, MetadataCache
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
 from pegel_broker.replication.partition.throttle import RateLimit
@@ -54,10 +54,13 @@ class TopicConfigs:
         if _concerns_brokers(delta):
             return self._partitions.sorted()
         topics = self._metadata.image.topics_by_name
-        changed = [n for kind, n in delta.configs_changed if kind == RESOURCE_TOPIC and n in topics]
+        changed = {name for kind, name in delta.configs_changed if kind == RESOURCE_TOPIC}
+        if changed or delta.topics_deleted:
+            changed |= TRANSACTION_LOGS
         local_replicas = (
             self._partitions.get(name, number)
             for name in sorted(changed)
+            if name in topics
             for number in range(len(topics[name].partitions))
         )
         return [each for each in local_replicas if each is not None]

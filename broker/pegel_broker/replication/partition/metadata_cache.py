@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 
 from pegel_broker.log.config import PRODUCER_EXPIRATION, LogConfig
 from pegel_controller.config import (
@@ -12,6 +13,10 @@ from pegel_controller.config import (
 )
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.image import RESOURCE_TOPIC
+
+_TRANSACTION_STATE = "__transaction_state"
+# The internal topics with parts of transactions. Their configs depend on those of other topics.
+TRANSACTION_LOGS = frozenset({_TRANSACTION_STATE, "__consumer_offsets"})
 
 
 class MetadataCache:
@@ -34,6 +39,7 @@ class MetadataCache:
         # as ``image.configs`` is the same object as ``_known``.
         self._known = self.image.configs
         self._found: dict[frozenset[tuple[str, str]], tuple[Mapping[str, Value], LogConfig]] = {}
+        self._has_synced_topics: bool | None = None  # None until it is looked up
 
     def topic_config(self, topic: str) -> tuple[Mapping[str, Value], LogConfig]:
         """Return the topic's effective config in two forms.
@@ -45,13 +51,30 @@ class MetadataCache:
         if image.configs is not self._known:  # images share this dict until a config changes
             self._known = image.configs
             self._found.clear()
+            self._has_synced_topics = None
         overrides = frozenset(image.configs.get((RESOURCE_TOPIC, topic), {}).items())
         found = self._found.get(overrides)
         if found is None:
             values = effective_topic_config(image, topic, self._static, self.node_id)
             values[PRODUCER_EXPIRATION] = self.value_now(PRODUCER_EXPIRATION)
             found = self._found[overrides] = (values, LogConfig.from_values(values))
+        if topic in TRANSACTION_LOGS and self._syncs_transactions():
+            if topic == _TRANSACTION_STATE:
+                return found[0], replace(found[1], flush_messages=1)
+            return found[0], replace(found[1], flush_transactions=True)
         return found
+
+    def _syncs_transactions(self) -> bool:
+        """Whether some topic syncs every write, and so expects to survive a power cut whole.
+
+        The decisions and the offsets of that topic's transactions then have to survive as well.
+        """
+        if self._has_synced_topics is None:
+            self._has_synced_topics = any(
+                kind == RESOURCE_TOPIC and int(values.get("flush.messages", 0)) == 1
+                for (kind, _), values in self.image.configs.items()
+            )
+        return self._has_synced_topics
 
     def min_insync_replicas(self, topic: str) -> int:
         found = self.topic_config(topic)[0]["min.insync.replicas"]

@@ -141,11 +141,17 @@ async def write_state(request: Request) -> Message:
 
 @handles(ApiKey.INITIALIZE_SHARE_GROUP_STATE)
 async def initialize_state(request: Request) -> Message:
+    def unclean_epoch(key: SharePartitionKey) -> int:
+        topic = request.broker.image.topics_by_id.get(key.topic_id)
+        if topic is None or not 0 <= key.partition < len(topic.partitions):
+            return -1
+        return max(topic.partitions[key.partition].unclean_epochs, default=-1)
+
     return i.InitializeShareGroupStateResponse(
         results=await _each(
             request,
             lambda shard, now, key, p, handle: shard.initialize(
-                now, key, p.state_epoch, p.start_offset, handle
+                now, key, p.state_epoch, p.start_offset, handle, unclean_epoch(key)
             ),
             i.InitializeStateResult,
             _result(i.PartitionResult),

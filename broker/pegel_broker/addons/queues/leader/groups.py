@@ -264,6 +264,7 @@ class ShareGroups:
             dead_letters=self._dead_letters,
             options=partial(self.options, key.group_id),
             counters=self.counters,
+            corrections=self._coordinators.corrections,
             on_gone=lambda: self._forget(key),
         )
         return leader

@@ -28,8 +28,9 @@ from pegel_broker.addons.queues.leader.partition import (
     SharePartition,
     StateChanges,
 )
-from pegel_broker.addons.queues.leader.persister import PersistedState
+from pegel_broker.addons.queues.leader.persister import PersistedState, StateSummary
 from pegel_broker.addons.queues.state.records import SharePartitionKey
+from pegel_broker.coordinator.lost_ends.corrections import Corrections
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import FindAborted, ReadResult
 from pegel_broker.replication.manager import ReplicaManager
@@ -55,6 +56,8 @@ class StatePersister(Protocol):
     """What a leader needs of the ``Persister``."""
 
     async def read(self, key: SharePartitionKey, leader_epoch: int) -> PersistedState: ...
+
+    async def summary(self, key: SharePartitionKey) -> StateSummary: ...
 
     def write(
         self, key: SharePartitionKey, state_epoch: int, leader_epoch: int, changes: StateChanges
@@ -91,6 +94,7 @@ class ShareLeader:
         dead_letters: DeadLetterWriter,
         options: Callable[[], ShareOptions],
         counters: ShareCounters,
+        corrections: Corrections,
         on_gone: Callable[[], None],
     ) -> None:
         state = replica.core.state
@@ -109,6 +113,7 @@ class ShareLeader:
         self._dead_letters = dead_letters
         self._options = options
         self._counters = counters
+        self._corrections = corrections
         self._counted_failed = 0  # of the core's records, how many are in ``counters.failed``
         self._on_gone = on_gone
         self._loop = asyncio.get_running_loop()
@@ -168,6 +173,9 @@ class ShareLeader:
 
     async def _load(self) -> None:
         while self.is_current:
+            if not await self._forget_lost_records():
+                await asyncio.sleep(RETRY)
+                continue
             persisted = await self._persister.read(self.key, self._state.epoch)
             if persisted.error in _FENCED:
                 break
@@ -180,9 +188,34 @@ class ShareLeader:
             await asyncio.sleep(RETRY)
         self.end(ErrorCode.NOT_LEADER_OR_FOLLOWER)
 
+    async def _forget_lost_records(self) -> bool:
+        """Move the state back if an unclean election has lost records that the state refers to.
+
+        New jobs may have those offsets by now. Returns False if this has to be tried again.
+        """
+        metadata = self._replicas.image.partition(*self._replica.key)
+        if metadata is None or not metadata.unclean_epochs:
+            return True
+        summary = await self._persister.summary(self.key)
+        epoch = metadata.last_epoch_before_loss(summary.leader_epoch)
+        if summary.error or summary.start < 0 or epoch is None:
+            return not summary.error
+        # A read with the current epoch would erase the evidence that this check is still due.
+        persisted = await self._persister.read(self.key, max(summary.leader_epoch, 0))
+        _, end = self._replica.log.end_offset_for_epoch(epoch)
+        if persisted.error or end < 0 or not self.is_current:
+            return False
+        if _reaches_beyond(persisted, end):
+            start = min(persisted.start, end)
+            if await self._persister.initialize(self.key, start):
+                return False
+            what = f"share group {self.key.group_id} was moved back to offset {start}"
+            self._corrections.add(self._replica.name, what)
+        return True
+
     def _begin(self, persisted: PersistedState, start: int) -> None:
         end = self._replica.log.log_end_offset
-        if start > end or any(batch.last >= end for batch in persisted.batches):
+        if _reaches_beyond(persisted._replace(start=start), end):
             # Records were lost, and others will get their offsets: those are not complete.
             _log.warning("the state of %s is ahead of the log, which ends at %d", self.key, end)
             self._loading = asyncio.create_task(self._start_again(min(start, end)))
@@ -471,3 +504,7 @@ def _settle(waiting: list[asyncio.Future[ErrorCode]], error: ErrorCode) -> None:
         if not done.done():
             done.set_result(error)
     waiting.clear()
+
+
+def _reaches_beyond(persisted: PersistedState, end: int) -> bool:
+    return persisted.start > end or any(batch.last >= end for batch in persisted.batches)

@@ -146,14 +146,25 @@ class ShareStateShard:
         return effects
 
     def initialize(
-        self, now: Moment, key: SharePartitionKey, state_epoch: int, start: int, handle: Handle
+        self,
+        now: Moment,
+        key: SharePartitionKey,
+        state_epoch: int,
+        start: int,
+        handle: Handle,
+        unclean_epoch: int = -1,
     ) -> Effects:
-        """Let the group begin at ``start``, or where its settings say (-1); forget the rest."""
+        """Let the group begin at ``start``, or where its settings say (-1); forget the rest.
+
+        ``unclean_epoch`` is that of the partition's latest unclean election. Storing it shows that
+        ``start`` does not refer to records that were lost then.
+        """
         effects = Effects()
         known_leader, known_state = self._epochs.get(key, (-1, -1))
         if state_epoch < known_state:
             effects.reply(handle, StateResult(ErrorCode.FENCED_STATE_EPOCH))
             return effects
+        known_leader = max(known_leader, unclean_epoch)
         self._epochs[key] = known_leader, state_epoch
         known = self._known.get(key)
         value = ShareSnapshotValue(
