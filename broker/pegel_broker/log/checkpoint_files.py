@@ -41,7 +41,7 @@ STRAY_DIRECTORY_SUFFIX = "-stray"
 
 _VERSION = "0"
 _MAX_DIRECTORY_NAME = 255
-_DIRECTORY = re.compile(r"([a-zA-Z0-9._-]+)-(\d+)\Z")
+_DIRECTORY = re.compile(r"([a-zA-Z0-9._-]+)(?:-|\++)(\d+)\Z")
 _SEGMENT = re.compile(r"(\d{20})(\.\w+)\Z")
 _PROPERTY_SPECIAL = re.compile(r"([\\:=#! ])")
 _PROPERTY_ESCAPES = re.compile(r"\\(.)")
@@ -187,8 +187,12 @@ def decode_clean_shutdown(data: bytes) -> tuple[int, frozenset[tuple[str, int]]]
     return epoch if isinstance(epoch, int) else -1, frozenset(k for k in keys if k is not None)
 
 
-def directory_name(topic: str, partition: int) -> str:
-    return f"{topic}-{partition}"
+def directory_name(topic: str, partition: int, variant: int = 0) -> str:
+    """Return ``topic-partition``, or that name with ``variant`` plus signs for the hyphen.
+
+    Variants keep ``Orders`` apart from ``orders`` on a file system that ignores case.
+    """
+    return f"{topic}{'+' * variant or '-'}{partition}"
 
 
 def parse_directory_name(name: str) -> tuple[str, int] | None:

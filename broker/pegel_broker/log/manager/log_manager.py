@@ -14,7 +14,6 @@ from pegel_broker.log.checkpoint_files import (
     HIGH_WATERMARK_FILE,
     PARTITION_METADATA_FILE,
     RECOVERY_POINT_FILE,
-    directory_name,
     encode_partition_metadata,
 )
 from pegel_broker.log.config import LogConfig
@@ -24,6 +23,7 @@ from pegel_broker.log.errors import LogDirectoryError, LogError
 from pegel_broker.log.loading.load import Contents, LoadedLog
 from pegel_broker.log.manager import open_directory
 from pegel_broker.log.manager.close_directory import close_directory
+from pegel_broker.log.manager.folder_names import FolderNames
 from pegel_broker.log.manager.refused_log import OfflineLog
 from pegel_broker.log.open_files import UNLIMITED_FILES, OpenFiles
 from pegel_broker.log.partition_log import PartitionLog
@@ -72,7 +72,8 @@ class LogManager:
         self._opened: list[open_directory.OpenedDirectory] = []
         self._checkpoints: list[DirectoryCheckpoints] = []
         self._logs: dict[tuple[str, int], PartitionLog] = {}
-        self._deleting: dict[str, asyncio.Future[None]] = {}
+        self._folders: dict[DirectoryCheckpoints, FolderNames] = {}
+        self._deleting: dict[tuple[str, int], asyncio.Future[None]] = {}
         self._closed = False
 
     async def start(
@@ -129,6 +130,7 @@ class LogManager:
                 raise error
         self._checkpoints = all_checkpoints
         for checkpoints, opened in zip(all_checkpoints, self._opened, strict=True):
+            self._folders[checkpoints] = FolderNames(self._world.disk, opened.path)
             checkpoints.directory.look()
             checkpoints.directory.stats.recovery_seconds = self._world.clock.monotonic() - began
             for number, found in enumerate(opened.logs, 1):
@@ -169,6 +171,7 @@ class LogManager:
         if key in self._logs:
             other = self._logs[key].folder
             raise LogDirectoryError(found.folder, f"{other} holds the same partition")
+        self._folders[checkpoints].take(found.folder, found.topic)
         log: PartitionLog
         if isinstance(found.loaded, open_directory.DamagedLog):
             log = OfflineLog(checkpoints, key, found.folder, self.config, found.loaded)
@@ -271,7 +274,7 @@ class LogManager:
         if not online:
             raise LogError(ErrorCode.KAFKA_STORAGE_ERROR, "no log directory is online")
         checkpoints = min(online, key=lambda k: len(k.logs))
-        folder = f"{checkpoints.directory.path}/{directory_name(topic, partition)}"
+        folder = self._folders[checkpoints].choose(topic, partition)
         now_ms = self._world.clock.wall_ms()
         loaded = LoadedLog(topic_id, Contents([Segment(folder, 0, now_ms)], log_end_offset=0))
         log = PartitionLog(
@@ -283,7 +286,7 @@ class LogManager:
         checkpoints.mark(HIGH_WATERMARK_FILE)
         checkpoints.mark(RECOVERY_POINT_FILE)
         make = partial(checkpoints.before_making, (topic, partition), lambda: self._make_files(log))
-        before = self._deleting.get(folder)
+        before = self._deleting.get((topic, partition))
         if before is None:
             make()
         else:
@@ -336,11 +339,14 @@ class LogManager:
         key = (log.topic, log.partition)
         if self._logs.get(key) is log:
             del self._logs[key]
-        self._deleting[log.folder] = done
+        self._deleting[key] = done
 
         def free(_done: asyncio.Future[None]) -> None:
-            if self._deleting.get(log.folder) is done:
-                del self._deleting[log.folder]
+            if self._deleting.get(key) is done:
+                del self._deleting[key]
+                successor = self._logs.get(key)
+                if successor is None or successor.folder != log.folder:
+                    self._folders[log.checkpoints].release(log.folder)
 
         done.add_done_callback(free)
 

@@ -13,7 +13,7 @@ from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.control import read_marker
 from pegel.types import TopicPartition
 
-_FOLDER = re.compile(r"([a-zA-Z0-9._-]+)-(\d+)(\.[0-9a-f]{32}-stray)?")
+_FOLDER = re.compile(r"([a-zA-Z0-9._-]+)(?:-|\++)(\d+)(\.[0-9a-f]{32}-stray)?")
 _SEGMENT = re.compile(r"\d{20}\.log")
 _TOPIC_ID = re.compile(r"^topic_id: (\S+)", re.MULTILINE)
 
