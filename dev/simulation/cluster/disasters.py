@@ -3,6 +3,7 @@
 Those invariants assume one process for each node id, one metadata log, and that committed metadata
 stays. Here, disks are lost with the only copy of some metadata, and machines are cloned. So some
 seeds also run one of these histories, on a small cluster of its own (``disaster_site``).
+``wrong_clocks`` and ``power_cuts`` have further histories, in which records expire or are lost.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
+from dev.simulation.cluster import power_cuts, wrong_clocks
 from dev.simulation.cluster.cluster import CLIENT_PORT, CONTROLLER_PORT
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite, is_ready
 from dev.simulation.cluster.kernel import SpinningError, running_loops_are_known
@@ -20,6 +22,7 @@ from dev.simulation.cluster.logged_exceptions import logged_exceptions
 from dev.simulation.cluster.machine import NodeMachine
 from dev.simulation.cluster.site_faults import give_votes_back, recover_quorum
 from pegel import TopicPartition
+from pegel.errors import PegelError
 from pegel.runtime import Network
 
 # Of so many seeds in a row, one runs each disaster.
@@ -230,6 +233,18 @@ DISASTERS: dict[str, tuple[int, Callable[[DisasterSite], None]]] = {
     "lost-isr-half-trimmed": (4, partial(_recovered_log_moves_on, is_past_its_end=False)),
     "clone-probed": (3, partial(_machine_is_cloned, boots_first=False, is_probed=True)),
     "restored-controller": (4, _only_controller_is_restored),
+    "clock-ahead": (3, partial(wrong_clocks.one_clock_is_wrong, sign=1)),
+    "clock-behind": (3, partial(wrong_clocks.one_clock_is_wrong, sign=-1)),
+    "clocks-jump": (3, partial(wrong_clocks.all_clocks_jump, while_off=False)),
+    "only-clock-jumps": (1, partial(wrong_clocks.all_clocks_jump, while_off=True)),
+    "follower-retention": (3, wrong_clocks.follower_would_keep_less),
+    "future-transaction": (3, wrong_clocks.transaction_begins_in_the_future),
+    "power-groups": (3, power_cuts.group_is_beyond_the_end),
+    "power-groups-alone": (1, power_cuts.group_is_beyond_the_end),
+    "power-queue": (3, power_cuts.queue_is_beyond_the_end),
+    "power-orphan": (3, partial(power_cuts.coordinator_forgets_transaction, is_back_at_once=False)),
+    "power-repeat": (3, partial(power_cuts.coordinator_forgets_transaction, is_back_at_once=True)),
+    "power-synced": (3, power_cuts.only_the_topic_is_synced),
 }
 
 
@@ -249,6 +264,8 @@ def run_disaster(name: str, seed: int) -> list[str]:
                 happen(site)
         except (SpinningError, TimeoutError) as error:
             cluster.fail(f"no progress: {error}")
+        except PegelError as error:
+            cluster.fail(f"a client failed: {error!r}")
         found = [*cluster.violations, *(f"unhandled: {one}" for one in cluster.problems())]
         cluster.close()
     return [f"{violation} (disaster {name})" for violation in found]

@@ -526,6 +526,23 @@ BY_TESTS = {
         "tests/controller/control/test_rack_return.py::"
         "test_replicas_return_evenly_to_a_rack_that_is_back"
     ),
+    "only a leader applies retention": f"{_DISASTER}[follower-retention]",
+    "records and producers expire by the time that most clocks show": f"{_DISASTER}[clock-ahead]",
+    "tombstones expire by the time that most clocks show": f"{_DISASTER}[clock-ahead]",
+    "offsets expire by the time that most clocks show": f"{_DISASTER}[clock-ahead]",
+    "transactional ids expire by the time that most clocks show": f"{_DISASTER}[clock-ahead]",
+    "a clock that is behind writes no old timestamps": f"{_DISASTER}[clock-behind]",
+    "deletions wait after all clocks have jumped": f"{_DISASTER}[clocks-jump]",
+    "deletions wait only for a limited time": f"{_DISASTER}[clocks-jump]",
+    "a single node notices a jump of its clock across a restart": f"{_DISASTER}[only-clock-jumps]",
+    "a transaction from the future times out": f"{_DISASTER}[future-transaction]",
+    "an offset beyond a lost end is moved back": f"{_DISASTER}[power-groups]",
+    "no client gets an offset before it is checked": f"{_DISASTER}[power-groups]",
+    "a queue beyond a lost end is moved back": f"{_DISASTER}[power-queue]",
+    "a transaction that its coordinator has forgotten is aborted": f"{_DISASTER}[power-orphan]",
+    "a forgotten transaction is not committed with the next one": f"{_DISASTER}[power-repeat]",
+    "a transaction that its coordinator knows is not aborted": f"{_DISASTER}[power-synced]",
+    "transactions are synced if a topic is": f"{_DISASTER}[power-synced]",
     "files of a topic that the metadata never contained are not deleted": (
         "tests/broker/replication/test_strays.py::"
         "test_logs_of_topics_unknown_to_the_metadata_are_kept"

@@ -76,6 +76,109 @@ def without(safeguard: Safeguard) -> Iterator[None]:
 
 # name, location, removed text, replacement
 _TABLE: list[tuple[str, str, str, str]] = [
+    # -- wrong clocks and power cuts
+    (
+        "only a leader applies retention",
+        "pegel_broker.log.manager.log_manager:LogManager.retention",
+        "leads=leads(log)",
+        "leads=True",
+    ),
+    (
+        "records and producers expire by the time that most clocks show",
+        "pegel_broker.node.log_maintenance:LogMaintenance._apply_retention",
+        "self._clock.expiry_ms()",
+        "self._clock.wall_ms()",
+    ),
+    (
+        "tombstones expire by the time that most clocks show",
+        "pegel_broker.log.compaction.cleaner:Cleaner._rules",
+        "expiry_ms=self._expiry_ms(),",
+        "",
+    ),
+    (
+        "offsets expire by the time that most clocks show",
+        "pegel_broker.coordinator.group.cleanup:_expired",
+        "now.expiry_ms",
+        "now.wall_ms",
+    ),
+    (
+        "transactional ids expire by the time that most clocks show",
+        "pegel_broker.coordinator.transaction.shard:TransactionShard._expire",
+        "now.expiry_ms",
+        "now.wall_ms",
+    ),
+    (
+        "a clock that is behind writes no old timestamps",
+        "pegel_broker.membership.cluster_clock:ClusterClock.wall_ms",
+        "if own_ms < agreed_ms - TOLERANCE_MS",
+        "if False",
+    ),
+    (
+        "deletions wait after all clocks have jumped",
+        "pegel_broker.membership.cluster_clock:ClusterClock.expiry_ms",
+        " - self.held_back_ms()",
+        "",
+    ),
+    (
+        "deletions wait only for a limited time",
+        "pegel_broker.membership.cluster_clock:ClusterClock._compare",
+        "if self._jump is not None and",
+        "if False and",
+    ),
+    (
+        "a single node notices a jump of its clock across a restart",
+        "pegel_broker.membership.cluster_clock:ClusterClock.on_cluster_time",
+        "and saved is not None",
+        "and False",
+    ),
+    (
+        "a transaction from the future times out",
+        "pegel_broker.coordinator.transaction.shard:TransactionShard._set_timeout",
+        "known.timeout_ms",
+        "2**62",
+    ),
+    (
+        "an offset beyond a lost end is moved back",
+        "pegel_broker.coordinator.lost_ends.offsets:OffsetCheck._commit",
+        "old.offset > end",
+        "False",
+    ),
+    (
+        "no client gets an offset before it is checked",
+        "pegel_broker.handlers.group_offsets:_shard_of",
+        "if coordinators.offset_check.must_wait(shard, group_id, wanted):",
+        "if False:",
+    ),
+    (
+        "a queue beyond a lost end is moved back",
+        "pegel_broker.addons.queues.leader.leader:ShareLeader._forget_lost_records",
+        "if _reaches_beyond(persisted, end):",
+        "if False:",
+    ),
+    (
+        "a transaction that its coordinator has forgotten is aborted",
+        "pegel_broker.coordinator.lost_ends.transactions:OrphanCheck._check_all",
+        "self._abort(suspect)",
+        "pass",
+    ),
+    (
+        "a forgotten transaction is not committed with the next one",
+        "pegel_broker.coordinator.lost_ends.transactions:OrphanCheck.abort_older",
+        "if producer is None or",
+        "if True or",
+    ),
+    (
+        "a transaction that its coordinator knows is not aborted",
+        "pegel_broker.coordinator.lost_ends.transactions:OrphanCheck._check_all",
+        " and not _includes(state, *suspect.replica.key)",
+        "",
+    ),
+    (
+        "transactions are synced if a topic is",
+        "pegel_broker.replication.partition.metadata_cache:MetadataCache.topic_config",
+        "self._syncs_transactions()",
+        "False",
+    ),
     # -- acknowledgements
     (
         "a leader relies on its lease only until that expires",

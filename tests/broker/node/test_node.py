@@ -10,12 +10,14 @@ from typing import Any, cast
 import pytest
 
 from dev.support.disk_queue import LoopDiskQueues
+from dev.support.logs import FixedClock
 from dev.support.memory_disk import MemoryDisk
 from dev.support.node import free_port, running_node
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel_broker.config.node_config import ROLE_BROKER, NodeConfig
+from pegel_broker.membership.cluster_clock import ClusterClock
 from pegel_broker.membership.known_controllers import read_controllers
 from pegel_broker.node import data_directory
 from pegel_broker.node.log_maintenance import LogMaintenance
@@ -136,14 +138,17 @@ async def test_no_records_are_deleted_before_the_topics_settings_are_known() -> 
     be kept."""
     looked = asyncio.Event()
     caught_up = asyncio.Event()
-    logs = SimpleNamespace(retention=lambda _now: looked.set())
+    logs = SimpleNamespace(retention=lambda _now, _leads: looked.set())
     replicas = SimpleNamespace(logs=logs, are_all_in_sync=None, topic_stats={})
     context: Any = SimpleNamespace(
         config=SimpleNamespace(number_at_start=lambda _key: 0),
         world=SimpleNamespace(clock=SimpleNamespace(wall_ms=lambda: 0)),
     )
-    broker = SimpleNamespace(replicas=replicas, coordinators=SimpleNamespace(is_loading=bool))
-    maintenance = LogMaintenance(context, cast(Any, broker))
+    broker = SimpleNamespace(
+        world=context.world, replicas=replicas, coordinators=SimpleNamespace(is_loading=bool)
+    )
+    storage: Any = SimpleNamespace(logs=logs, clock=ClusterClock(FixedClock(), int), last_time=None)
+    maintenance = LogMaintenance(context, cast(Any, broker), storage)
     retention = asyncio.ensure_future(maintenance._apply_retention(caught_up))
     for _ in range(20):
         await asyncio.sleep(0)

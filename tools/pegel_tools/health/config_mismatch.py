@@ -13,7 +13,7 @@ from pegel_tools.health.writes import name_brokers
 
 Settings = Mapping[str, str | None]
 
-# Where these differ, some replicas are deleting what the others keep.
+# Where these differ, the next leader may delete what the current one keeps.
 _RETENTION = (
     "log.retention.ms",
     "log.retention.bytes",

@@ -49,6 +49,7 @@ class Queues(BrokerService):
                 broker.controllers.call,
             ),
             lambda group_id: coordinators.group_settings.of(group_id).own,
+            corrections=broker.coordinators.corrections,
         )
 
     def _forget_topics(self, shard: ShareStateShard, deleted: Mapping[UUID, str] | None) -> Effects:

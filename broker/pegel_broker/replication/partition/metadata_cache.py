@@ -9,6 +9,7 @@ from pegel_broker.log.config import PRODUCER_EXPIRATION, LogConfig
 from pegel_controller.config import (
     Value,
     effective_topic_config,
+    topic_value,
     value_now,
 )
 from pegel_controller.metadata import MetadataImage
@@ -71,8 +72,10 @@ class MetadataCache:
         """
         if self._has_synced_topics is None:
             self._has_synced_topics = any(
-                kind == RESOURCE_TOPIC and int(values.get("flush.messages", 0)) == 1
-                for (kind, _), values in self.image.configs.items()
+                kind == RESOURCE_TOPIC
+                and "flush.messages" in values
+                and topic_value(self.image, name, "flush.messages", self._static) == 1
+                for (kind, name), values in self.image.configs.items()
             )
         return self._has_synced_topics
 

@@ -25,6 +25,7 @@ from pegel_broker.addons.queues.leader.partition import (
 from pegel_broker.addons.queues.leader.persister import Persister
 from pegel_broker.addons.queues.leader.sessions import ClosedSession, Place, ShareSessions
 from pegel_broker.addons.queues.state.records import SharePartitionKey
+from pegel_broker.coordinator.lost_ends.corrections import Corrections
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
@@ -77,6 +78,7 @@ class ShareGroups:
         persister: Persister,
         dead_letters: DeadLetterWriter,
         configs: Callable[[str], Mapping[str, Value]],
+        corrections: Corrections,
     ) -> None:
         self.sessions = ShareSessions()
         self.counters = ShareCounters()
@@ -84,6 +86,7 @@ class ShareGroups:
         self.persister = persister
         self._dead_letters = dead_letters
         self._configs = configs
+        self._corrections = corrections
         # By group: the values of its configs, whether there are dead letters, and what follows.
         self._options: dict[str, tuple[Mapping[str, Value], bool, ShareOptions]] = {}
         self._leaders: dict[SharePartitionKey, ShareLeader] = {}
@@ -264,7 +267,7 @@ class ShareGroups:
             dead_letters=self._dead_letters,
             options=partial(self.options, key.group_id),
             counters=self.counters,
-            corrections=self._coordinators.corrections,
+            corrections=self._corrections,
             on_gone=lambda: self._forget(key),
         )
         return leader

@@ -1,0 +1,181 @@
+"""Histories in which all nodes lose power, and with it the ends of logs; see ``disasters``.
+
+The records that were not synced are gone. Whatever is written afterwards has to be read.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+
+from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
+from dev.simulation.cluster.machine import LOGS
+from dev.simulation.cluster.site_clients import (
+    PLACE,
+    Teller,
+    commit,
+    committed,
+    expect,
+    read,
+    start_with,
+)
+from pegel.admin.types import ConfigResourceType
+
+_TRANSACTIONS = "__transaction_state"
+
+
+def write_back(site: DisasterSite, *, except_for: str | None = None) -> None:
+    """The kernels write their page caches to the disks, except for the segments of one topic."""
+    for machine in site.nodes.values():
+        disk = machine.disk
+        for path, file in disk.files.items():
+            if except_for is None or not _is_segment(path, except_for):
+                file.durable = bytes(file.data)
+        for directory in sorted(disk.directories):
+            disk.sync_directory(directory)
+
+
+def _is_segment(path: str, topic: str) -> bool:
+    return path.startswith(f"{LOGS}/{topic}-") and path.endswith(".log")
+
+
+def cut_power(site: DisasterSite, *, loses: str) -> None:
+    """The topic ``loses`` keeps only what was synced. The nodes return in any order."""
+    write_back(site, except_for=loses)
+    for machine in site.nodes.values():
+        for file in machine.disk.files.values():
+            del file.data[len(file.durable) :]
+        machine.down = 1
+        machine.power_off()
+    for n in site.random.sample(sorted(site.nodes), len(site.nodes)):
+        site.wait(site.random.random())
+        site.switch_on(n)
+
+
+def _start(site: DisasterSite) -> None:
+    start_with(site, {"transaction.state.log.segment.bytes": "1000000"})  # a roll would sync
+
+
+def _corrections(site: DisasterSite) -> int:
+    site.wait(0.5)
+    return sum(node.correction_count for node in site.reports())
+
+
+def group_is_beyond_the_end(site: DisasterSite) -> None:
+    """Twice, the offsets of groups survive and the last records do not."""
+    _start(site)
+    commit(site, "behind", 1)
+    end = len(site.acknowledged)
+    for cut in range(2):
+        write_back(site)
+        site.do(site.client.send_many(TOPIC, [b"lost"] * 5, partition=0))
+        for group in ("eager", f"late-{cut}"):
+            commit(site, group, end + site.random.randint(1, 5))
+        cut_power(site, loses=TOPIC)
+        _watch_offset(site, "eager", end)
+        site.until_healthy()
+        site.do(site.client.send_many(TOPIC, [b"new"] * 10, partition=0))
+        expect(site, "a group skips new records", committed(site, f"late-{cut}"), end)
+        if not _corrections(site):
+            site.cluster.fail("health does not say what was corrected")
+        end += 10
+    commit(site, "on purpose", 1_000)
+    leader = site.partition.leader
+    site.switch_off(leader)
+    site.wait(0.5)
+    site.switch_on(leader)
+    site.until_healthy()
+    for group, offset in {"behind": 1, "on purpose": 1_000}.items():
+        expect(site, "a valid offset was changed", committed(site, group), offset)
+
+
+def _watch_offset(site: DisasterSite, group: str, end: int) -> None:
+    """Clients ask all the time while the cluster returns, and never get the old offset."""
+    loop, client, _ = site.cluster.client("eager")
+
+    async def ask(delay: float) -> None:
+        await asyncio.sleep(delay)
+        found = await client.admin.group_offsets(group, [PLACE])
+        expect(site, "a group skips new records", found[PLACE].offset, end)
+
+    async def ask_often() -> None:
+        await asyncio.gather(*(ask(number / 20) for number in range(60)))
+
+    for machine in site.nodes.values():
+        machine.disk.slow = 0.02  # corrections take a while
+    site.cluster.complete(loop, ask_often(), 60.0)
+    for machine in site.nodes.values():
+        machine.disk.slow = 0.0
+
+
+def queue_is_beyond_the_end(site: DisasterSite) -> None:
+    """The jobs were done, and are lost. New jobs take their offsets before a worker returns."""
+
+    async def work() -> list[bytes | None]:
+        done = []
+        async with site.client.queue(TOPIC, group="workers") as queue:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(12.0):
+                    async for job in queue:
+                        done.append(job.value)
+        return done
+
+    _start(site)
+    settings = {"share.auto.offset.reset": "earliest"}
+    site.do(site.client.admin.alter_config(ConfigResourceType.GROUP, "workers", settings))
+    write_back(site)
+    site.write()
+    expect(site, "a queue skips jobs", site.do(work()), site.acknowledged)
+    cut_power(site, loses=TOPIC)
+    site.until_healthy()
+    new = [b"new %d" % number for number in range(10)]
+    site.do(site.client.send_many(TOPIC, new, partition=0))
+    expect(site, "a queue skips new jobs", site.do(work()), new)
+
+
+def coordinator_forgets_transaction(site: DisasterSite, *, is_back_at_once: bool) -> None:
+    """Half of a transaction is in the topic, and its coordinator has lost its note of that."""
+    _start(site)
+    teller = Teller(site, "bank", 600.0)
+    write_back(site)
+    teller.write(b"half", commits=False)
+    teller.die()
+    cut_power(site, loses=_TRANSACTIONS)
+    if is_back_at_once:
+        _delay_orphan_checks(site)
+    site.until_healthy()
+    if is_back_at_once:
+        Teller(site, "bank", 600.0).write(b"whole", commits=True)
+        site.acknowledged.append(b"whole")
+    site.write()
+    site.wait(5.0)
+    expect(site, "a forgotten transaction is not aborted", read(site), site.acknowledged)
+    expect(site, "health does not say what was corrected", _corrections(site), 1)
+
+
+def _delay_orphan_checks(site: DisasterSite) -> None:
+    """Let the producer win its race with the brokers' background check, which never runs."""
+    waiting = dict(site.nodes)
+    while waiting:
+        site.cluster.scheduler.run_until(site.cluster.now + 0.001)
+        for n, machine in list(waiting.items()):
+            if machine.loop and machine.node and machine.node.broker:
+                machine.loop.start(machine.node.broker.coordinators.orphans.task.close())
+                del waiting[n]
+
+
+def only_the_topic_is_synced(site: DisasterSite) -> None:
+    """With flush.messages=1 on the topic alone, an open transaction survives and is committed."""
+    _start(site)
+    teller = Teller(site, "bank", 600.0)
+    site.do(site.client.admin.alter_config(ConfigResourceType.TOPIC, TOPIC, {"flush.messages": 1}))
+    site.wait(0.5)
+    write_back(site)
+    teller.write(b"earlier", commits=True)
+    teller.write(b"open", commits=False)
+    cut_power(site, loses=_TRANSACTIONS)
+    site.until_healthy()
+    site.wait(3.0)
+    expect(site, "a synced transaction was aborted", _corrections(site), 0)
+    teller.commit()
+    expect(site, "a synced transaction is lost", read(site)[-2:], [b"earlier", b"open"])

@@ -1,0 +1,115 @@
+"""A node with default settings on a small disk, and what health says about small sites."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator
+
+import pytest
+
+from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
+from dev.simulation.cluster.power_cuts import cut_power, write_back
+from dev.simulation.cluster.site_clients import PLACE, commit, committed, start_with
+from dev.simulation.cluster.wrong_clocks import YEAR_MS
+from pegel.admin.types import ConfigResourceType
+from pegel.errors import PegelError
+from pegel_tools.health.diagnosis import find_all_problems
+from pegel_tools.health.problem import Health, Problem
+
+DISK_BYTES, RECORD_BYTES = 12_000_000, 500_000
+
+
+@pytest.fixture
+def site() -> Iterator[DisasterSite]:
+    made = DisasterSite(seed=1, nodes=1)
+    made.nodes[1].disk.capacity = DISK_BYTES
+    yield made
+    assert not made.cluster.problems()
+    made.cluster.close()
+
+
+def _write(site: DisasterSite, size: int) -> None:
+    for _ in range(size // RECORD_BYTES):
+        site.do(site.client.send(TOPIC, bytes(RECORD_BYTES), timeout=5.0))
+        site.wait(0.1)
+
+
+def _configure(site: DisasterSite, name: str, value: int) -> None:
+    site.do(site.client.admin.alter_config(ConfigResourceType.TOPIC, TOPIC, {name: value}))
+
+
+def _problems(site: DisasterSite) -> dict[str, Problem]:
+    return {problem.kind: problem for problem in site.do(find_all_problems(site.client, 10.0))}
+
+
+def test_retention_by_size_keeps_up(site: DisasterSite, caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level(logging.INFO, "pegel.broker")
+    start_with(site, {})
+    _configure(site, "retention.bytes", 2_000_000)
+    _write(site, 2 * DISK_BYTES)
+    assert "disk_full" not in caplog.text
+    assert "segments_deleted partition=orders-0 reason=retention_size first_offset=0" in caplog.text
+
+
+@pytest.mark.parametrize("step", ["retention", "trim"])
+def test_a_full_disk_is_reported_and_can_be_freed(site: DisasterSite, step: str) -> None:
+    start_with(site, {"log.dir.reserved.bytes": "4000000"})
+    with pytest.raises(PegelError):
+        _write(site, DISK_BYTES)
+    full = _problems(site)["disk full"]
+    assert full.health is Health.UNAVAILABLE
+    assert full.about["free"] > 4_000_000, "only the broker knows that it refuses"
+    if step == "retention":
+        _configure(site, "retention.bytes", 2_000_000)
+    else:
+        site.do(site.client.admin.delete_records({PLACE: len(site.acknowledged) + 10}))
+    _write(site, RECORD_BYTES)
+    site.wait(1.0)
+    assert "disk full" not in _problems(site)
+
+
+@pytest.mark.parametrize(
+    ("jump_ms", "health"), [(YEAR_MS, Health.DEGRADED), (600_000, Health.HEALTHY)]
+)
+def test_health_says_that_deletions_wait(site: DisasterSite, jump_ms: int, health: Health) -> None:
+    start_with(site, {})
+    site.nodes[1].clock.wall_offset_ms = jump_ms
+    site.wait(1.0)
+    assert _problems(site)["expiry held"].health is health
+    site.do(site.client.admin.alter_config(ConfigResourceType.BROKER, "", {"clock.doubt.ms": 0}))
+    site.wait(1.0)
+    assert "expiry held" not in _problems(site)
+
+
+def test_health_names_a_corrected_group(site: DisasterSite) -> None:
+    start_with(site, {})
+    write_back(site)
+    end = len(site.acknowledged)
+    site.write()
+    commit(site, "billing", end + 2)
+    cut_power(site, loses=TOPIC)
+    site.until_healthy()
+    site.wait(1.0)
+    said = _problems(site)["corrected"].text
+    assert f"in orders-0, group billing was moved back from offset {end + 2} to {end}" in said
+
+
+def test_offsets_of_a_transaction_survive_with_a_synced_topic(site: DisasterSite) -> None:
+    async def copy() -> None:
+        async with (
+            site.client.consumer(
+                TOPIC, group="g", offset_reset="earliest", commit="manual"
+            ) as consumer,
+            site.client.producer(transactional_id="copier") as producer,
+        ):
+            await consumer.next_batch()
+            async with producer.transaction(consumer):
+                await producer.send(TOPIC, b"result")
+
+    start_with(site, {"offsets.topic.segment.bytes": "1000000"})
+    _configure(site, "flush.messages", 1)
+    site.do(copy())
+    site.wait(0.5)
+    cut_power(site, loses="__consumer_offsets")
+    site.until_healthy()
+    assert committed(site, "g") == len(site.acknowledged)
