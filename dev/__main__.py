@@ -38,6 +38,9 @@ TOOLS = {
     "corrected": Tool(
         "dev.campaigns.corrected", "run correct programs under all faults of the pytest fixture"
     ),
+    "small-site": Tool(
+        "dev.campaigns.small_site", "write 10 GB through a node with 256 MB and a disk of 1 GB"
+    ),
     "compatibility": Tool(
         "dev.compatibility", "test our client with Apache Kafka 0.11 to 4.4, and write its page"
     ),

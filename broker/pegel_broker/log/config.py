@@ -21,9 +21,12 @@ SEGMENTS_RETAINED = 4
 ROLL_BYTES_MIN = 1 << 20
 
 PRODUCER_EXPIRATION = "producer.id.expiration.ms"
+DECOMPRESSED_BATCH = "max.decompressed.batch.bytes"
+# The settings of a log that only brokers have.
+BROKER_SETTINGS = (PRODUCER_EXPIRATION, DECOMPRESSED_BATCH)
 _DEFAULTS: Mapping[str, Value] = {
     **{name: default_value(key) for name, key in TOPIC_CONFIGS.items()},
-    PRODUCER_EXPIRATION: default_value(BROKER_CONFIGS[PRODUCER_EXPIRATION]),
+    **{name: default_value(BROKER_CONFIGS[name]) for name in BROKER_SETTINGS},
 }
 
 
@@ -43,6 +46,7 @@ class LogConfig:
     index_interval_bytes: int
     max_message_bytes: int
     max_decompressed_message_bytes: int
+    max_decompressed_batch_bytes: int
     retention_bytes: int
     retention_ms: int
     segment_bytes: int
@@ -94,6 +98,7 @@ class LogConfig:
             index_interval_bytes=number("index.interval.bytes"),
             max_message_bytes=number("max.message.bytes"),
             max_decompressed_message_bytes=number("max.decompressed.message.bytes"),
+            max_decompressed_batch_bytes=number(DECOMPRESSED_BATCH),
             retention_bytes=number("retention.bytes"),
             retention_ms=number("retention.ms"),
             segment_bytes=number("segment.bytes"),

@@ -91,7 +91,7 @@ def check_if_quick(
     example that this broker is not the leader.
     """
     size = len(records)
-    if size < HEADER_SIZE:
+    if not HEADER_SIZE <= size <= config.max_message_bytes:
         return records
     header = read_header(records)
     codec = header.attributes & CODEC_MASK
@@ -146,7 +146,8 @@ def check_client_batch(
     except CorruptBatchError as error:
         raise LogError(error.code, error.message) from error
     try:
-        section = records_section(records, 0, header, most_decompressed, strict=True)
+        most = min(most_decompressed, config.max_decompressed_batch_bytes)
+        section = records_section(records, 0, header, most, strict=True)
         checked = _check_records(records, header, section, config, now_ms)
         if check is not None:
             checked = checked._replace(found=check.read(checked.records))

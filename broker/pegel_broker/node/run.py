@@ -11,6 +11,7 @@ import signal
 import sys
 import time
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from pathlib import Path
 
 from pegel.runtime import World
@@ -20,6 +21,7 @@ from pegel.runtime.log_events import Event, logs_to_file
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.plurals import counted
 from pegel.runtime.version import current_version
+from pegel_broker.config.memory_limit import budgets_within, memory_limit
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.log.open_files import OpenFiles, largest_file, raise_limit
 from pegel_broker.monitoring.http.views import refusing_writes, why_not_in_sync, why_not_ready
@@ -36,6 +38,16 @@ Prepare = Callable[[Node], Awaitable[None]]
 
 # Seconds between two reports of a start that takes long.
 PROGRESS_INTERVAL = 5.0
+
+
+def _within_memory_limit(config: NodeConfig) -> NodeConfig:
+    """Lower the memory budgets that the operator has not set, if the cgroup's limit is small."""
+    limit = memory_limit()
+    lowered = {k: v for k, v in budgets_within(limit).items() if k not in config.settings}
+    if not lowered:
+        return config
+    _log.info(Event("memory_limit", bytes=limit, **lowered))
+    return replace(config, settings={**config.settings, **lowered})
 
 
 def real_world() -> World:
@@ -80,6 +92,7 @@ async def _serve(
         from pegel_broker.node.isolation import severable
 
         world = severable(world)
+    config = _within_memory_limit(config)
     node = Node(world, config, OpenFiles.within(raise_limit(), largest_file()))
     on_created(node)
 

@@ -181,12 +181,18 @@ class DiskResult(Generic[T]):
             self._result = call()
         except errors as caught:
             self.error = caught
+            # The traceback refers to this frame. With ``self`` in it, that would be a cycle, which
+            # keeps the call's buffers until the garbage collector happens to run.
+            del self
 
     def result(self) -> T:
         """Return what the call returned, or raise what it raised."""
-        if self.error is not None:
+        if self.error is None:
+            return self._result
+        try:
             raise self.error
-        return self._result
+        finally:
+            del self  # as in ``__init__``
 
     def settle(self, future: asyncio.Future[T]) -> None:
         """Pass the outcome to ``future``, unless nobody waits for it any more."""
@@ -547,6 +553,7 @@ class ThreadDiskQueue:
         while (job := self._jobs.get()) is not None:
             call, done = job
             self._done.append((done, DiskResult(call)))
+            del job, call, done  # An idle thread must not keep the buffers of its last call.
             if not self._scheduled:
                 self._scheduled = True
                 with contextlib.suppress(RuntimeError):  # the loop is closed, so nobody is waiting

@@ -271,7 +271,8 @@ BROKER_CONFIGS = table([
               "How often the broker looks for logs to compact.", dynamic=True, minimum=1),
     ConfigKey("log.cleaner.dedupe.buffer.size", _T.LONG, "134217728",
               "Memory for the keys of the logs that are being compacted; used only during a pass. "
-              "A key takes its length and about 11 bytes.", dynamic=True),
+              "A key takes its length and about 11 bytes. By default, at most an eighth of the "
+              "cgroup's memory limit.", dynamic=True),
     ConfigKey("log.cleaner.enable", _T.BOOLEAN, "true",
               "Compact logs whose cleanup.policy contains compact."),
     ConfigKey("log.cleaner.io.max.bytes.per.second", _T.DOUBLE, "1.7976931348623157E308",
@@ -306,6 +307,10 @@ BROKER_CONFIGS = table([
     ConfigKey("max.connections.per.ip.overrides", _T.STRING, "",
               "Other maximums for single addresses, each as address:number.",
               dynamic=True, check=wrong_overrides),
+    ConfigKey("max.decompressed.batch.bytes", _T.INT, "104857600",
+              "Largest batch that a producer may send, once it is decompressed. By default, at "
+              "most a sixteenth of the cgroup's memory limit.",
+              minimum=1_048_576, maximum=104_857_600),
     ConfigKey("max.incremental.fetch.session.cache.slots", _T.INT, "1000",
               "Maximum number of fetch sessions.", minimum=0),
     ConfigKey("max.request.partition.size.limit", _T.INT, "2000",
@@ -350,7 +355,8 @@ BROKER_CONFIGS = table([
               "How long an idle producer's state is kept.", dynamic=True, minimum=1),
     ConfigKey("queued.max.request.bytes", _T.LONG, "268435456",
               "Memory for the requests of all clients that are still arriving. When it is full, "
-              "the broker continues to read only the oldest request. -1: no limit.", minimum=-1),
+              "the broker continues to read only the oldest request. -1: no limit. By default, at "
+              "most an eighth of the cgroup's memory limit.", minimum=-1),
     ConfigKey("quota.window.num", _T.INT, "11",
               "Windows over which a client's rate is measured, including the current one.",
               minimum=1),
@@ -447,7 +453,8 @@ BROKER_CONFIGS = table([
               "Segment size of __share_group_state.",
               minimum=14),
     ConfigKey("socket.request.max.bytes", _T.INT, "104857600",
-              "Largest accepted request.", minimum=1),
+              "Largest accepted request. By default, at most a sixteenth of the cgroup's memory "
+              "limit.", minimum=1),
     ConfigKey("ssl.cipher.suites", _T.LIST, "",
               "Allowed cipher suites; empty: no restriction. If the list has at least one suite of "
               "TLS 1.3, all suites of TLS 1.3 are allowed; if it has none, TLS 1.3 is disabled.",

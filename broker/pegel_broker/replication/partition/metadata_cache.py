@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 
-from pegel_broker.log.config import PRODUCER_EXPIRATION, LogConfig
+from pegel_broker.log.config import BROKER_SETTINGS, LogConfig
 from pegel_controller.config import (
     Value,
     effective_topic_config,
@@ -57,7 +57,7 @@ class MetadataCache:
         found = self._found.get(overrides)
         if found is None:
             values = effective_topic_config(image, topic, self._static, self.node_id)
-            values[PRODUCER_EXPIRATION] = self.value_now(PRODUCER_EXPIRATION)
+            values.update({name: self.value_now(name) for name in BROKER_SETTINGS})
             found = self._found[overrides] = (values, LogConfig.from_values(values))
         if topic in TRANSACTION_LOGS and self._syncs_transactions():
             if topic == _TRANSACTION_STATE:

@@ -1,0 +1,51 @@
+"""Fits the defaults of a node's memory budgets to the limit of its cgroup."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path, PurePosixPath
+
+from pegel_controller.config import BROKER_CONFIGS
+
+# By default, each of these settings gets at most the limit divided by this number.
+_DIVISORS = {
+    "queued.max.request.bytes": 8,
+    "log.cleaner.dedupe.buffer.size": 8,
+    "socket.request.max.bytes": 16,
+    "max.decompressed.batch.bytes": 16,
+}
+
+
+def memory_limit(root: Path = Path("/")) -> int | None:
+    """Return the lowest limit of this process's cgroup and its ancestors in bytes, or None."""
+    limits = []
+    for file in _limit_files(root):
+        with suppress(OSError, ValueError):  # Without a limit, the file is missing or says "max".
+            limits.append(int(file.read_text()))
+    return min(limits, default=None)
+
+
+def _limit_files(root: Path) -> Iterator[Path]:
+    try:
+        lines = (root / "proc/self/cgroup").read_text(errors="surrogateescape").splitlines()
+    except OSError:  # not Linux
+        return
+    mount = root / "sys/fs/cgroup"
+    for line in lines:
+        _, controllers, path = line.split(":", 2)
+        own = PurePosixPath(path.lstrip("/"))
+        for group in (own, *own.parents):
+            if not controllers:
+                yield mount / group / "memory.max"
+            elif "memory" in controllers.split(","):
+                yield mount / "memory" / group / "memory.limit_in_bytes"
+
+
+def budgets_within(limit: int | None) -> dict[str, str]:
+    """Return lower values for the settings whose defaults are too large for this limit."""
+    return {
+        name: str(limit // divisor)
+        for name, divisor in _DIVISORS.items()
+        if limit is not None and limit // divisor < int(BROKER_CONFIGS[name].default or 0)
+    }

@@ -1,0 +1,1 @@
+"""One node with default settings, little memory and a small disk, beside faulty clients."""

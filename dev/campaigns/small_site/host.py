@@ -1,0 +1,48 @@
+"""A small disk and a memory limit that the kernel enforces. Both need root on Linux."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+
+@contextmanager
+def small_disk(home: Path, size: int) -> Iterator[Path]:
+    """Mount an ext4 file system of ``size`` bytes, and yield its path."""
+    image, path = home / "image", home / "disk"
+    path.mkdir()
+    with image.open("wb") as file:
+        file.truncate(size)
+    subprocess.run(["mkfs.ext4", "-q", image], check=True)
+    subprocess.run(["mount", "-o", "loop", image, path], check=True)
+    try:
+        yield path
+    finally:
+        subprocess.run(["umount", "--lazy", path], check=True)
+
+
+@contextmanager
+def memory_cap(size: int) -> Iterator[list[str]]:
+    """Yield the start of a command that runs a program with ``size`` bytes, and without swap."""
+    lines = Path("/proc/self/cgroup").read_text().splitlines()
+    own = next((line.partition(":memory:")[2] for line in lines if ":memory:" in line), None)
+    if own is None:  # cgroup v2, whose tree belongs to systemd
+        yield ["systemd-run", "--scope", "-q", "-p", f"MemoryMax={size}", "-p", "MemorySwapMax=0"]
+        return
+    # Below this process's own group, so that the limits of that group still apply.
+    group = Path(f"/sys/fs/cgroup/memory{own}/pegel-small-site-{os.getpid()}")
+    group.mkdir()
+    try:
+        (group / "memory.limit_in_bytes").write_text(str(size))
+        (group / "memory.swappiness").write_text("0")
+        yield ["sh", "-c", 'echo $$ > "$0" && exec "$@"', str(group / "cgroup.procs")]
+    finally:
+        group.rmdir()
+
+
+def peak_memory(pid: int) -> int:
+    """The most bytes that this process has had in memory."""
+    return 1024 * int(Path(f"/proc/{pid}/status").read_text().partition("VmHWM:")[2].split()[0])
