@@ -220,6 +220,19 @@ Records above the limit for decompression:
     compaction and searches by timestamp.
   where: {}
 
+Retention:
+  group: otherwise
+  text: >-
+    Only leaders apply retention, by the time that most nodes' clocks show. Segments end before `segment.bytes` on a
+    small disk, or if `retention.bytes` is small. In Kafka, each replica deletes by its own clock.
+  where: {}
+
+Offsets beyond a lost end:
+  group: otherwise
+  text: >-
+    After an unclean election, committed offsets beyond the log's end are moved back to that end. Kafka keeps them.
+  where: {}
+
 Large patterns:
   group: otherwise
   text: >-

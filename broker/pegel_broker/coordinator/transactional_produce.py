@@ -93,7 +93,9 @@ class TransactionalProduce:
             if error is not None:
                 return self._refuse(key, records, error, version)
             line = self._lines[key] = deque()
-        elif self._bytes + len(records) > WAITING_BYTES_MAX:
+        elif self._bytes + len(records) > min(
+            WAITING_BYTES_MAX, replica.log.config.queued_bytes_max
+        ):
             full = PartitionProduceResult(
                 _AGAIN, message=f"{self._bytes} bytes are waiting for transaction coordinators"
             )
@@ -143,7 +145,7 @@ class TransactionalProduce:
         if not operation.done:
             operation.result = result
             operation.complete(ErrorCode.NONE)
-            self._replicas.purgatory.finished()
+            self._replicas.purgatory.finished(len(result.record_errors))
 
 
 def refusal(

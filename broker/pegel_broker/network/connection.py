@@ -210,6 +210,9 @@ class ClientConnection(FrameProtocol):
             self.max_frame_bytes,
         )
 
+    def may_allocate(self, size: int) -> bool:
+        return super().may_allocate(size) and self._receiving.may_allocate(size)
+
     @property
     def silent_for(self) -> float:
         """Seconds since the last bytes arrived."""

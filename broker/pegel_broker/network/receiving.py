@@ -34,6 +34,15 @@ class ReceivingMemory:
         """Whether any connection has to wait for the oldest frame."""
         return bool(self._held)
 
+    def may_allocate(self, size: int) -> bool:
+        """Whether a new frame may take all of its memory before its bytes have arrived.
+
+        The allocator's memory is quicker than new pages, but has mostly been used before, so all of
+        it counts. A frame may have it if all incomplete frames would fit into half of the limit
+        at this size.
+        """
+        return self.limit < 0 or size * (len(self._frames) + 1) <= self.limit // 2
+
     def on_received(self, receiver: Receiver, size: int) -> None:
         """``size`` bytes of its frame have arrived; 0 if the frame is complete or was given up."""
         self.bytes += size - self._frames.get(receiver, 0)

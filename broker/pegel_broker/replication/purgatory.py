@@ -90,6 +90,7 @@ class Purgatory:
         self.loop = asyncio.get_running_loop()
         self._heap: list[tuple[float, int, DelayedOperation]] = []
         self._sequence = 0
+        self._record_errors = 0
         self._finished = 0
         self._timer: asyncio.TimerHandle | None = None
         # The time at which ``_timer`` fires. It is kept here because some uvloop handles cannot
@@ -109,16 +110,19 @@ class Purgatory:
         if self._timer is None or operation.deadline < self._timer_at:
             self._arm(operation.deadline)
 
-    def finished(self) -> None:
+    def finished(self, record_errors: int = 0) -> None:
         """Note that an operation is done. Call this for each one that ends before its deadline.
 
         The operation stays in the heap until its deadline, or until enough finished operations have
-        piled up for a bulk removal.
+        piled up for a bulk removal. ``record_errors`` is the number of invalid records that its
+        result names. They can take a megabyte, so they bring that removal forward.
         """
         self._finished += 1
-        if self._finished > _SWEEP_AT and self._finished * 2 > len(self._heap):
+        self._record_errors += record_errors
+        is_crowded = self._finished > _SWEEP_AT and self._finished * 2 > len(self._heap)
+        if is_crowded or self._record_errors > _SWEEP_AT:
             self._heap = sorted(entry for entry in self._heap if not entry[2].done)
-            self._finished = 0
+            self._finished = self._record_errors = 0
 
     def _arm(self, deadline: float) -> None:
         if self._timer is not None:

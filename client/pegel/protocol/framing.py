@@ -105,6 +105,10 @@ class FrameProtocol(asyncio.BufferedProtocol):
         When this returns, the connection is aborted, since the start of the next frame is unknown.
         """
 
+    def may_allocate(self, size: int) -> bool:
+        """Whether a large frame gets memory from the allocator, instead of new pages."""
+        return size <= _MAP_BYTES
+
     # -- sending
 
     def write(self, buffers: Sequence[Buffer]) -> int:
@@ -305,7 +309,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
             self._hand_out(is_due=True)
 
     def _receive_directly(self, size: int) -> None:
-        memory = unfilled(size) if size <= _MAP_BYTES else _map(size)
+        memory = unfilled(size) if self.may_allocate(size) else _map(size)
         frame = memoryview(memory)
         have = self._end - self._start - 4
         frame[:have] = self._chunk[self._start + 4 : self._end]

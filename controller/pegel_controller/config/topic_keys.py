@@ -137,7 +137,8 @@ TOPIC_CONFIGS = table([
     _topic("retention.ms", _T.LONG, 604_800_000, "How long records are kept; -1: forever.",
            "log.retention.ms", -1),
     _topic("segment.bytes", _T.INT, 1_073_741_824,
-           "Size at which a new segment is started.",
+           "Size at which a new segment is started. Above 1 MiB, a segment also ends at a quarter "
+           "of retention.bytes, or at 1/128 of the disk.",
            "log.segment.bytes", 14, INT_MAX),
     _topic("segment.index.bytes", _T.INT, 10_485_760, "Largest index file.",
            "log.index.size.max.bytes", 4, INT_MAX),

@@ -72,10 +72,16 @@ class Clients:
 
     async def _be_refused(self, name: str, refusal: refusals.Refusal) -> None:
         while self._is_writing:
-            if (error := await refusals.send(self._port, refusal.frame)) != refusal.error:
+            error = await refusals.send(self._port, refusal.frame)
+            if error == refusal.error:
+                self.counts[f"refused: {name}"] += 1
+            elif error is ErrorCode.REQUEST_TIMED_OUT:
+                self.counts["refused: a queue is full"] += 1
+            else:
                 self.failures.add(f"{name}: {error!r} instead of {refusal.error!r}")
-            self.counts[f"refused: {name}"] += 1
             await asyncio.sleep(0.5)
+        if not self.counts[f"refused: {name}"]:
+            self.failures.add(f"{name}: no request was refused for this reason")
 
     async def _be_slow(self) -> None:
         frame = refusals.request(refusals.batch(MB))

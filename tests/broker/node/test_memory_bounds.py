@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import tracemalloc
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -12,9 +13,13 @@ from dev.campaigns.small_site import refusals
 from dev.support.node import running_node
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.config.memory_limit import budgets_within, memory_limit
+from pegel_broker.network.receiving import ReceivingMemory
 
 
-async def test_refused_requests_are_freed_without_the_garbage_collector() -> None:
+async def test_refused_requests_are_freed_without_the_garbage_collector(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    caplog.set_level("ERROR", "pegel.broker")  # captured warnings would keep their exceptions
     async with running_node(
         max_decompressed_batch_bytes=2_000_000, broker_session_timeout_ms=600_000
     ) as node:
@@ -61,3 +66,11 @@ def test_the_lowest_limit_counts(
 def test_only_a_small_limit_lowers_the_budgets() -> None:
     assert budgets_within(None) == budgets_within(2 << 30) == {}
     assert budgets_within(256 << 20)["queued.max.request.bytes"] == str(32 << 20)
+
+
+def test_a_crowd_of_incomplete_requests_gets_memory_only_as_its_bytes_arrive() -> None:
+    memory, allocated = ReceivingMemory(limit=32_000_000), 0
+    for _ in range(250):
+        allocated += memory.may_allocate(1_000_000)
+        memory.on_received(Mock(), 100)
+    assert allocated == 16

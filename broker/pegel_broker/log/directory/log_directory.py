@@ -291,7 +291,9 @@ class LogDirectory:
         for resume in waiting:
             resume()
 
-    def check_writable(self, size: int, *, own: bool = False) -> None:
+    def check_writable(
+        self, size: int, *, own: bool = False, most: int = MAX_UNWRITTEN_BYTES
+    ) -> None:
         """Raise LogError if a batch of ``size`` bytes cannot be accepted.
 
         The code is KAFKA_STORAGE_ERROR if the directory is offline or full, and REQUEST_TIMED_OUT
@@ -300,6 +302,7 @@ class LogDirectory:
 
         Args:
             own: see ``DiskReserve.admits``.
+            most: a lower limit than ``MAX_UNWRITTEN_BYTES``.
         """
         if self.offline is not None:
             raise LogError(ErrorCode.KAFKA_STORAGE_ERROR, f"{self.path} is offline: {self.offline}")
@@ -310,7 +313,7 @@ class LogDirectory:
                 f"the disk of {self.path} is full: delete topics or records, shorten their "
                 "retention, or enlarge the disk; writes resume by themselves once there is space"
             )
-        if self.unwritten_bytes and self.unwritten_bytes + size > MAX_UNWRITTEN_BYTES:
+        if self.unwritten_bytes and self.unwritten_bytes + size > min(most, MAX_UNWRITTEN_BYTES):
             raise LogError(
                 ErrorCode.REQUEST_TIMED_OUT,
                 f"the disk of {self.path} is {self.unwritten_bytes} bytes behind",

@@ -108,7 +108,8 @@ class CompressionQueue:
         ``checked`` is the result of ``check_if_quick``. None means that the worker thread has to
         check the batch.
         """
-        if self._bytes and self._bytes + len(records) > WAITING_BYTES_MAX:
+        most = min(WAITING_BYTES_MAX, replica.log.config.queued_bytes_max)
+        if self._bytes and self._bytes + len(records) > most:
             full = PartitionProduceResult(
                 ErrorCode.REQUEST_TIMED_OUT,
                 message=f"{self._bytes} bytes are waiting to be checked",
@@ -238,7 +239,7 @@ class CompressionQueue:
             operation.result = result
             operation.complete(ErrorCode.NONE)
             if waiting.acks != ACKS_NONE:
-                self._purgatory.finished()
+                self._purgatory.finished(len(result.record_errors))
 
     def close(self) -> None:
         """Stop checking. Queued batches get no response, because the listener is closed already."""
