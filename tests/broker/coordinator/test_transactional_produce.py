@@ -22,12 +22,15 @@ from pegel.protocol.messages.add_partitions_to_txn import (
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.schema import Message
+from pegel_broker.coordinator.lost_ends.corrections import Corrections
+from pegel_broker.coordinator.lost_ends.transactions import OrphanCheck
 from pegel_broker.coordinator.transaction_verification import (
     TransactionalProducer,
     TransactionVerification,
 )
 from pegel_broker.coordinator.transactional_produce import TransactionalProduce, refusal
 from pegel_broker.log.validation import SMALL_BYTES
+from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.results import PartitionProduceResult
 
@@ -38,7 +41,8 @@ CLAIM = TransactionalProducer("t", 7, 3, joins=True)
 class Coordinator:
     """Coordinates every transactional id; responds when the test tells it to."""
 
-    def __init__(self) -> None:
+    def __init__(self, replicas: ReplicaManager) -> None:
+        self.orphans = OrphanCheck(replicas, self, Corrections(LoopClock()))  # type: ignore[arg-type]
         self.asked: list[tuple[AddPartitionsToTxnRequest, asyncio.Future[ErrorCode]]] = []
 
     def locate(self, _kind: object, transactional_id: str) -> tuple[ErrorCode, int]:
@@ -78,7 +82,7 @@ class Broker:
 
     def __init__(self, replicas: Replicas) -> None:
         self.manager = replicas.members[1].manager
-        self.coordinator = Coordinator()
+        self.coordinator = Coordinator(self.manager)
         self.verification = TransactionVerification(self.coordinator, self.coordinator)  # type: ignore[arg-type]
         self.transactional_produce = TransactionalProduce(
             LoopClock(), self.manager, self.verification

@@ -43,7 +43,7 @@ async def test_a_sync_that_is_due_during_a_truncation_waits_for_it() -> None:
     queue.hold()
     cut = log.truncate_to(4)
     await drain()
-    log._writer._sync_soon()
+    log._writer.sync_soon()
     flushed = log.flush()
     await drain()
     queue.release()

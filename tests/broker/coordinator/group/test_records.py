@@ -103,6 +103,7 @@ def test_records_are_read_back() -> None:
         -1,
         TOPIC_ID,
         VALUE.commit_timestamp,
+        -1,
     )
     group = read_record(group_record("g", GROUP_VALUE))
     assert isinstance(group, GroupRecord)
@@ -151,6 +152,7 @@ def test_offsets_are_read_as_the_generic_decoder_reads_them() -> None:
             leader_epoch=random.randrange(-1, 9) if version >= 3 else -1,
             expire_timestamp=random.randrange(-1, 9) if version == 1 else -1,
             topic_id=uuid.UUID(int=random.choice([0, 7]) if version == 4 else 0),
+            log_epoch=random.randrange(-1, 9) if version == 4 else -1,
         )
         data = bytearray(encode(value, version, flexible=version == 4))
         if random.random() < 0.4:
@@ -167,9 +169,18 @@ def test_offsets_are_read_as_the_generic_decoder_reads_them() -> None:
         outcomes["read"] += 1
         found = read_record(Record(key, bytes(data))).value
         if data[1] == 1:  # the generic decoder does not know of an id after the last field
-            found = found._replace(topic_id=expected.topic_id)
-        assert found[:-1] == tuple(getattr(expected, name) for name in found._fields[:-1]), data
+            found = found._replace(topic_id=expected.topic_id, log_epoch=-1)
+        for name in set(found._fields) - {"reached_timestamp"}:
+            assert getattr(found, name) == getattr(expected, name), data
     assert min(outcomes["read"], outcomes["refused"]) > 500
+
+
+@pytest.mark.parametrize("expires", [-1, 5])
+def test_the_log_epoch_is_stored(expires: int) -> None:
+    value = OffsetCommitValue(expire_timestamp=expires, topic_id=TOPIC_ID, log_epoch=3)
+    key, data, _ = offset_record("g", "t", 1, value)
+    found = read_record(Record(key, data)).value
+    assert (found.topic_id, found.log_epoch) == (TOPIC_ID, 3)
 
 
 def test_unknown_record_types_are_ignored() -> None:
