@@ -28,6 +28,7 @@ from pegel_broker.network import listener as listener_module
 from pegel_broker.network.accounting import ResponseSlot
 from pegel_broker.network.listener import ClientListener
 from pegel_broker.node.broker_part import BrokerPart
+from pegel_broker.node.storage_part import StoragePart
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.security.tls import TlsContexts
 from pegel_controller.config import BROKER_CONFIGS, Effect
@@ -125,6 +126,7 @@ SETTINGS: dict[str, tuple[str, Callable[[NodeUnderTest], object]]] = {
     "group.consumer.assignment.interval.ms": ("7", _group_options),
     "group.initial.rebalance.delay.ms": ("7", _initial_rebalance_delay),
     "leader.replication.throttled.rate": ("7", lambda n: _replicas(n).leader_limit.rate),
+    "clock.doubt.ms": ("7", lambda n: n.node.part(StoragePart).clock._hold_ms()),
     "log.cleaner.backoff.ms": (
         "7",
         lambda n: n.node.part(BrokerPart).maintenance.compaction_interval(),
