@@ -67,7 +67,11 @@ class Program:
             return not self._has_read or self._group.kind != "automatic"
         if self._choices.loop == "gathers_before":  # a rebalance has taken what was gathered
             return isinstance(error, pegel.TransactionAbortedError)
-        return False
+        # A classic group refuses the program's own commits between two generations.
+        is_classic_by_hand = (
+            self._group.kind == "manual" and "group_protocol" in self._group.options
+        )
+        return is_classic_by_hand and isinstance(error, pegel.CommitFailedError)
 
     def _new_consumer(self) -> pegel.AsyncConsumer:
         options: dict[str, Any] = {"group": GROUP, **self._group.options}
