@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import subprocess
+import sys
 from contextlib import closing
 from pathlib import Path
 
@@ -10,6 +12,9 @@ import pytest
 
 from dev.campaigns.mirror.events import read_topic
 from dev.campaigns.mirror.simulated import TOOLS_HOST, World
+from dev.support.processes import PATIENT
+from pegel import Client
+from pegel.testing import LocalCluster
 from pegel_tools.addons.backups.create import Created, create
 from pegel_tools.addons.backups.prune import prune
 from pegel_tools.addons.backups.restore import carry_out, check
@@ -154,3 +159,31 @@ def test_groups_without_a_coordinator_keep_their_offsets(site: Site) -> None:
         assert "could not read all groups" in site.notes
 
     site.world.run(story())
+
+
+def test_a_restore_to_a_time_before_an_incomplete_backup_names_what_it_lacks(site: Site) -> None:
+    async def story() -> None:
+        await site.start()
+        taken_ms = (await site.back_up()).moment.taken_ms
+        await site.fail()
+        await site.back_up()
+        async with site.world.b.client() as client:
+            checked = await check(client, site.store, timeout=10, until_ms=taken_ms + 1000)
+        assert "records of t-1 may be missing" in checked.plan.notes[0]
+
+    site.world.run(story())
+
+
+@pytest.mark.long
+@pytest.mark.process
+def test_the_command_names_the_partition_and_exits_with_1(tmp_path: Path) -> None:
+    def backup(*words: str) -> subprocess.CompletedProcess[str]:
+        command = [sys.executable, "-m", "pegel", "backup", *words, str(tmp_path)]
+        return subprocess.run(command, capture_output=True, text=True, check=False)
+
+    with LocalCluster(settings=PATIENT) as cluster, Client(cluster.bootstrap) as client:
+        client.create_topic("scratch", partitions=1, replication=1)
+        cluster.terminate(client.admin.describe_topic("scratch").partitions[0].leader)
+        done = backup("create", "-b", cluster.bootstrap, "--timeout=15")
+    assert (done.returncode, "scratch-0 could not be read" in done.stdout) == (1, True), done
+    assert backup("list").stdout.split()[-1] == "no"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from operator import itemgetter
 from typing import NamedTuple
 
@@ -83,6 +83,8 @@ def choose(newest_first: Iterable[Moment], until_ms: int | None) -> Choice:
         found.append(
             ChosenTopic(topic, tuple(_between(topic, later, name in known)), name not in known)
         )
+    if before is not None and after.behind:  # the newest records come from the later moment
+        before = replace(before, behind=(*before.behind, *after.behind))
     return Choice(before or after, tuple(found))
 
 

@@ -212,7 +212,7 @@ def _offsets_to_set(
 
 def _gaps(moment: Moment, topics: Sequence[TopicPlan]) -> Iterator[str]:
     names = {topic.checked.topic.name for topic in topics}
-    if behind := [f"{name}-{number}" for name, number, _ in moment.behind if name in names]:
+    if behind := sorted({f"{name}-{n}" for name, n, _ in moment.behind if name in names}):
         yield (
             f"records of {some(behind)} may be missing: this backup could not read them, and has "
             "only what earlier backups had copied"
