@@ -267,6 +267,7 @@ class BrokerSession:
             wall_ms=sent_ms,
             precautions=self._status.precautions(),
             is_punctual=sent_at > self._late_at + PUNCTUAL_FOR,
+            shortfalls=self._status.shortfalls() if wants_fence or self._wants_shutdown else (),
         )
         self._expect_response()
         try:
@@ -314,7 +315,9 @@ class BrokerSession:
         if resigned:
             if response.hand_over and self._listener.acknowledge is not None:
                 await self._listener.acknowledge(response.hand_over)
-            resign = m.ResignRequest(self._registration.broker_id, self.broker_epoch, resigned)
+            resign = m.ResignRequest(
+                self._registration.broker_id, self.broker_epoch, resigned, self._status.shortfalls()
+            )
             await self._channel.call("resign", resign, HEARTBEAT_TIMEOUT)
         if response.ends_wanted:
             await self._report_log_ends(response.ends_wanted)

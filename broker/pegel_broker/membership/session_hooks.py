@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from uuid import UUID
 
 from pegel_controller.metadata import MetadataDelta, MetadataImage
-from pegel_controller.rpc.messages import HandOver, SlowBroker
+from pegel_controller.rpc.messages import HandOver, Shortfall, SlowBroker
 from pegel_controller.rpc.node_messages import AddressCheck, ClusterTime, Precautions, SetAside
 from pegel_controller.rpc.recovery_messages import LogEnd, Wanted
 
@@ -56,6 +56,7 @@ class BrokerStatus:
         loading: (topic id, partition) whose standby coordinators are still replaying their logs.
         unreachable: the nodes that do not respond to this one.
         slow_brokers: the brokers that keep holding up writes to the partitions led here.
+        shortfalls: the followers that lack records which this broker has acknowledged.
         log_ends: the log ends of these leaderless partitions, as far as they no longer change.
         set_aside: the folders with records that no replica uses.
         precautions: the expiry that it holds back, and what it has corrected.
@@ -69,6 +70,7 @@ class BrokerStatus:
     loading: Callable[[], tuple[tuple[UUID, int], ...]] = lambda: ()
     unreachable: Callable[[], tuple[int, ...]] = lambda: ()
     slow_brokers: Callable[[], tuple[SlowBroker, ...]] = lambda: ()
+    shortfalls: Callable[[], tuple[Shortfall, ...]] = lambda: ()
     log_ends: Callable[[tuple[Wanted, ...]], tuple[LogEnd, ...]] = lambda _wanted: ()
     set_aside: Callable[[], SetAside | None] = lambda: None
     precautions: Callable[[], Precautions] = Precautions

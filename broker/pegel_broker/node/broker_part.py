@@ -16,6 +16,7 @@ from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel.runtime.log_events import Event
 from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.plurals import counted
 from pegel.runtime.ticks import TICK
 from pegel_broker.config.node_config import LOOPBACK_HOSTS, ListenerConfig, NodeConfigError
 from pegel_broker.coordinator.feature_levels import supported_features
@@ -68,6 +69,9 @@ CONTROLLED_SHUTDOWN_TIMEOUT = 1.0
 # Seconds to wait for acknowledgements of earlier writes when handing over a partition: a heartbeat
 # must not take longer than the lease allows.
 HAND_OVER_TIMEOUT = 0.25
+# Seconds for which a stopping broker waits if no follower has all records that were acknowledged
+# with acks=1. Container runtimes kill a process ten seconds after they have asked it to stop.
+SUCCESSOR_TIMEOUT = 3.0
 RPC_TIMEOUT = 5.0
 
 
@@ -250,6 +254,7 @@ class BrokerPart:
                 loading=self.broker.coordinators.loading,
                 unreachable=self._unreachable,
                 slow_brokers=replicas.slow_brokers,
+                shortfalls=replicas.succession.shortfalls,
                 log_ends=replicas.log_ends,
                 set_aside=self._set_aside,
                 precautions=self._precautions,
@@ -371,6 +376,13 @@ class BrokerPart:
         self.replicas.retire()
         if controlled and not self.session.fenced:
             await self.replicas.acknowledge_all(HAND_OVER_TIMEOUT)
+            if at_risk := await self.replicas.succession.wait_for_successors(SUCCESSOR_TIMEOUT):
+                _log.warning(
+                    "no follower has caught up in %s, such as %s: the newest records that were "
+                    "written with acks=1 may be lost",
+                    counted(len(at_risk), "partition"),
+                    at_risk[0],
+                )
             moved = await self.session.shut_down(CONTROLLED_SHUTDOWN_TIMEOUT)
             _log.info(
                 "leadership handed over" if moved else "the controller did not answer in time"

@@ -27,6 +27,7 @@ from pegel_broker.replication.leader.follower_fetch import FollowerFetches
 from pegel_broker.replication.leader.producing import ProduceRequests
 from pegel_broker.replication.leader.reading import ReadContext
 from pegel_broker.replication.leader.retried_batches import RetriedBatches
+from pegel_broker.replication.leader.succession import Succession
 from pegel_broker.replication.leader.without_lease import AskBroker, WithoutLease, ask_nobody
 from pegel_broker.replication.metadata.apply_metadata import MetadataApplier
 from pegel_broker.replication.metadata.configs import TopicConfigs
@@ -135,6 +136,7 @@ class ReplicaManager:
         self._without_lease = WithoutLease(
             clock=clock, lease=lease, metadata=metadata, partitions=partitions, ask=ask_broker
         )
+        self.succession = Succession(clock, metadata, partitions)
         retried_batches = self.retried_batches = RetriedBatches()
         self.append_check = new_append_check(metadata) if new_append_check else None
         appender = self._appender = Appender(
@@ -254,7 +256,7 @@ class ReplicaManager:
     async def acknowledge(self, given_up: Iterable[tuple[UUID, int, int]], timeout: float) -> None:
         """Wait up to ``timeout`` seconds until the ISR has all records of these partitions.
 
-        Without this wait, records that only this broker has would be lost when the leader changes.
+        Without this wait, no follower might have the records that it needs in order to take over.
         Also, a producer with acks=all could learn of the new leader before it gets its response.
         The producer would then consider its writes rejected, and librdkafka may resend them under a
         new producer epoch.

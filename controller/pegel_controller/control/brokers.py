@@ -1,5 +1,6 @@
 """Broker life cycle: register → fenced → unfenced → controlled shutdown → fenced."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 from pegel.protocol.errors import ErrorCode
@@ -9,7 +10,8 @@ from pegel_controller.control.deferred_changes import DeferredChanges
 from pegel_controller.control.heartbeat_gaps import HeartbeatGaps
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.control.partitions import DETAIL_LENGTH_MAX
-from pegel_controller.control.proposed_state import PartitionKey, ProposedState, Replica
+from pegel_controller.control.proposed_state import PartitionKey, ProposedState
+from pegel_controller.control.successors import Handicaps, Replica
 from pegel_controller.metadata.image import BrokerState, MetadataImage
 from pegel_controller.metadata.records import (
     BrokerFencedRecord,
@@ -23,6 +25,7 @@ from pegel_controller.rpc.messages import (
     HeartbeatResponse,
     RegisterBrokerRequest,
     RegisterBrokerResponse,
+    Shortfall,
     SlowBroker,
 )
 from pegel_controller.rpc.node_messages import UNREACHABLE_MAX
@@ -212,10 +215,10 @@ class BrokerControl:
         records: list[Record] = []
         done = False
         if request.wants_shutdown:
-            records, done = self._shut_down(now, proposed, broker_id)
+            records, done = self._shut_down(now, proposed, broker_id, request.shortfalls)
         elif request.wants_fence and not broker.fenced:
             if request.applied_index >= session.unfenced_index:
-                records = self.fence(now, proposed, broker_id, "disk stalled")
+                records = self.fence(now, proposed, broker_id, "disk stalled", request.shortfalls)
         elif broker.fenced and not request.wants_fence and caught_up and not broker.shutting_down:
             session.unfenced_index = NEVER
             unfenced = BrokerUnfencedRecord(broker_id, broker.broker_epoch)
@@ -234,7 +237,7 @@ class BrokerControl:
         return records, HeartbeatResponse(0, "", caught_up, fenced, done, lease_ms)
 
     def _shut_down(
-        self, now: float, proposed: ProposedState, broker_id: int
+        self, now: float, proposed: ProposedState, broker_id: int, shortfalls: Iterable[Shortfall]
     ) -> tuple[list[Record], bool]:
         """Move leadership away from a broker that is stopping.
 
@@ -247,7 +250,7 @@ class BrokerControl:
             asked = BrokerShutdownRequestedRecord(broker_id, broker.broker_epoch)
             proposed.apply([asked])
             changes = self.deferred_changes.on_broker_left(
-                proposed, broker_id, "shutdown", self.loading()
+                proposed, broker_id, "shutdown", self.handicaps(proposed.image, shortfalls)
             )
             return [asked, *changes], False
         if broker_id in self.deferred_changes:
@@ -266,7 +269,12 @@ class BrokerControl:
         ]
 
     def fence(
-        self, now: float, proposed: ProposedState, broker_id: int, reason: str
+        self,
+        now: float,
+        proposed: ProposedState,
+        broker_id: int,
+        reason: str,
+        shortfalls: Iterable[Shortfall] = (),
     ) -> list[Record]:
         """Fence a broker. Return the fence record and the first batch of partition changes.
 
@@ -277,7 +285,8 @@ class BrokerControl:
         )
         proposed.apply([fenced])
         self.crash_loops.on_fenced(now, broker_id, planned=reason == "shutdown")
-        changes = self.deferred_changes.on_broker_left(proposed, broker_id, reason, self.loading())
+        handicaps = self.handicaps(proposed.image, shortfalls)
+        changes = self.deferred_changes.on_broker_left(proposed, broker_id, reason, handicaps)
         session = self.sessions.get(broker_id)
         if session is not None:
             session.serve_from_index = NEVER
@@ -303,6 +312,15 @@ class BrokerControl:
     def abilities(self) -> dict[int, levels.Abilities]:
         """Return the feature levels that each broker supports, if the broker has reported them."""
         return {i: s.features for i, s in self.sessions.items() if s.features is not None}
+
+    def handicaps(self, image: MetadataImage, shortfalls: Iterable[Shortfall] = ()) -> Handicaps:
+        """Return what speaks against successors of a leader that has reported ``shortfalls``."""
+        return Handicaps(
+            missing={((s.topic_id, s.partition), s.broker_id): s.records for s in shortfalls},
+            full=self.full(),
+            slow=frozenset(self.slow(image)),
+            loading=self.loading(),
+        )
 
     def full(self) -> frozenset[int]:
         """Brokers that reject records because their disk is full."""

@@ -234,8 +234,8 @@ class Controller:
             for topic_id, number, epoch in request.partitions
             if topic_id in known and 0 <= number < len(known[topic_id].partitions)
         ]
-        impaired = self._impaired()
-        records = self.handovers.resigned(self.proposed, request.broker_id, partitions, impaired)
+        handicaps = self.brokers.handicaps(self.proposed.image, request.shortfalls)
+        records = self.handovers.resigned(self.proposed, request.broker_id, partitions, handicaps)
         for key, _ in partitions:
             records += reassignment.advance(self.proposed, self.handovers, key)
         return ControllerResult(tuple(records), m.ResignResponse())
@@ -544,19 +544,16 @@ class Controller:
     def _relieve(self) -> None:
         """Ask leaders that are slow or have a full disk to hand over their partitions."""
         most = self.options.balance_batch_max
-        elections.relieve(self.proposed, most, self.handovers, self._impaired())
-
-    def _impaired(self) -> handover.Impaired:
-        """Return the live brokers that should lead a partition only if no other replica can."""
-        slow = frozenset(self.brokers.slow(self.proposed.image))
-        return handover.Impaired(full=self.brokers.full(), slow=slow)
+        handicaps = self.brokers.handicaps(self.proposed.image)
+        elections.relieve(self.proposed, most, self.handovers, handicaps)
 
     def _unfit(self, now: float) -> frozenset[int]:
         """Return the live brokers that should not become leaders or get new replicas.
 
         These are the brokers that have a full disk, are slow, or are in a crash loop.
         """
-        return self._impaired().brokers | self.brokers.crash_loops.waiting(now)
+        impaired = self.brokers.handicaps(self.proposed.image).impaired
+        return impaired | self.brokers.crash_loops.waiting(now)
 
     def next_deadline(self) -> float | None:
         if self._proposed is None:

@@ -13,10 +13,11 @@ for the replica's removal itself. A new active controller finds the remaining wo
 """
 
 from collections import deque
-from collections.abc import Iterable, Set
+from collections.abc import Iterable
 from itertools import islice
 
-from pegel_controller.control.proposed_state import PartitionKey, ProposedState, Replica
+from pegel_controller.control.proposed_state import PartitionKey, ProposedState
+from pegel_controller.control.successors import Handicaps
 from pegel_controller.metadata.records import Record
 
 # The maximum number of partitions that are examined for one Raft entry.
@@ -65,7 +66,7 @@ class DeferredChanges:
             self._gone[broker] = reason, left
 
     def on_broker_left(
-        self, proposed: ProposedState, broker: int, reason: str, loading: Set[Replica] = frozenset()
+        self, proposed: ProposedState, broker: int, reason: str, handicaps: Handicaps
     ) -> list[Record]:
         """Apply and return the first batch of changes for a broker that must stop leading."""
         partitions = proposed.partitions_of(broker)
@@ -75,7 +76,7 @@ class DeferredChanges:
             for key in partitions:
                 (led if proposed.partition(key).leader == broker else later).append(key)
             partitions = led
-        changes = proposed.without(broker, reason, partitions, loading=loading)
+        changes = proposed.without(broker, reason, partitions, handicaps=handicaps)
         proposed.apply(changes)
         self._leave(broker, reason, later)
         return changes

@@ -8,15 +8,16 @@ from pegel.protocol.errors import ErrorCode
 from pegel_controller.config import topic_value
 from pegel_controller.control import reassignment
 from pegel_controller.control.configs import UNCLEAN
-from pegel_controller.control.handover import Handovers, Impaired
+from pegel_controller.control.handover import Handovers
 from pegel_controller.control.partitions import (
     DETAIL_LENGTH_MAX,
     change_to,
     needed_in_sync,
     next_partition,
 )
-from pegel_controller.control.proposed_state import PartitionKey, ProposedState, Replica
+from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.control.recovery import Recoveries
+from pegel_controller.control.successors import Handicaps, Replica
 from pegel_controller.control.topics import MIN_ISR
 from pegel_controller.metadata.image import (
     NO_LEADER,
@@ -303,9 +304,11 @@ def balances(proposed: ProposedState) -> bool:
     return proposed.value_now("auto.leader.rebalance.enable") is True
 
 
-def relieve(proposed: ProposedState, limit: int, handovers: Handovers, impaired: Impaired) -> None:
+def relieve(
+    proposed: ProposedState, limit: int, handovers: Handovers, handicaps: Handicaps
+) -> None:
     """Ask leaders that are slow or have a full disk to hand over to a healthier replica."""
-    brokers = impaired.brokers
+    brokers = handicaps.impaired
     if not brokers:
         return
     asked = 0
@@ -313,8 +316,12 @@ def relieve(proposed: ProposedState, limit: int, handovers: Handovers, impaired:
         for number, old in enumerate(topic.partitions):
             if old.leader not in brokers:
                 continue
-            eligible, rank = proposed.eligible_for((topic_id, number)), impaired.rank(old.leader)
-            if any(eligible(r) for r in old.target if r in old.isr and impaired.rank(r) < rank):
+            eligible, own = (
+                proposed.eligible_for((topic_id, number)),
+                handicaps.impairment(old.leader),
+            )
+            healthier = (r for r in old.target if r in old.isr and handicaps.impairment(r) < own)
+            if any(map(eligible, healthier)):
                 handovers.ask((topic_id, number), old.leader_epoch)
                 asked += 1
                 if asked >= limit:

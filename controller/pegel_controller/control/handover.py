@@ -4,42 +4,25 @@ A live leader holds a lease. If another replica were elected at once, both would
 acks=1 until the old leader heard of the election. So the controller first asks the leader, in a
 heartbeat response, to hand over the partition. The leader then rejects all further writes and
 resigns. Only after that is its successor elected.
+
+With its resignation, the leader reports the followers that lack records which it has acknowledged.
+None of them is elected. If that leaves no reason to move, the hand-over is called off: the leader
+goes on in a new epoch, and is asked again later.
 """
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from pegel_controller.control.partitions import change_to, next_partition
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
+from pegel_controller.control.successors import Handicaps
 from pegel_controller.metadata.image import NO_LEADER, PartitionState
 from pegel_controller.metadata.records import Record
 from pegel_controller.rpc import messages as m
 
 # One heartbeat response asks for at most this many handovers. Later responses ask for the rest.
 HAND_OVERS_PER_HEARTBEAT_MAX = 1_000
-
-
-@dataclass(frozen=True, slots=True)
-class Impaired:
-    """The live brokers that are slow or have a full disk. They lead only as a last resort."""
-
-    full: frozenset[int] = frozenset()
-    slow: frozenset[int] = frozenset()
-
-    @property
-    def brokers(self) -> frozenset[int]:
-        return self.full | self.slow
-
-    def rank(self, broker: int) -> int:
-        """Return how impaired the broker is; lower is better.
-
-        A full disk ranks worse than slowness, because a slow leader still accepts writes, but a
-        leader with a full disk does not.
-        """
-        return 2 if broker in self.full else int(broker in self.slow)
-
-
-_NONE_IMPAIRED = Impaired()
+CALLED_OFF = "hand-over called off"
 
 
 class Handovers:
@@ -55,6 +38,11 @@ class Handovers:
 
     def __len__(self) -> int:
         return len(self._asked)
+
+    def is_called_off(self, proposed: ProposedState, key: PartitionKey) -> bool:
+        """Whether the partition's latest hand-over was called off, and no other has begun."""
+        state = proposed.find(key)
+        return state is not None and state.reason == CALLED_OFF and key not in self._asked
 
     def clear(self) -> None:
         self._asked.clear()
@@ -78,7 +66,7 @@ class Handovers:
         proposed: ProposedState,
         broker: int,
         partitions: Iterable[tuple[PartitionKey, int]],
-        impaired: Impaired = _NONE_IMPAIRED,
+        handicaps: Handicaps,
     ) -> list[Record]:
         """Elect successors for a leader that has resigned, and apply the changes to ``proposed``.
 
@@ -98,11 +86,12 @@ class Handovers:
                 old.isr,
                 proposed.eligible_for(key),
                 min_isr=min_isr,
-                prefer=_successor(proposed, key, old, impaired),
-                reason=_why(old, impaired),
+                prefer=_successor(proposed, key, old, handicaps),
+                reason=_why(old, handicaps),
             )
             if change is None or change.leader == broker:
-                again = replace(old, reason="preferred is gone again")
+                is_there = old.preferred_leader in old.isr
+                again = replace(old, reason=CALLED_OFF if is_there else "preferred is gone again")
                 change = change_to(*key, old, again, resigned=True)
             proposed.apply([change])
             records.append(change)
@@ -110,21 +99,25 @@ class Handovers:
 
 
 def _successor(
-    proposed: ProposedState, key: PartitionKey, old: PartitionState, impaired: Impaired
+    proposed: ProposedState, key: PartitionKey, old: PartitionState, handicaps: Handicaps
 ) -> int:
-    """Return the first replica in ``old.target`` that is eligible and in sync.
-
-    Replicas on slow brokers or on full disks are chosen only as a last resort.
-    """
+    """Return the next leader, which has every acknowledged record and may be the old leader."""
     eligible = proposed.eligible_for(key)
-    fit = [r for r in old.target if r in old.isr and eligible(r)]
-    return min(fit, key=impaired.rank, default=old.preferred_leader)
+    in_sync = [r for r in old.target if r in old.isr and eligible(r)]
+    complete = [r for r in in_sync if (key, r) not in handicaps.missing]
+    if not complete:
+        return old.leader
+    best = handicaps.best(key, complete)
+    for replica in (old.preferred_leader, old.leader):
+        if replica in complete and handicaps.impairment(replica) == handicaps.impairment(best):
+            return replica
+    return best
 
 
-def _why(old: PartitionState, impaired: Impaired) -> str:
-    if old.leader in impaired.full:
+def _why(old: PartitionState, handicaps: Handicaps) -> str:
+    if old.leader in handicaps.full:
         return "the disk of the leader is full"
-    if old.leader in impaired.slow:
+    if old.leader in handicaps.slow:
         return "the leader is slow"
     return "the leader moves away" if old.leader in old.removing else "preferred"
 

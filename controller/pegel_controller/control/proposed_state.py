@@ -1,11 +1,12 @@
 """The metadata with all committed and proposed records, plus indexes to look up partitions."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence, Set
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from uuid import UUID
 
 from pegel_controller.config import Value, topic_value, value_now
 from pegel_controller.control.partitions import change_like, election_inputs, next_partition
+from pegel_controller.control.successors import NO_HANDICAPS, Handicaps
 from pegel_controller.metadata.image import (
     NO_LEADER,
     BrokerState,
@@ -25,8 +26,6 @@ from pegel_controller.metadata.records import (
 )
 
 PartitionKey = tuple[UUID, int]
-# A replica is identified by its partition and the id of its broker.
-Replica = tuple[PartitionKey, int]
 
 
 class ProposedState:
@@ -197,7 +196,7 @@ class ProposedState:
         *,
         lost: bool = False,
         emptied: bool = False,
-        loading: Set[Replica] = frozenset(),
+        handicaps: Handicaps = NO_HANDICAPS,
     ) -> list[Record]:
         """Return the changes that remove an ineligible broker from ISRs and from leadership.
 
@@ -205,9 +204,8 @@ class ProposedState:
         examined. If ``partitions`` is None, all of the broker's partitions are examined.
 
         The flag ``lost`` is true if the broker has lost its page cache. The flag ``emptied`` is
-        true if the broker has lost a log directory as well. A replica that is still loading a
-        coordinator's state (``loading``) would keep clients waiting, so it is elected only if no
-        other replica is in sync.
+        true if the broker has lost a log directory as well. Where the broker led, its successor is
+        the in-sync replica with the smallest of the ``handicaps``.
         """
         changes: list[Record] = []
         cause = _Cause(self, reason, lost=broker if lost else NO_LEADER, emptied=emptied)
@@ -227,9 +225,8 @@ class ProposedState:
                 continue
             isr = tuple([r for r in old.isr if r in stay])
             prefer = NO_LEADER
-            if loading and old.leader == broker:
-                ready = (r for r in old.replicas if r in isr and (key, r) not in loading)
-                prefer = next(ready, NO_LEADER)
+            if old.leader == broker and handicaps:
+                prefer = handicaps.best(key, (r for r in old.replicas if r in isr))
             change = cause.change(key, old, isr, prefer)
             if change is not None:
                 changes.append(_with_who_is_needed(change) if lost else change)

@@ -300,7 +300,7 @@ class ControllerRequests:
         assert isinstance(response, m.ElectLeadersResponse)
         while (late := self._not_led_by_preferred(response.awaited)) and self._leadership.active:
             left = deadline - self._clock.monotonic()
-            if left <= 0:
+            if left <= 0 or self._are_called_off(late):
                 break
             await self._feed.changed(left)
         if not late:
@@ -309,11 +309,20 @@ class ControllerRequests:
                 await self._propagation.wait(self._controller.committed.index, max(0.0, left))
             return replace(response, awaited=())
         code = ErrorCode.REQUEST_TIMED_OUT
+        if self._leadership.active and self._are_called_off(late):
+            code = ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE
         partitions = tuple(
             replace(p, error=code, message=code.message) if (p.topic, p.partition) in late else p
             for p in response.partitions
         )
         return replace(response, partitions=partitions, awaited=())
+
+    def _are_called_off(self, partitions: set[tuple[str, int]]) -> bool:
+        controller, topics = self._controller, self._controller.committed.topics_by_name
+        return all(
+            controller.handovers.is_called_off(controller.proposed, (topics[name].topic_id, number))
+            for name, number in partitions
+        )
 
     def _not_led_by_preferred(self, awaited: Sequence[tuple[str, int]]) -> set[tuple[str, int]]:
         late = set()

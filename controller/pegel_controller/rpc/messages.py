@@ -93,6 +93,16 @@ class RegisterBrokerResponse(Wire):
 
 
 @immutable
+class Shortfall(Wire):
+    """A follower lacks so many of the `records` that leaders may have acknowledged with acks=1."""
+
+    topic_id: UUID
+    partition: int
+    broker_id: int
+    records: int
+
+
+@immutable
 class HeartbeatRequest(Wire):
     """`applied_index`: the metadata index that this broker has applied.
 
@@ -102,6 +112,7 @@ class HeartbeatRequest(Wire):
     `loading`: (topic id, partition) whose standby coordinators have much left to replay.
     `slow_brokers`: as measured in the partitions that this broker leads. `is_punctual`: it has
     sent its recent heartbeats on time. `wall_ms`: its host's clock; -1 from an earlier release.
+    `shortfalls`: of its followers, if it asks to be fenced or to shut down.
     """
 
     broker_id: int
@@ -120,6 +131,7 @@ class HeartbeatRequest(Wire):
     is_punctual: bool = True
     wall_ms: int = -1
     precautions: Precautions = NO_PRECAUTIONS
+    shortfalls: tuple[Shortfall, ...] = ()
 
 
 @immutable
@@ -150,11 +162,15 @@ class HeartbeatResponse(Wire):
 
 @immutable
 class ResignRequest(Wire):
-    """`partitions`: (topic id, partition, leader epoch) that the broker no longer leads."""
+    """`partitions`: (topic id, partition, leader epoch) that the broker no longer leads.
+
+    `shortfalls`: the followers that must not take over.
+    """
 
     broker_id: int
     broker_epoch: int
     partitions: tuple[HandOver, ...]
+    shortfalls: tuple[Shortfall, ...] = ()
 
 
 @immutable

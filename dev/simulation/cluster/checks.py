@@ -17,6 +17,7 @@ from struct import Struct
 from typing import Any
 from unittest import mock
 
+from dev.simulation.cluster.chosen_moves import ChosenMoves
 from dev.simulation.cluster.cluster import Cluster
 from dev.simulation.cluster.kernel import SimLoop
 from dev.simulation.cluster.marks import changes_noted
@@ -51,6 +52,7 @@ class Observer:
         self.writers: dict[Key, tuple[int, str]] = {}
         self.entries: dict[int, tuple[int, int]] = {}  # metadata: index -> term, checksum
         self.appends = 0
+        self.moves = ChosenMoves(cluster)
 
     @contextmanager
     def installed(self) -> Iterator[None]:
@@ -70,11 +72,15 @@ class Observer:
         def await_acks(replica: LocalReplica, operation: Any, *, all_replicas: bool) -> bool:
             if not all_replicas:
                 observer.on_acknowledging_alone(replica)
+                observer.moves.on_acknowledged_alone(replica, operation.required_offset)
             return await_offset(replica, operation, all_replicas=all_replicas)
 
         def apply_entry(node: ControllerNode, index: int, term: int, data: bytes) -> None:
+            is_new, before = index not in observer.entries, node.image
             observer.on_entry(node, index, term, data)
             apply(node, index, term, data)
+            if is_new:
+                observer.moves.on_committed(before, node.image)
 
         with (
             changes_noted(self.cluster.changed),

@@ -114,6 +114,7 @@ class NodeMachine(Machine):
         self.config = config
         self.node: Node | None = None
         self.stopping = False
+        self.asked_to_stop_at = float("-inf")
         # Number of faults that keep it down, and of those that keep it paused; they may overlap.
         self.down = 0
         self.held = 0
@@ -222,7 +223,7 @@ class NodeMachine(Machine):
     def stop(self) -> None:
         """SIGTERM: moves leaderships away first."""
         if self.loop is not None and self._stop is not None and not self.stopping:
-            self.stopping = True
+            self.stopping, self.asked_to_stop_at = True, self.scheduler.now
             self._on_event(f"{self.loop.name} is asked to stop")
             self.loop.call_soon(_set, self._stop)
 

@@ -40,6 +40,7 @@ CAUSES: Mapping[str, str] = {
     "caught up": "it has caught up",
     "preferred": "it is the preferred leader, the first replica in the list",
     "preferred is gone again": "the replica that was to take over became unavailable",
+    "hand-over called off": "the replica that was to take over lacked records, or was impaired",
     "returned": "a replica that may lead is running again",
     "fewer are enough": "min.insync.replicas was lowered: replicas that left may no longer lead",
     "more are needed": "min.insync.replicas was raised",

@@ -1,0 +1,88 @@
+"""A move that Pegel chooses loses no record, even if only the leader has acknowledged it."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+
+from dev.simulation.cluster.cluster import CLIENT_PORT, Shape
+from dev.simulation.cluster.faults import cut_for
+from dev.simulation.cluster.story import story
+from pegel import TopicPartition
+
+PARTITION = TopicPartition("u", 0)
+
+
+@contextmanager
+def lagging(*followers):
+    """Broker 1 leads "u". These followers are in sync, but get no records for a while."""
+    settings = {"auto.leader.rebalance.enable": "false", "broker.session.timeout.ms": "9000"}
+    with story(shape=Shape(lag_ms=30_000, nodes=5, settings=settings)) as told:
+        told.run(told.client.admin.create_topic("u", assignment={0: [1, 4, 5]}))
+        written = len(told.waits_for_writes(0.1, topic="u"))
+        cut_for(told.cluster, [(f"n{n}", "n1") for n in followers], 2.0, CLIENT_PORT)
+        written += len(told.waits_for_writes(0.3, acks=1, topic="u"))
+        yield told
+        told.pass_time(3.0)
+        leader = told.cluster.nodes[state(told).leader].node
+        assert leader.replicas.replica(*PARTITION).core.high_watermark == written
+
+
+def state(told):
+    return told.cluster.image().partition(*PARTITION)
+
+
+def reassign(told, replicas):
+    told.loop.start(told.client.admin.alter_reassignments({PARTITION: replicas}))
+    told.pass_time(0.1)
+
+
+def test_a_move_to_a_preferred_leader_that_lacks_records_is_called_off():
+    with lagging(4) as told:
+        reassign(told, [4, 5, 1])
+        (result,) = told.run(told.client.admin.elect_leaders([PARTITION]))
+        assert not result.elected
+        assert (state(told).leader, state(told).reason) == (1, "hand-over called off")
+        told.pass_time(3.0)
+        told.run(told.client.admin.elect_leaders([PARTITION]))
+        assert state(told).leader == 4
+
+
+def test_a_leader_that_moves_away_hands_over_to_the_follower_with_the_records():
+    with lagging(4) as told:
+        reassign(told, [4, 5])
+        told.pass_time(1.0)
+        assert (state(told).leader, state(told).replicas) == (5, (4, 5))
+
+
+def test_a_leader_that_moves_away_stays_until_a_follower_has_the_records():
+    with lagging(4, 5) as told:
+        reassign(told, [4, 5])
+        told.pass_time(1.0)
+        assert state(told).leader == 1
+        told.pass_time(3.0)
+        assert state(told).replicas == (4, 5)
+
+
+def test_a_successor_does_not_pass_the_partition_on_to_a_follower_that_lacks_older_records():
+    with lagging(4) as told:
+        reassign(told, [4, 5])
+        cut_for(told.cluster, [("n4", "n5")], 2.0, CLIENT_PORT)
+        while state(told).leader == 1:
+            told.pass_time(0.05)
+        reassign(told, [4])
+        told.pass_time(0.8)
+        assert state(told).leader == 5
+
+
+def test_a_stopping_leader_is_followed_by_the_replica_with_the_records():
+    with lagging(4) as told:
+        told.cluster.nodes[1].stop()
+        told.pass_time(0.5)
+        assert state(told).leader == 5
+
+
+def test_a_stopping_leader_waits_until_a_follower_has_the_records():
+    with lagging(4, 5) as told:
+        told.cluster.nodes[1].stop()
+        told.pass_time(3.0)
+        assert state(told).leader != 1
