@@ -13,7 +13,13 @@ from pegel_broker.security.node_secrets import read_secrets
 from pegel_broker.security.tls import NodeNetworks, NodeTls
 from pegel_controller.config import value_now
 from pegel_controller.metadata import MetadataImage
-from pegel_controller.rpc.framing import Frame, RpcConnection, RpcError
+from pegel_controller.rpc.framing import (
+    Frame,
+    RpcClosedError,
+    RpcConnection,
+    RpcError,
+    RpcRefusedError,
+)
 from pegel_controller.rpc.hello import ROLE_BROKER, HelloRequest, open_rpc
 
 # Seconds. All controllers are asked at once.
@@ -35,10 +41,11 @@ class _NoRequests:
 
 async def ask_for_leaders(
     node_id: int, others: Mapping[int, tuple[str, int]], config: NodeConfig | None
-) -> dict[int, int]:
+) -> dict[int, int | None]:
     """The leader that each controller knows of, or -1; those that do not answer are left out.
 
-    Without a ``config``, they are asked without TLS and without a secret.
+    Without a ``config``, they are asked without TLS and without a secret. The leader is None for a
+    controller that accepts the connection, but rejects the question.
 
     Raises:
         NodeConfigError: the node's secret cannot be read.
@@ -49,13 +56,16 @@ async def ask_for_leaders(
     # Without a log id, the call has no effect on a controller that is empty or has another log.
     cluster_id = config.cluster_id if config else ""
     hello = HelloRequest(node_id, ROLE_BROKER, cluster_id, version=current_version())
-    leaders: dict[int, int] = {}
+    leaders: dict[int, int | None] = {}
 
     async def ask(other: int, address: tuple[str, int]) -> None:
         try:
             connection, response = await open_rpc(
                 network, _NoRequests(), address, hello, TIMEOUT, secrets
             )
+        except (RpcRefusedError, RpcClosedError):
+            leaders[other] = None
+            return
         except (OSError, RpcError):
             return
         connection.drop("it has answered")

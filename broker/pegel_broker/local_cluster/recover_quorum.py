@@ -16,7 +16,7 @@ from pegel_broker.config import properties_file
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.local_cluster.directory_lock import NODE_LOCK
 from pegel_broker.log.checkpoint_files import META_PROPERTIES_FILE
-from pegel_broker.membership.known_controllers import read_controllers
+from pegel_broker.membership.known_controllers import CONFIGURED_FILE, read_controllers
 from pegel_broker.node.server_command import read_config
 from pegel_tools.cli.value_types import Directory
 
@@ -136,21 +136,28 @@ def _refuse_if_led(
     from pegel_controller.node.controller_addresses import merge_controllers
 
     joined = read_controllers(RealDisk(), str(home))
-    others = merge_controllers(config.controllers if config else {}, joined)
+    saved = merge_controllers({}, read_controllers(RealDisk(), str(home), CONFIGURED_FILE))
+    others = merge_controllers(config.controllers if config else saved, joined)
     others.pop(node_id, None)
     try:
         leaders = asyncio.run(ask_for_leaders(node_id, others, config))
     except NodeConfigError as error:
         raise click.ClickException(f"the other controllers cannot be asked: {error}") from None
     for other, leader in leaders.items():
-        if leader not in (-1, node_id):
+        if leader is None and config is None:
+            raise click.ClickException(
+                f"controller {other} runs, but does not say whether it has a leader, so nothing "
+                "was changed. It may need TLS or the node secret: run this with --config. Or stop "
+                "the other controllers first, if `pegel cluster quorum` finds no leader"
+            )
+        if leader not in (None, -1, node_id):
             raise click.ClickException(
                 f"controller {other} answers, and its leader is controller {leader}: the quorum "
                 f"works, so nothing was changed. Start node {node_id} as it is. If it does not "
                 "rejoin, start it without its directory `raft`. To give up the metadata of the "
                 "running controllers instead, stop them first"
             )
-    if config is None and (unasked := sorted(set(voters) - {node_id} - set(leaders))):
+    if config is None and (unasked := sorted(set(voters) - {node_id} - set(others))):
         click.echo(
             f"without --config, it cannot be checked whether {', '.join(map(str, unasked))} still "
             "have a leader: `pegel cluster quorum` must find none"

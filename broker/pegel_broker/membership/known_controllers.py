@@ -12,11 +12,16 @@ from pegel.runtime.disk import Disk
 from pegel.runtime.parsing.addresses import write_address
 
 FILE = "controllers.json"
+# The controllers in the node's settings. Only `pegel cluster quorum recover` reads this file: in a
+# container, that command has the data directory but not the settings.
+CONFIGURED_FILE = "configured-controllers.json"
 
 
-def read_controllers(disk: Disk, data_dir: str) -> dict[int, tuple[str, int] | None]:
+def read_controllers(
+    disk: Disk, data_dir: str, file: str = FILE
+) -> dict[int, tuple[str, int] | None]:
     """Addresses by node id; None for a controller that has left. An invalid file is ignored."""
-    path = f"{data_dir}/{FILE}"
+    path = f"{data_dir}/{file}"
     if not disk.exists(path):
         return {}
     try:
@@ -48,8 +53,8 @@ def with_own_address(disk: Disk, values: Mapping[str, str]) -> dict[str, str]:
 
 
 def write_controllers(
-    disk: Disk, data_dir: str, controllers: Mapping[int, tuple[str, int] | None]
+    disk: Disk, data_dir: str, controllers: Mapping[int, tuple[str, int] | None], file: str = FILE
 ) -> None:
     """Replace the file. Raises OSError."""
     document = json.dumps({str(i): address for i, address in controllers.items()})
-    disk.write_file(f"{data_dir}/{FILE}", document.encode())
+    disk.write_file(f"{data_dir}/{file}", document.encode())

@@ -78,6 +78,7 @@ class ControllerPart:
             await self.controller.start()
         if self._directory.has_joined and not self.controller.has_log:
             self._on_lost_log()
+        self._directory.save_configured_controllers()
         self._context.process_stats.watch_raft(self._directory.raft_path)
         return address
 

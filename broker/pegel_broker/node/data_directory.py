@@ -14,7 +14,11 @@ from pegel_broker.log.checkpoint_files import (
     decode_properties,
     encode_uuid,
 )
-from pegel_broker.membership.known_controllers import read_controllers, write_controllers
+from pegel_broker.membership.known_controllers import (
+    CONFIGURED_FILE,
+    read_controllers,
+    write_controllers,
+)
 from pegel_broker.membership.log_id_file import has_joined, read_log_id, write_log_id
 from pegel_broker.membership.removed_brokers_file import (
     read_departures,
@@ -168,6 +172,15 @@ class DataDirectory:
             self.controllers = controllers
         except OSError as error:  # retried with the next metadata change
             _log.error("cannot save the list of controllers: %s", advise(error))
+
+    def save_configured_controllers(self) -> None:
+        """Leave the controllers' addresses for a recovery that runs without the settings."""
+        disk, configured = self._world.disk, self._config.controllers
+        try:
+            if read_controllers(disk, self.path, CONFIGURED_FILE) != configured:
+                write_controllers(disk, self.path, configured, CONFIGURED_FILE)
+        except OSError as error:  # retried at the next start
+            _log.warning("cannot save the addresses of the controllers: %s", advise(error))
 
     def save_departures(self, delta: MetadataDelta, index: int) -> None:
         """Remember which brokers were removed, so that `pegel up` does not start them again."""

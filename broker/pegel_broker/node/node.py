@@ -236,12 +236,12 @@ class Node:
         if broker := self.part(BrokerPart):
             broker.wake_session()
 
-    def _may_follow(self, recovery: str) -> bool:
+    def _may_follow(self, recovery: str, recovery_time: str) -> bool:
         """Stop if the broker has acted on metadata that a recovery of the quorum has given up.
 
         Its leaders, epochs and coordinators cannot go back while it runs.
         """
-        if self.session is None or is_part_of(self.session.fetched, recovery):
+        if self.session is None or is_part_of(self.session.fetched, recovery, recovery_time):
             return True
         self.context.fail(
             "the quorum was recovered, and this broker may have metadata that was lost. Start it "

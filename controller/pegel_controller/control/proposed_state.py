@@ -14,6 +14,9 @@ from pegel_controller.metadata.image import (
     PartitionState,
     changed_partition,
 )
+from pegel_controller.metadata.quorum_recovery import (
+    awaits_first_leader,
+)
 from pegel_controller.metadata.records import (
     BrokerFencedRecord,
     BrokerRegisteredRecord,
@@ -239,6 +242,8 @@ class ProposedState:
         for key in partitions:
             if key in self.leaderless:
                 old = self.partition(key)
+                if awaits_first_leader(old):
+                    continue  # the logs have to be compared first
                 change = cause.change(key, old, old.isr)
                 if change is not None:
                     changes.append(change)
@@ -270,6 +275,8 @@ class _Cause:
         policy = self._policies.get(key[0])
         if policy is None:
             policy = self._policies[key[0]] = self._proposed.policy(key[0])
+        if not isr and awaits_first_leader(old):
+            policy = policy[0], False  # no unclean election before the logs are compared
         if key in self._failed:
             return self._work_out(key, old, isr, prefer, policy)
         alike = (isr, prefer, policy, election_inputs(old))

@@ -21,6 +21,9 @@ The controller waits for:
   records has reported yet: an empty leader would make its followers truncate, and one of them may
   have the last copy.
 
+After a recovery of the quorum, every partition gets its leader in this way. The last known ELR then
+has all replicas that the recovered metadata took for complete, and any of them counts as the first.
+
 Log ends are kept only in memory. Each is valid for one incarnation of its broker and for one leader
 epoch. No log changes during that epoch, because the partition has no leader. A new active
 controller asks again and restarts the timeout.
@@ -31,7 +34,12 @@ from dataclasses import dataclass, field, replace
 
 from pegel_controller.control.partitions import DETAIL_LENGTH_MAX, next_partition
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
-from pegel_controller.metadata.image import PartitionState
+from pegel_controller.metadata.image import NO_LEADER, PartitionState
+from pegel_controller.metadata.quorum_recovery import (
+    REASON,
+    awaits_first_leader,
+    epoch_after_recovery,
+)
 from pegel_controller.metadata.records import PartitionChangeRecord, Record
 from pegel_controller.rpc.recovery_messages import ReportLogEndsRequest, Wanted
 
@@ -57,6 +65,8 @@ class _Round:
     # The election waits for the replica that is listed first in the last known ELR. This is the
     # time at which that replica became able to lead, or None while it cannot lead.
     since: float | None = None
+    # The highest leader epoch in any of the reported logs.
+    latest_epoch: int = -1
 
 
 class Recoveries:
@@ -132,7 +142,9 @@ class Recoveries:
             state = proposed.partition(key)
             if end.leader_epoch == state.leader_epoch and request.broker_id in state.replicas:
                 answer = (request.broker_epoch, (end.last_epoch, end.end_offset))
-                self._round(key, state).ends[request.broker_id] = answer
+                round_ = self._round(key, state)
+                round_.ends[request.broker_id] = answer
+                round_.latest_epoch = max(round_.latest_epoch, end.last_epoch, end.latest_epoch)
                 reported[key] = None
         return self._decide(now, proposed, list(reported))
 
@@ -178,6 +190,18 @@ class Recoveries:
 
         return tuple(sorted(state.replicas, key=rank))
 
+    def with_unused_epoch(
+        self, old: PartitionState, election: PartitionChangeRecord
+    ) -> PartitionChangeRecord:
+        """Return ``election`` with a leader epoch beyond those in the reported logs.
+
+        Logs are ahead of the metadata if the quorum was recovered twice from the same copy.
+        """
+        round_ = self._rounds.get((election.topic_id, election.partition))
+        if round_ is None or not awaits_first_leader(old) or round_.latest_epoch < old.leader_epoch:
+            return election
+        return replace(election, leader_epoch=epoch_after_recovery(round_.latest_epoch))
+
     def _round(self, key: PartitionKey, state: PartitionState) -> _Round:
         round_ = self._rounds.get(key)
         if round_ is None or round_.leader_epoch != state.leader_epoch:
@@ -202,13 +226,15 @@ class Recoveries:
         if state.isr or state.elr or not state.last_known_elr:
             return None
         first, eligible = state.last_known_elr[0], proposed.eligible_for(key)
-        round_ = self._round(key, state)
+        round_, ends = self._round(key, state), self.ends(proposed, key)
+        is_recovered = awaits_first_leader(state)
+        if is_recovered:
+            first = next((r for r in state.last_known_elr if r in ends), NO_LEADER)
         if not eligible(first):
             round_.since = None
             return None
         if round_.since is None:
             round_.since = now
-        ends = self.ends(proposed, key)
         late = [r for r in state.replicas if r not in ends and _may_have_an_end(proposed, key, r)]
         if late and now < round_.since + self.timeout:
             return None
@@ -229,10 +255,10 @@ class Recoveries:
             min_isr=min_isr,
             unclean=True,
             ranking=ranking,
-            reason="log ends compared",
+            reason=REASON if is_recovered else "log ends compared",
         )
         assert change is not None
-        return replace(change, detail=_describe_ends(state, ends))
+        return replace(self.with_unused_epoch(state, change), detail=_describe_ends(state, ends))
 
 
 def _seen(proposed: ProposedState) -> _Seen:

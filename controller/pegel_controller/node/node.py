@@ -27,7 +27,10 @@ from pegel_controller.metadata import (
 from pegel_controller.metadata.extension import SHARED_STATE
 from pegel_controller.metadata.features import extension_abilities, level_of
 from pegel_controller.metadata.log_id import are_different, log_id_of, log_id_record, new_log_id
-from pegel_controller.metadata.quorum_recovery import recovery_of
+from pegel_controller.metadata.quorum_recovery import (
+    recovery_of,
+    recovery_time_of,
+)
 from pegel_controller.metadata.records import BrokerFencedRecord, decode_records
 from pegel_controller.metadata.snapshot import snapshot_pieces
 from pegel_controller.metadata.wire import Wire
@@ -158,8 +161,9 @@ class ControllerNode:
             features=features,
             recovery=self._recovery,
             on_recovery=self._on_recovery_reported,
+            is_voter=lambda: self.raft.has_applied_own_vote,
         )
-        self.raft = RaftRunner(
+        self.raft: RaftRunner = RaftRunner(
             world,
             node_id,
             directory,
@@ -176,6 +180,7 @@ class ControllerNode:
             cluster_id=self.cluster_id,
             log_id=self.log_id,
             wall_ms=world.clock.wall_ms,
+            configured=voters.keys(),
             new_log_id=self._new_log_id,
             is_cluster_id_chosen=is_cluster_id_chosen,
             on_formed_again=on_formed_again,
@@ -395,6 +400,7 @@ class ControllerNode:
             self._leadership.begin(now)
             self.node_links.on_leadership(now)
             self.links.report_recovery()
+            self._formation.check_callers(self.image)
             if not log_id_of(self.image):
                 # The Raft runner must not be re-entered from its own callback.
                 asyncio.get_running_loop().call_soon(self._bootstrap)
@@ -428,6 +434,8 @@ class ControllerNode:
                 f"node {hello.node_id} belongs to cluster {hello.cluster_id}, but this is {ours}",
             )
         self._history.on_reported(hello.node_id, hello.log_id, hello.recovery)
+        if self.active:
+            self._formation.check_callers(self.image)
         if is_called_back:
             self._learn_controllers(hello)
         elif hello.role == ROLE_CONTROLLER:
@@ -450,6 +458,7 @@ class ControllerNode:
             remembers=True,
             log_id=self.log_id(),
             recovery=self._recovery(),
+            recovery_time=recovery_time_of(self.image),
         )
 
     def _learn_controllers(self, hello: HelloRequest) -> None:

@@ -33,6 +33,16 @@ def formed_again(ours: str, caller: int, theirs: str) -> str:
     )
 
 
+def old_copy(caller: int) -> str:
+    """For a sole voter that was called by a voter which its log does not contain."""
+    return (
+        f"this node's data directory is a copy from before controller {caller} joined, so it has "
+        "begun a new cluster beside the old one. This node serves nobody, because the old cluster "
+        "would never get the records. To keep the old cluster, move this node's data directory "
+        f'away, and start it while the others run ({_MANUAL}, "A disk is lost")'
+    )
+
+
 def recovered_without(controller: int, other: int) -> str:
     """For a voter whose log lacks a recovery that the controller ``other`` has."""
     return (

@@ -34,7 +34,7 @@ def recover_quorum(
         ValueError: the log has entries that this release cannot read.
     """
     commit_index = max(found.hard_state.commit_index, found.snapshot.index if found.snapshot else 0)
-    records = recovery_records(_replay(found, extension), commit_index)
+    records = recovery_records(_replay(found, extension), commit_index, wall_ms)
     commands = []
     while some := list(islice(records, RECORDS_PER_ENTRY)):
         commands.append(encode_records([EntryTimeRecord(wall_ms), *some]))

@@ -70,7 +70,7 @@ class ControllerChannel:
 
     ``log_id`` returns the id of the metadata log that this node's data belongs to. Controllers of
     another log are passed over, and the search goes on. So is an active controller if
-    ``may_follow`` returns false for its ``HelloResponse.recovery``.
+    ``may_follow`` returns false for its ``HelloResponse.recovery`` and ``recovery_time``.
     """
 
     def __init__(
@@ -84,7 +84,7 @@ class ControllerChannel:
         on_refused_hello: Callable[[RpcRefusedError], None] | None = None,
         secrets: NodeSecrets | None = None,
         log_id: Callable[[], str] = str,
-        may_follow: Callable[[str], bool] = lambda _recovery: True,
+        may_follow: Callable[[str, str], bool] = lambda _recovery, _time: True,
     ) -> None:
         if not controllers:
             raise ValueError("a broker needs the address of at least one controller")
@@ -324,7 +324,7 @@ class ControllerChannel:
                 address = (response.leader_host, response.leader_port)
                 self._hinted_addresses = {response.leader_id: address} if address[1] >= 0 else {}
             return False
-        if not self._may_follow(response.recovery):
+        if not self._may_follow(response.recovery, response.recovery_time):
             connection.drop("it has another history")
             return False
         self._connection, self.controller_id, self.foreign = connection, target, None

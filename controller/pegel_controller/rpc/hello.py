@@ -43,7 +43,8 @@ class HelloRequest(Wire):
     the metadata log that the caller belongs to, if any. ``called_id``: the controller that the
     caller expects at this address. ``controllers``: id, host and port of each, from a controller.
 
-    ``recovery``: from a controller; as in the response.
+    ``recovery``: from a controller; as in the response. ``is_voter``: the caller is a controller
+    whose vote is committed.
     """
 
     node_id: int
@@ -56,6 +57,7 @@ class HelloRequest(Wire):
     called_id: int = -1
     controllers: tuple[tuple[int, str, int], ...] = ()
     recovery: str = ""
+    is_voter: bool = False
 
 
 @immutable
@@ -65,7 +67,8 @@ class HelloResponse(Wire):
     ``leader_id`` is the leader that it knows of, or -1; ``leader_host`` and ``leader_port`` are its
     address, for callers that were down when it joined. ``remembers``: it recognises repeated
     requests by id. ``log_id``: of its metadata log; empty if it does not know it.
-    ``recovery``: identifies the last recovery of the quorum, if there was one.
+    ``recovery``: identifies the last recovery of the quorum, if there was one, together with
+    ``recovery_time``.
 
     With a ``nonce``, this is not the final response but a challenge, with ``proofs`` made with the
     responder's own secrets; the final response follows after ``prove``.
@@ -82,6 +85,7 @@ class HelloResponse(Wire):
     proofs: tuple[bytes, ...] = ()
     log_id: str = ""
     recovery: str = ""
+    recovery_time: str = ""
 
 
 async def _greet(

@@ -90,7 +90,7 @@ class RaftLinks:
     metadata log of either end. ``features``: what this controller supports, for the handshake.
 
     In the handshake, both ends also report their last ``recovery()`` of the quorum. The peer's goes
-    to ``on_recovery(peer, log_id, recovery)``.
+    to ``on_recovery(peer, log_id, recovery)``. The caller also says whether it ``is_voter()``.
     """
 
     def __init__(
@@ -109,6 +109,7 @@ class RaftLinks:
         features: tuple[tuple[str, int], ...] = (),
         recovery: Callable[[], str] = str,
         on_recovery: Callable[[int, str, str], None] = lambda _peer, _log_id, _recovery: None,
+        is_voter: Callable[[], bool] = bool,
     ) -> None:
         self._world = world
         self._node_id = node_id
@@ -119,6 +120,7 @@ class RaftLinks:
         self._features = features
         self._recovery = recovery
         self._on_recovery = on_recovery
+        self._is_voter = is_voter
         self._on_connected = on_connected
         self._on_refused = on_refused
         self._incoming = incoming
@@ -251,6 +253,7 @@ class RaftLinks:
                 called_id=peer,
                 controllers=tuple((i, *address) for i, address in self._controllers.items()),
                 recovery=self._recovery(),
+                is_voter=self._is_voter(),
             )
             try:
                 connection, response = await open_rpc(

@@ -14,7 +14,8 @@ class LogEnd(Wire):
     """Where a replica's log ends. Without a leader in `leader_epoch`, the log does not change.
 
     `last_epoch`: the leader epoch of its last record, -1 if it has none. `end_offset`: everything
-    before this offset is in the log files.
+    before this offset is in the log files. `latest_epoch`: the highest leader epoch that the log
+    knows, even without a record; -1 from an earlier release.
     """
 
     topic_id: UUID
@@ -22,6 +23,7 @@ class LogEnd(Wire):
     leader_epoch: int
     last_epoch: int
     end_offset: int
+    latest_epoch: int = -1
 
 
 @dataclass(frozen=True, slots=True)

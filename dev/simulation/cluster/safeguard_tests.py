@@ -518,6 +518,26 @@ BY_TESTS = {
         "tests/system/simulation/test_formation.py::"
         "test_a_broker_with_data_does_not_join_controllers_that_were_all_replaced[running]"
     ),
+    "a leader hands over only to a replica with its acknowledged records": (
+        "tests/system/simulation/test_chosen_moves.py::"
+        "test_a_leader_that_moves_away_stays_until_a_follower_has_the_records"
+    ),
+    "a stopping leader is followed by the longest log": (
+        "tests/system/simulation/test_chosen_moves.py::"
+        "test_a_stopping_leader_is_followed_by_the_replica_with_the_records"
+    ),
+    "a stopping leader waits for a follower with its acknowledged records": (
+        "tests/system/simulation/test_chosen_moves.py::"
+        "test_a_stopping_leader_waits_until_a_follower_has_the_records"
+    ),
+    "a second recovery from one copy repeats no leader epoch": (
+        "tests/system/simulation/test_restored_controller.py::"
+        "test_a_second_recovery_from_one_copy_repeats_no_epoch_and_no_producer_id[2]"
+    ),
+    "a sole voter from an old copy stops when a later voter calls": (
+        "tests/system/simulation/test_restored_controller.py::"
+        "test_a_founder_from_before_the_other_voters_serves_nobody"
+    ),
     "an empty replica does not lead while another may have the last copy": (
         "tests/controller/control/test_recovery.py::"
         "test_empty_replicas_do_not_lead_while_another_may_have_the_last_copy"

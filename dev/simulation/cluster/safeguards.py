@@ -306,6 +306,36 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "if outcome.error is not None:",
         "if False:",
     ),
+    (
+        "a leader hands over only to a replica with its acknowledged records",
+        "pegel_controller.control.handover:_successor",
+        "if (key, r) not in handicaps.missing",
+        "",
+    ),
+    (
+        "a stopping leader is followed by the longest log",
+        "pegel_controller.control.successors:Handicaps.best",
+        "self.missing.get(replica, 0)",
+        "0",
+    ),
+    (
+        "a stopping leader waits for a follower with its acknowledged records",
+        "pegel_broker.replication.leader.succession:Succession.wait_for_successors",
+        "if not at_risk or",
+        "if True or",
+    ),
+    (
+        "a second recovery from one copy repeats no leader epoch",
+        "pegel_controller.control.recovery:Recoveries.with_unused_epoch",
+        "if round_ is None or",
+        "if True or",
+    ),
+    (
+        "a sole voter from an old copy stops when a later voter calls",
+        "pegel_controller.node.formation:Formation.check_callers",
+        "if is_same_history and",
+        "if False and",
+    ),
     # -- duplicates and order
     (
         "a retried batch is not written twice",

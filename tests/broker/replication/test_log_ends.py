@@ -23,7 +23,7 @@ async def test_the_log_end_is_reported_if_nobody_leads_in_the_requested_epoch() 
         replicas.elect(-1, ())
         assert _ends(replicas, 2, 1) == (), "it has not heard of it, and may yet copy"
         replicas.tell()
-        end = LogEnd(TOPIC_ID, 0, 1, 0, 2)
+        end = LogEnd(TOPIC_ID, 0, 1, 0, 2, latest_epoch=0)
         assert _ends(replicas, 1, 1) == _ends(replicas, 2, 1) == (end,)
         assert _ends(replicas, 2, 0) == _ends(replicas, 2, 2) == ()
         assert _ends(replicas, 3, 1) == (), "it holds no replica"
@@ -47,7 +47,8 @@ async def test_the_reported_epoch_is_that_of_the_last_record() -> None:
         assert replicas.members[1].log.latest_epoch == 2
         replicas.elect(-1, ())
         replicas.tell()
-        assert _ends(replicas, 1, 3) == _ends(replicas, 2, 3) == (LogEnd(TOPIC_ID, 0, 3, 1, 1),)
+        assert _ends(replicas, 1, 3) == (LogEnd(TOPIC_ID, 0, 3, 1, 1, latest_epoch=2),)
+        assert _ends(replicas, 2, 3) == (LogEnd(TOPIC_ID, 0, 3, 1, 1, latest_epoch=1),)
 
 
 async def test_an_empty_log_has_an_end_too() -> None:
@@ -71,7 +72,7 @@ async def test_a_log_without_records_reports_the_epoch_it_knows() -> None:
         one.log.delete_records_before(1)
         replicas.elect(-1, ())
         replicas.tell()
-        assert _ends(replicas, 1, 1) == (LogEnd(TOPIC_ID, 0, 1, 0, 1),)
+        assert _ends(replicas, 1, 1) == (LogEnd(TOPIC_ID, 0, 1, 0, 1, latest_epoch=0),)
 
 
 async def test_a_log_with_unwritten_records_is_asked_again() -> None:
@@ -89,7 +90,7 @@ async def test_a_log_with_unwritten_records_is_asked_again() -> None:
         assert _ends(replicas, 1, 1) == ()
         queue.release()
         await until(lambda: one.log.stable_offset == 1)
-        assert _ends(replicas, 1, 1) == (LogEnd(TOPIC_ID, 0, 1, 0, 1),)
+        assert _ends(replicas, 1, 1) == (LogEnd(TOPIC_ID, 0, 1, 0, 1, latest_epoch=0),)
         assert (await pending).error is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
@@ -101,7 +102,7 @@ async def test_a_log_that_is_being_truncated_is_asked_again() -> None:
         assert _ends(replicas, 3, 3) == ()
         three.queues.named("log-write").release()
         await until(lambda: three.log.truncation is None)
-        assert _ends(replicas, 3, 3) == (LogEnd(TOPIC_ID, 0, 3, 0, 1),)
+        assert _ends(replicas, 3, 3) == (LogEnd(TOPIC_ID, 0, 3, 0, 1, latest_epoch=0),)
 
 
 async def test_a_failed_log_has_no_end() -> None:

@@ -16,6 +16,7 @@ from pegel_controller.metadata.quorum_recovery import (
     predates_recovery,
     recovery_of,
     recovery_records,
+    recovery_time_of,
 )
 
 TOPIC_ID = UUID(int=1)
@@ -26,8 +27,8 @@ def _image(leader_epoch: int = 0) -> MetadataImage:
     return MetadataImage().apply([r.TopicRecord("t", TOPIC_ID), partition], 10)
 
 
-def _recovered(image: MetadataImage) -> MetadataImage:
-    return image.apply(recovery_records(image, image.index), image.index + 1)
+def _recovered(image: MetadataImage, wall_ms: int = 1_000) -> MetadataImage:
+    return image.apply(recovery_records(image, image.index, wall_ms), image.index + 1)
 
 
 def test_any_altered_digit_of_a_log_id_is_noticed() -> None:
@@ -59,7 +60,7 @@ def test_a_recovery_leaves_room_for_the_epochs_and_producers_that_were_lost(epoc
     before = _image(epoch)
     after = _recovered(before)
     old, new = before.partition("t", 0), after.partition("t", 0)
-    assert (new.replicas, new.isr, new.leader) == (old.replicas, old.isr, old.leader)
+    assert (new.replicas, new.last_known_elr, new.leader) == (old.replicas, old.isr, -1)
     assert predates_recovery(epoch + 100_000, new.leader_epoch)
     assert not predates_recovery(new.leader_epoch, new.leader_epoch + 100_000)
     assert after.next_producer_id >= before.next_producer_id + 1_000_000
@@ -75,3 +76,10 @@ def test_a_broker_goes_on_only_with_metadata_that_the_survivor_had() -> None:
     assert is_part_of(once, ""), "a controller of an earlier release says nothing"
     assert not is_part_of(ahead, recovery_of(once))
     assert not is_part_of(ahead, recovery_of(_recovered(once)))
+
+
+def test_two_recoveries_from_one_copy_are_different_histories() -> None:
+    first, second = _recovered(_image(), wall_ms=1_000), _recovered(_image(), wall_ms=11_000)
+    assert second.next_producer_id >= first.next_producer_id + 1_000_000
+    assert is_part_of(second, recovery_of(second), recovery_time_of(second))
+    assert not is_part_of(first, recovery_of(second), recovery_time_of(second))

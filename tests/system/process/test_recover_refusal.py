@@ -27,3 +27,19 @@ def test_recovery_is_refused_while_the_other_voters_have_a_leader(tmp_path: Path
             assert done.exit_code == 1, done.output
             assert "its voters are 1, 2, 3" in done.output
             assert f"nothing was changed. Start node {follower} as it is" in done.output
+        (home / "server.properties").unlink()
+        done = CliRunner().invoke(recover, [*directory, "--apply"])
+        assert done.exit_code == 1, done.output
+        assert "does not say whether it has a leader, so nothing was changed" in done.output
+
+
+def test_the_data_directory_is_enough_to_find_the_other_voters() -> None:
+    with LocalCluster(brokers=1, arbiters=2) as cluster:
+        follower = cluster.active_controller() % 3 + 1
+        cluster.terminate(follower)
+        home = cluster.nodes[follower].data_dir
+        (home / "server.properties").unlink()
+        words = ["--data-dir", str(home), "--node-id", str(follower), "--apply"]
+        done = CliRunner().invoke(recover, words)
+        assert done.exit_code == 1, done.output
+        assert "the quorum works, so nothing was changed" in done.output

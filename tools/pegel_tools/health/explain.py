@@ -265,7 +265,7 @@ def _why(
     before = [e for e in own if e.kind == PARTITION_CHANGED and e.sequence < elected.sequence]
     if p.replicas == (p.leader,) and before and "has lost its disk" in before[-1].detail:
         return f"{leads}: it has lost its disk with the only replica, so earlier records are lost"
-    if elected.reason == "log ends compared":
+    if elected.reason in {"log ends compared", "quorum recovered"}:
         return f"{leads}: {CAUSES[elected.reason]} ({elected.detail})"
     if elected.reason in {
         "preferred",

@@ -25,7 +25,11 @@ def log_ends(partitions: LocalReplicas, wanted: Iterable[Wanted]) -> tuple[LogEn
             continue
         state, log = replica.core.state, replica.log
         if isinstance(state, Idle) and state.epoch == epoch and _stands_still(log):
-            found.append(LogEnd(topic_id, number, epoch, _last_epoch(log), log.log_end_offset))
+            found.append(
+                LogEnd(
+                    topic_id, number, epoch, _last_epoch(log), log.log_end_offset, log.latest_epoch
+                )
+            )
     return tuple(found)
 
 

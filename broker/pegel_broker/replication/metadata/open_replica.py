@@ -16,7 +16,7 @@ from pegel_broker.log.config import LogConfig
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_controller.metadata.image import MetadataImage, PartitionState
-from pegel_controller.metadata.quorum_recovery import predates_recovery
+from pegel_controller.metadata.quorum_recovery import highest_possible_epoch, predates_recovery
 
 _log = logging.getLogger("pegel.broker")
 
@@ -83,7 +83,7 @@ def open_log(
             return found
         _log.info("%s-%d belongs to a deleted topic of the same name", topic, number)
         drop_log(logs, image, found)
-    elif found.latest_epoch > state.leader_epoch:
+    elif found.latest_epoch > highest_possible_epoch(state):
         found.fail(
             f"{found.folder} is damaged: it has batches of leader epoch {found.latest_epoch}, but "
             f"the cluster has only reached {state.leader_epoch}"
