@@ -21,9 +21,13 @@ class ProducerIds:
         self._end = 0
         self._lock = asyncio.Lock()
 
+    @property
+    def is_empty(self) -> bool:
+        return self._next == self._end
+
     def take(self) -> int | None:
         """Return an unused id without waiting, or None if ``prepare`` has to be called first."""
-        if self._next == self._end:
+        if self.is_empty:
             return None
         self._next += 1
         return self._next - 1
@@ -31,12 +35,6 @@ class ProducerIds:
     async def prepare(self) -> None:
         """Make sure that an id is available. Errors of ``allocate`` are passed on."""
         async with self._lock:
-            if self._next == self._end:
+            if self.is_empty:
                 first, count = await self._allocate()
                 self._next, self._end = first, first + count
-
-    async def next(self) -> int:
-        """Return an id that no other producer of the cluster has ever had."""
-        while (taken := self.take()) is None:
-            await self.prepare()
-        return taken

@@ -33,6 +33,9 @@ from pegel_controller.metadata.wire import Wire
 # Seconds; long enough for clients to learn about the new leaders first.
 LISTED_AFTER_FENCED = 5.0
 
+# A controller whose process has ended is replaced within this time.
+FAILOVER_SECONDS = 0.5
+
 Service = TypeVar("Service", bound=BrokerService)
 
 
@@ -81,8 +84,8 @@ class Broker:
     creating: dict[str, asyncio.Future[None]] = field(default_factory=dict)
     # When active brokers were fenced, by this node's monotonic clock.
     fenced_at: dict[int, float] = field(default_factory=dict)
-    # The host:port of producers that were refused while this broker had no lease.
-    refused_writers: set[str] = field(default_factory=set)
+    # The host:port of clients that were refused while this broker had no lease.
+    refused_clients: set[str] = field(default_factory=set)
     described: DescribedTopics = field(default_factory=DescribedTopics)
     # Set when the image changes.
     changed: asyncio.Event = field(default_factory=asyncio.Event)
@@ -121,12 +124,20 @@ class Broker:
             elif change.new is None or not change.new.fenced:
                 self.fenced_at.pop(broker_id, None)
 
+    async def knows_controller(self) -> bool:
+        """Whether there is an active controller to ask on behalf of a producer or consumer.
+
+        Responses leave in order, so a request that waited for a controller would hold up all the
+        writes and reads behind it. Only the first moments of a failover are waited out.
+        """
+        return await self.controllers.finds_leader(FAILOVER_SECONDS)
+
     def on_disconnected(self, peer: str) -> None:
         """The connection of the client at this host:port has closed."""
         for service in self.services.values():
             service.on_disconnected(peer)
         self.member_connections.on_disconnected(peer)
-        self.refused_writers.discard(peer)
+        self.refused_clients.discard(peer)
 
     def on_node_suspected(self) -> None:
         """This node's controller has lost its connection to another node."""

@@ -24,6 +24,7 @@ from pegel.protocol.messages.fetch import (
 )
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.handlers.context import Answer, Request
+from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import leader_endpoints
 from pegel_broker.replication.leader.fetch_session import Key, SessionError, SessionRequest
@@ -185,6 +186,7 @@ def _response(
             replicas.count_sent(item, result.size)
         elif result.error:
             replicas.count_failed_fetch(item)
+            note_refused(request, result.error)
         data = PartitionData(
             partition_index=item.partition,
             error_code=result.error,

@@ -46,7 +46,8 @@ def find_coordinator(request: Request) -> Answer:
 async def _create_then_respond(
     request: Request, message: FindCoordinatorRequest, kind: CoordinatorKind
 ) -> Message:
-    await ensure_topic(request.broker, kind.topic)
+    if await request.broker.knows_controller():
+        await ensure_topic(request.broker, kind.topic)
     return _respond(request, message, kind)
 
 

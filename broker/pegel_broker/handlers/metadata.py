@@ -97,7 +97,8 @@ async def _create_then_respond(
     asked = m.CreateTopicsRequest(wanted, False, timeout_ms, quota_client=quota_client(request))
     # A failure shows in the topic's error, and the client retries.
     with contextlib.suppress(RpcError):
-        await broker.controllers.call("create_topics", asked, AUTO_CREATE_TIMEOUT)
+        if await broker.knows_controller():
+            await broker.controllers.call("create_topics", asked, AUTO_CREATE_TIMEOUT)
     return _respond(request, message)
 
 

@@ -21,6 +21,7 @@ from pegel.protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderTopicResult,
 )
 from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
 from pegel_broker.replication.leader.list_offsets import (
     DEBUGGING_CONSUMER,
@@ -75,6 +76,7 @@ async def list_offsets(request: Request) -> ListOffsetsResponse:
         )
         result = await found if isinstance(found, asyncio.Future) else found
         error = result.error
+        note_refused(request, error)
         if error is ErrorCode.OFFSET_NOT_AVAILABLE and request.version < 5:
             error = ErrorCode.LEADER_NOT_AVAILABLE  # older clients retry after this error (KIP-207)
         return ListOffsetsPartitionResponse(

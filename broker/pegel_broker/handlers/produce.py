@@ -35,6 +35,7 @@ from pegel_broker.coordinator.transaction.level import transactions_offered
 from pegel_broker.coordinator.transaction_verification import TransactionalProducer
 from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.find_coordinator import NO_TRANSACTIONS
+from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import leader_endpoints
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
@@ -51,15 +52,6 @@ _ATTRIBUTES_AT, _TRANSACTIONAL = 22, 0x10
 _UNKNOWN_CODEC = PartitionProduceResult(
     ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
     message=f"Produce requests with version before {ZSTD_FROM} cannot carry zstd",
-)
-# The errors of a broker that may not lead any more, or that does not know the current leader.
-_LEADER_ERRORS = frozenset(
-    {
-        ErrorCode.NOT_LEADER_OR_FOLLOWER,
-        ErrorCode.REQUEST_TIMED_OUT,
-        ErrorCode.UNKNOWN_TOPIC_ID,
-        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-    }
 )
 
 # Kafka's own client id for clients that may write to internal topics.
@@ -252,13 +244,6 @@ def _count_failed(request: Request, topic: TopicProduceData) -> None:
         request.broker.replicas.count_failed_produce(name)
 
 
-def _note_refused(request: Request, error: ErrorCode) -> None:
-    """Remember a producer that has to be sent to another broker if no controller answers."""
-    broker = request.broker
-    if error in _LEADER_ERRORS and not broker.replicas.holds_lease(broker.world.clock.monotonic()):
-        broker.refused_writers.add(request.peer)
-
-
 def _respond(
     request: Request, message: ProduceRequest, results: Sequence[_Result]
 ) -> ProduceResponse:
@@ -274,7 +259,7 @@ def _respond(
             result = outcome.result if isinstance(outcome, DelayedProduce) else outcome
             if result.error:
                 _count_failed(request, topic)
-                _note_refused(request, result.error)
+                note_refused(request, result.error)
             answer = PartitionProduceResponse(
                 index=partition.index,
                 error_code=result.error,

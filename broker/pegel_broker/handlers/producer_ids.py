@@ -6,6 +6,8 @@ next epoch, which fences the predecessor.
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.init_producer_id import (
@@ -14,7 +16,7 @@ from pegel.protocol.messages.init_producer_id import (
 )
 from pegel_broker.coordinator.transaction.decisions import ProducerIdAndEpoch, ProducerIdResult
 from pegel_broker.coordinator.transaction.level import transactions_offered
-from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.transaction_requests import ask_coordinator, error_for_version
 from pegel_controller.rpc.framing import RpcError
@@ -31,15 +33,23 @@ async def init_producer_id(request: Request) -> InitProducerIdResponse:
     elif message.transactional_id is not None:
         answer = await _of_transactions(request, message, message.transactional_id)
     else:
-        try:
-            answer = ProducerIdResult(ErrorCode.NONE, await request.broker.producer_ids.next(), 0)
-        except RpcError:
+        await _stock_up(request.broker)
+        if (producer_id := request.broker.producer_ids.take()) is None:
             answer = ProducerIdResult(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
+        else:
+            answer = ProducerIdResult(ErrorCode.NONE, producer_id, 0)
     return InitProducerIdResponse(
         error_code=error_for_version(request, answer.error),
         producer_id=answer.producer_id,
         producer_epoch=answer.producer_epoch,
     )
+
+
+async def _stock_up(broker: Broker) -> None:
+    """Get producer ids if there are none. If that fails, a client that needs one retries."""
+    if broker.producer_ids.is_empty and await broker.knows_controller():
+        with suppress(RpcError):
+            await broker.producer_ids.prepare()
 
 
 async def _of_transactions(
@@ -52,6 +62,7 @@ async def _of_transactions(
     before = None
     if message.producer_id >= 0:
         before = ProducerIdAndEpoch(message.producer_id, message.producer_epoch)
+    await _stock_up(request.broker)
     answer = await ask_coordinator(
         request.broker,
         transactional_id,

@@ -36,7 +36,6 @@ from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.find_coordinator import ensure_topic
 from pegel_broker.handlers.registry import handles
 from pegel_controller.metadata.image import INTERNAL_TOPICS, MetadataImage
-from pegel_controller.rpc.framing import RpcError
 
 # From these versions on, clients know PRODUCER_FENCED.
 _FENCED_FROM = {
@@ -54,18 +53,11 @@ Operation = Callable[[TransactionShard, Moment, "asyncio.Future[Any]"], Effects]
 
 
 async def ask_coordinator(broker: Broker, transactional_id: str, operation: Operation) -> Any:
-    """The result of ``operation(shard, now, handle)``; an ErrorCode if it was not run.
-
-    The operation may need a new producer id, so one is prepared first.
-    """
+    """The result of ``operation(shard, now, handle)``; an ErrorCode if it was not run."""
     if not transactions_offered(broker.image):
         return ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
     if not transactional_id:
         return ErrorCode.INVALID_REQUEST
-    try:
-        await broker.producer_ids.prepare()
-    except RpcError:
-        return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
     coordinators = broker.coordinators
     handle: asyncio.Future[Any] = coordinators.transactions.loop.create_future()
     partition = coordinators.partition_of(TRANSACTIONS, transactional_id)

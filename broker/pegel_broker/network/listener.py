@@ -318,16 +318,16 @@ class ClientListener:
                 _log.info("closing %s: its user was deleted", connection.peer)
                 connection.retire(within=LAST_ANSWERS)
 
-    def send_writers_away(self, age: float) -> None:
-        """Close the connections of refused producers, unless younger than ``age`` seconds."""
-        now, refused = asyncio.get_running_loop().time(), self.broker.refused_writers
-        writers = [c for c in self._connections if c.peer in refused and now - c.opened_at > age]
-        for connection in writers:
+    def send_refused_away(self, age: float) -> None:
+        """Close the connections of refused clients, unless younger than ``age`` seconds."""
+        now, refused = asyncio.get_running_loop().time(), self.broker.refused_clients
+        clients = [c for c in self._connections if c.peer in refused and now - c.opened_at > age]
+        for connection in clients:
             connection.abort()
-        if writers:
+        if clients:
             _log.warning(
-                "closed %s of producers: no controller answers, and other brokers may lead by now",
-                counted(len(writers), "connection"),
+                "closed %s of clients: no controller answers, and other brokers may lead by now",
+                counted(len(clients), "connection"),
             )
 
     def _arm(self) -> None:

@@ -436,7 +436,7 @@ class BrokerPart:
         self.session.on_metadata_not_applied(error)
 
     def _on_silence(self) -> None:
-        """No controller responds. Once others may be leading, disconnect refused producers.
+        """No controller responds. Once others may be leading, disconnect refused clients.
 
         This broker cannot know who the new leaders are. Clients that only get errors would keep
         asking this broker, because they prefer existing connections.
@@ -448,7 +448,7 @@ class BrokerPart:
         # tick later.
         over_after = session_timeout - number("broker.lease.ms") / 1000 + TICK
         if self.replicas.lease_lapsed_for(self._context.world.clock.monotonic()) > over_after:
-            self.listener.send_writers_away(session_timeout)
+            self.listener.send_refused_away(session_timeout)
 
     # -- what the components ask each other
 

@@ -134,7 +134,12 @@ class ReplicaManager:
         )
         # These components serve the partitions that this broker leads.
         self._without_lease = WithoutLease(
-            clock=clock, lease=lease, metadata=metadata, partitions=partitions, ask=ask_broker
+            clock=clock,
+            network=world.network,
+            lease=lease,
+            metadata=metadata,
+            partitions=partitions,
+            ask=ask_broker,
         )
         self.succession = Succession(clock, metadata, partitions)
         retried_batches = self.retried_batches = RetriedBatches()
@@ -154,7 +159,14 @@ class ReplicaManager:
         )
         self._record_deletion = RecordDeletion(clock, metadata, partitions, lease)
         self._source = ReadContext(
-            clock, metadata, partitions, isr, self._record_deletion, self.leader_limit, self.sending
+            clock,
+            metadata,
+            partitions,
+            isr,
+            self._record_deletion,
+            self.leader_limit,
+            self.sending,
+            self._without_lease,
         )
         self.follower_fetches = FollowerFetches(self._source, purgatory, self.stats)
         # These components serve this broker's follower replicas, and apply metadata updates.
@@ -295,6 +307,10 @@ class ReplicaManager:
         """
         has_lease = self._lease.may_write(replica.core.state, self.clock.monotonic())
         return has_lease or self._without_lease.may_go_on(replica)
+
+    def may_be_outdated(self, replica: LocalReplica) -> bool:
+        """Whether another broker may lead by now, so that readers must not wait here."""
+        return self._without_lease.may_be_outdated(replica)
 
     def may_act(self, replica: LocalReplica) -> bool:
         """Whether this leader may act without a request, for example to expire a group member.
@@ -458,6 +474,7 @@ class ReplicaManager:
         """The offset for a timestamp in ms, or for one of Kafka's special timestamps."""
         return list_offsets.list_offset(
             self._partitions,
+            self._without_lease,
             topic,
             partition,
             timestamp,

@@ -538,6 +538,10 @@ BY_TESTS = {
         "tests/system/simulation/test_restored_controller.py::"
         "test_a_founder_from_before_the_other_voters_serves_nobody"
     ),
+    "a broker that may have been replaced sends its consumers away": (
+        "tests/system/simulation/test_without_controllers.py::"
+        "test_an_isolated_leader_sends_its_consumers_away[all]"
+    ),
     "an empty replica does not lead while another may have the last copy": (
         "tests/controller/control/test_recovery.py::"
         "test_empty_replicas_do_not_lead_while_another_may_have_the_last_copy"

@@ -336,6 +336,12 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "if is_same_history and",
         "if False and",
     ),
+    (
+        "a broker that may have been replaced sends its consumers away",
+        "pegel_broker.replication.leader.without_lease:WithoutLease.may_be_outdated",
+        "if not self.has_doubts or",
+        "if True or",
+    ),
     # -- duplicates and order
     (
         "a retried batch is not written twice",

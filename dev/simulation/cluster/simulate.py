@@ -52,6 +52,12 @@ from dev.simulation.cluster.progress import (
 from dev.simulation.cluster.site_faults import LostMajority
 from dev.simulation.cluster.thresholds import small_thresholds
 from dev.simulation.cluster.transactions import Copying, copies
+from dev.simulation.cluster.trials import (
+    cut_off_leader,
+    has_cut_off_leader,
+    has_stall,
+    stall_all_nodes,
+)
 from dev.simulation.cluster.workload import (
     GROUP,
     MAIN,
@@ -187,6 +193,9 @@ class _Run:
                 self._become_healthy()  # until it votes again, the other two are both needed
             break_for_ever(cluster, self.broken, self.random.choice(BREAKAGES))
         self._become_healthy()
+        if self.broken is None and has_cut_off_leader(cluster.seed) and not cluster.violations:
+            cut_off_leader(cluster, self.advance)
+            self._become_healthy()
         self._readers_catch_up()
         cluster.work_ends = True
         end = cluster.now + WORK_ENDS_WITHIN
@@ -305,6 +314,8 @@ class _Run:
             self._become_healthy()
             compare_files(cluster)
             check_quiet(cluster, self.advance)
+            if has_stall(cluster.seed):
+                stall_all_nodes(cluster, self.advance)
             if has_full_follower(cluster.seed):
                 check_full_follower(cluster, self.advance)
                 self._become_healthy()

@@ -482,9 +482,9 @@ async def test_only_refused_producers_are_disconnected() -> None:
         assert size_of((await fetch(reader, fetch_request("t", 0)))[0]) > 0
         listener = node.node.listener
         assert listener is not None
-        listener.send_writers_away(60.0)
+        listener.send_refused_away(60.0)
         await _still_serves(writer)  # it connected a moment ago, maybe because it was disconnected
-        listener.send_writers_away(0.0)
+        listener.send_refused_away(0.0)
         await _still_serves(reader)
         await _still_serves(served)
         with pytest.raises((asyncio.IncompleteReadError, ConnectionError)):

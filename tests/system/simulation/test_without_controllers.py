@@ -18,11 +18,15 @@ from pegel.admin.events import BROKER_FENCED
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.find_coordinator import FindCoordinatorRequest
+from pegel.protocol.messages.init_producer_id import InitProducerIdRequest
+from pegel.protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
 from pegel.protocol.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup
 from pegel.protocol.partitioning import partition_for
 from pegel_broker.handlers.confirmed import UnconfirmedError
 from pegel_broker.handlers.registry import answer_here
 from pegel_broker.monitoring.http.views import readiness
+from pegel_broker.replication.leader.list_offsets import LATEST
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_tools.health.diagnosis import describe_without_controller, examine, explain_partitions
 
@@ -193,6 +197,81 @@ def test_an_isolated_leader_sends_its_producers_away(cut, acks):
         cut_off(told, old, PORTS[cut])
         assert max(told.waits_for_writes(6.0, acks=acks)) < 3.5
         assert told.leader != old
+
+
+@pytest.mark.parametrize("cut", PORTS)
+def test_an_isolated_leader_sends_its_consumers_away(cut):
+    with story() as told:
+        loop, client, _ = told.cluster.client("reader")
+        read = []
+
+        async def keep_reading():
+            async with client.consumer("t", offset_reset="earliest") as consumer:
+                while True:
+                    if found := await consumer.next_batch(timeout=1.0):
+                        read.extend(found.offsets)
+
+        loop.start(keep_reading())
+        written = len(told.waits_for_writes(2.5))
+        old = told.leader
+        cut_off(told, old, PORTS[cut])
+        written += len(told.waits_for_writes(6.0))
+        told.pass_time(0.5)
+        assert read == list(range(written))
+        end = told.cluster.nodes[old].node.replicas.list_offset("t", 0, LATEST)
+        assert end.error is ErrorCode.NOT_LEADER_OR_FOLLOWER
+
+
+def test_the_last_running_broker_can_be_read_to_its_end():
+    async def read(client):
+        async with client.consumer("t", offset_reset="earliest") as consumer:
+            return await consumer.end_offsets(), (await consumer.next_batch(timeout=5.0)).values
+
+    with story() as told:
+        told.write(b"a", b"b")
+        for n in set(told.cluster.nodes) - {told.leader}:
+            told.cluster.nodes[n].kill()
+        told.pass_time(5.0)
+        assert told.run(read(told.client)) == ({("t", 0): 2}, [b"a", b"b"])
+
+
+def test_no_request_of_a_producer_or_consumer_waits_for_a_missing_controller():
+    with story() as told:
+        separate_controllers(told.cluster, FOR_EVER)
+        told.pass_time(3.0)
+        machine = told.cluster.nodes[1]
+
+        def at_once(request):
+            work = answer_here(machine.node.broker, request)
+            return told.cluster.complete(machine.loop, work, 0.1)
+
+        topics = [MetadataRequestTopic(name="missing")]
+        (topic,) = at_once(MetadataRequest(topics=topics, allow_auto_topic_creation=True)).topics
+        assert topic.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+        (found,) = at_once(FindCoordinatorRequest(coordinator_keys=["g"])).coordinators
+        assert found.error_code == ErrorCode.COORDINATOR_NOT_AVAILABLE
+        answer = at_once(InitProducerIdRequest(transactional_id=None))
+        assert answer.error_code == ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+
+
+def test_a_coordinator_without_producer_ids_commits_transactions_without_a_majority():
+    with story() as told:
+        producer = told.client.producer(transactional_id="billing")
+
+        async def commit():
+            async with producer.transaction():
+                await producer.send("t", b"value", partition=0)
+
+        told.run(commit())
+        for _, node in told.cluster.running():
+            while node.broker.producer_ids.take() is not None:
+                pass
+        separate_controllers(told.cluster, FOR_EVER)
+        told.pass_time(3.0)
+        told.run(commit(), within=1.0)
+        told.pass_time(0.5)
+        replicas = told.cluster.nodes[told.leader].node.replicas
+        assert replicas.list_offset("t", 0, LATEST, read_committed=True).offset == 4
 
 
 def test_a_leader_stops_as_soon_as_another_broker_knows_that_it_is_fenced():

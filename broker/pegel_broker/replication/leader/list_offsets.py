@@ -7,6 +7,7 @@ import asyncio
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import TimestampOffset
+from pegel_broker.replication.leader.without_lease import WithoutLease
 from pegel_broker.replication.partition.replicas import LocalReplicas
 from pegel_broker.replication.results import EpochEndResult, OffsetResult
 
@@ -21,6 +22,7 @@ DEBUGGING_CONSUMER = -2
 
 def list_offset(
     partitions: LocalReplicas,
+    without_lease: WithoutLease,
     topic: str,
     partition: int,
     timestamp: int,
@@ -48,6 +50,9 @@ def list_offset(
         return OffsetResult(error)
     if log.offline is not None:
         return OffsetResult(ErrorCode.KAFKA_STORAGE_ERROR)
+    # The last running broker still tells its offsets, so that its records can be read or backed up.
+    if not debugging and without_lease.may_be_outdated(replica, trusts_ports=True):
+        return OffsetResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     limit = core.high_watermark
     if debugging:
         limit = log.log_end_offset

@@ -13,6 +13,7 @@ from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.log.results import ReadResult
 from pegel_broker.log.state import LogState
 from pegel_broker.replication.leader.delete_records import RecordDeletion
+from pegel_broker.replication.leader.without_lease import WithoutLease
 from pegel_broker.replication.partition.alter_partition import AlterPartitionManager
 from pegel_broker.replication.partition.follower_links import NO_ROOM_BYTES
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
@@ -47,6 +48,7 @@ class ReadContext:
     record_deletion: RecordDeletion
     limit: RateLimit
     sending: SendMemory
+    without_lease: WithoutLease
 
 
 class FetchReader:
@@ -173,6 +175,17 @@ class ConsumerReader(FetchReader):
             return self._refuse(item, replica, error or ErrorCode.KAFKA_STORAGE_ERROR)
         committed = core.high_watermark
         stable = log.last_stable_offset(committed)
+        limit = stable if plan.read_committed else committed
+        without_lease = self._source.without_lease
+        if (
+            without_lease.has_doubts
+            and item.fetch_offset >= limit
+            and without_lease.may_be_outdated(replica)
+        ):
+            # Committed records stay valid, but "nothing new" would keep the consumer here while
+            # another broker leads. This broker cannot name that leader.
+            self.urgent = True
+            return PartitionFetchResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
         result = PartitionFetchResult(ErrorCode.NONE, committed, stable, log.state.log_start_offset)
         leads = isinstance(core.state, Leader)
         if not leads and item.fetch_offset > committed:
@@ -192,7 +205,6 @@ class ConsumerReader(FetchReader):
                 replica.send_readers_elsewhere()
                 self.urgent = True
                 return result
-        limit = stable if plan.read_committed else committed
         self._add_records(number, item, log, result, limit=limit)
         if held and result.next_offset >= limit:
             self.held.append(replica)

@@ -20,7 +20,7 @@ from pegel.errors import PegelError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_cluster import DescribeClusterRequest, DescribeClusterResponse
 from pegel.protocol.schema import Message
-from pegel.runtime import Clock
+from pegel.runtime import Clock, Network
 from pegel.runtime.timeouts import BroadcastEvent, end_tasks
 from pegel_broker.replication.partition.lease import Lease
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
@@ -28,6 +28,7 @@ from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
 from pegel_broker.replication.partition.witnesses import ROUND_SECONDS, Witnesses
+from pegel_controller.node.port_probe import process_is_gone
 
 _log = logging.getLogger("pegel.broker")
 
@@ -63,12 +64,16 @@ class WithoutLease:
         self,
         *,
         clock: Clock,
+        network: Network,
         lease: Lease,
         metadata: MetadataCache,
         partitions: LocalReplicas,
         ask: AskBroker,
     ) -> None:
+        # Whether the lease has expired, and some broker is silent or says that this one is fenced.
+        self.has_doubts = False
         self._clock = clock
+        self._network = network
         self._lease = lease
         self._metadata = metadata
         self._partitions = partitions
@@ -96,6 +101,18 @@ class WithoutLease:
         if not replica.core.has_enough_in_sync(replica.min_insync_replicas):
             return False
         return len(state.isr) == len(state.replicas) or not self._allows_unclean(replica)
+
+    def may_be_outdated(self, replica: LocalReplica, *, trusts_ports: bool = False) -> bool:
+        """Whether the partition may have committed records that this replica will not hear of.
+
+        With ``trusts_ports``, a broker whose port refuses connections counts as dead, so it cannot
+        have such records. That is wrong only behind a firewall that rejects connections.
+        """
+        if not self.has_doubts or self.may_go_on(replica):
+            return False
+        state = replica.core.state
+        leaders = set(state.replicas) if isinstance(state, Leader) else {replica.leader_hint[0]}
+        return self._witnesses.doubt(leaders - self._witnesses.dead if trusts_ports else leaders)
 
     def _is_replaced(self) -> bool:
         """Whether this broker knows that it is fenced or stopping, and so must not lead."""
@@ -158,6 +175,7 @@ class WithoutLease:
         self._rounds = None
         self._witnesses = Witnesses(self._metadata.node_id)
         self._doubted = frozenset(), frozenset()
+        self.has_doubts = False
         while self._waiting:
             _settle(self._waiting.popleft(), is_confirmed=has_lease)
 
@@ -203,7 +221,7 @@ class WithoutLease:
             try:
                 answer = await self._ask(broker, DescribeClusterRequest(), ANSWER_TIMEOUT)
             except PegelError:
-                await asyncio.sleep(ROUND_SECONDS)
+                await asyncio.gather(self._probe(broker), asyncio.sleep(ROUND_SECONDS))
                 continue
             assert isinstance(answer, DescribeClusterResponse)
             self._witnesses.on_answer(broker, question, asked_at, is_live=self._is_listed(answer))
@@ -211,6 +229,11 @@ class WithoutLease:
             if question == self._question:
                 with suppress(TimeoutError):
                     await self._question_wanted.wait(ROUND_SECONDS)
+
+    async def _probe(self, broker: int) -> None:
+        if known := self._metadata.image.brokers.get(broker):
+            is_dead = await process_is_gone(self._network, known.host, known.port)
+            self._witnesses.on_probed(broker, is_dead=is_dead)
 
     def _is_listed(self, answer: DescribeClusterResponse) -> bool:
         """Whether the answer lists this very process, not another one with the same broker id."""
@@ -226,9 +249,9 @@ class WithoutLease:
         self._settle_confirmations()
         doubted = frozenset(self._witnesses.silent), frozenset(self._witnesses.objecting)
         if doubted != self._doubted and not self._lease.holds(self._clock.monotonic()):
-            self._doubted = doubted
+            self._doubted, self.has_doubts = doubted, any(doubted)
             self._log_doubts()
-            self._fail_stuck_writes()
+            self._fail_stuck_requests()
 
     def _settle_confirmations(self) -> None:
         witnesses, live = self._witnesses, set(self._live_others())
@@ -239,14 +262,16 @@ class WithoutLease:
                 return
             _settle(self._waiting.popleft(), is_confirmed=is_confirmed)
 
-    def _fail_stuck_writes(self) -> None:
-        """Fail waiting produce requests if a replica is not going to confirm their records.
+    def _fail_stuck_requests(self) -> None:
+        """Fail the writes that no follower will confirm, and the reads that will get no records.
 
-        The error must not be NOT_LEADER_OR_FOLLOWER: the records may yet be committed.
+        A write's error must not be NOT_LEADER_OR_FOLLOWER: the records may yet be committed.
         """
         for replica in self._partitions.sorted():
             if replica.acks_all and not self.may_go_on(replica):
                 replica.fail_waiting(ErrorCode.REQUEST_TIMED_OUT)
+            elif self.may_be_outdated(replica):
+                replica.wake_readers()
 
     def _log_doubts(self) -> None:
         silent, objecting = self._doubted

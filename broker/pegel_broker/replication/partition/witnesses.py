@@ -29,12 +29,14 @@ class Witnesses:
 
     Attributes:
         silent: brokers that do not answer.
+        dead: brokers whose port refused a connection after their last answer.
         objecting: brokers whose metadata says that this broker is fenced.
     """
 
     def __init__(self, node_id: int) -> None:
         self._node_id = node_id
         self.silent: set[int] = set()
+        self.dead: set[int] = set()
         self.objecting: set[int] = set()
         self._missed_rounds: dict[int, int] = {}
         # For each broker, these two dicts hold the number of the latest query that the broker
@@ -62,11 +64,19 @@ class Witnesses:
         """
         self._missed_rounds[broker] = -1
         self.silent.discard(broker)
+        self.dead.discard(broker)
         if is_live:
             self.objecting.discard(broker)
             self._confirmed[broker], self._confirmed_at[broker] = question, asked_at
         else:
             self.objecting.add(broker)
+
+    def on_probed(self, broker: int, *, is_dead: bool) -> None:
+        """Record whether the port of a broker that did not answer has refused a connection."""
+        if is_dead:
+            self.dead.add(broker)
+        else:
+            self.dead.discard(broker)
 
     def doubt(self, brokers: Collection[int]) -> bool:
         """Whether one of these brokers is silent, or any broker says that this broker is fenced."""

@@ -26,6 +26,7 @@ from pegel_broker.addons.queues.leader.sessions import FINAL, FIRST, Owner, Plac
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import leader_endpoints
 
@@ -284,6 +285,7 @@ def _fetched(
         )
         if error in _MOVED or outcome.error in _MOVED:
             data.current_leader = _leader(request, place, leaders)
+            note_refused(request, error)
         response.responses.append(
             f.ShareFetchableTopicResponse(topic_id=place[0], partitions=[data])
         )
