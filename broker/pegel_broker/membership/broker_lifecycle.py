@@ -14,6 +14,7 @@ from pegel.errors import error_name
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.log_events import Event
+from pegel.runtime.pauses import Pauses
 from pegel.runtime.ticks import next_tick
 from pegel.runtime.timeouts import BroadcastEvent, end_tasks
 from pegel_broker.membership.session_hooks import BrokerStatus, SessionListener
@@ -99,7 +100,7 @@ class BrokerSession:
         # For recent heartbeats: when the response arrived, and the metadata index at that time.
         self._known: deque[tuple[float, int]] = deque(maxlen=KNOWN_MAX)
         self._answered_at = world.clock.monotonic()
-        self._late_at = float("-inf")  # when a heartbeat was last sent late
+        self._pauses = Pauses(LATENESS_MAX)
         self._first_index = -1  # when startup was complete
         self.disk_timeout = disk_timeout
         self._applied_index = self.image.index
@@ -217,8 +218,7 @@ class BrokerSession:
                 due = self._world.clock.monotonic() + interval
                 with suppress(TimeoutError):
                     await self._wakeup.wait(interval)
-                if (now := self._world.clock.monotonic()) > due + LATENESS_MAX:
-                    self._late_at = now
+                self._pauses.on_timer(self._world.clock.monotonic(), due)
 
     async def _register(self) -> None:
         obstacle = ""
@@ -266,7 +266,7 @@ class BrokerSession:
             slow_brokers=self._status.slow_brokers(),
             wall_ms=sent_ms,
             precautions=self._status.precautions(),
-            is_punctual=sent_at > self._late_at + PUNCTUAL_FOR,
+            is_punctual=not self._pauses.ended_within(sent_at, PUNCTUAL_FOR),
             shortfalls=self._status.shortfalls() if wants_fence or self._wants_shutdown else (),
         )
         self._expect_response()

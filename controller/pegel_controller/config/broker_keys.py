@@ -71,7 +71,7 @@ BROKER_CONFIGS = table([
     ConfigKey("broker.session.timeout.ms", _T.INT, "2000",
               "Time without heartbeats after which a broker is fenced and others lead. It is "
               "longer, up to 9 seconds, if heartbeats of the broker have been irregular, as on a "
-              "busy machine.",
+              "busy machine, or if none of its partitions has another replica.",
               minimum=1),
     ConfigKey("cluster.id", _T.STRING, None,
               "Id of the cluster. A new cluster gets this id; a node does not join a cluster with "
@@ -510,6 +510,6 @@ BROKER_CONFIGS = table([
     ConfigKey("transactional.id.expiration.ms", _T.INT, "604800000",
               "How long an unused transactional id is kept.", minimum=1),
     ConfigKey("unclean.recovery.timeout.ms", _T.LONG, "10000",
-              "If all replicas lost their page cache: how long an election waits for replicas that "
-              "are down, to compare their log ends too.", minimum=0),
+              "If all replicas lost their page cache, or the quorum was recovered: how long an "
+              "election waits for replicas that are down, to compare their log ends too.", minimum=0),
 ])  # fmt: skip

@@ -7,7 +7,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel_controller.control import features as levels
 from pegel_controller.control.crash_loops import CrashLoops
 from pegel_controller.control.deferred_changes import DeferredChanges
-from pegel_controller.control.heartbeat_gaps import HeartbeatGaps
+from pegel_controller.control.heartbeat_gaps import SILENCE_MAX, HeartbeatGaps
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.control.partitions import DETAIL_LENGTH_MAX
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
@@ -51,6 +51,9 @@ class Session:
     fenced before it has applied this index, its request is ignored. The reason is that such a
     request predates the unfencing, and the broker has been granted a lease since.
 
+    ``replaceable_at`` is set while the broker is only given the benefit of the doubt. From that time
+    on it has no lease, so a new process with its id need not wait for the ``deadline``.
+
     The attribute ``features`` is None until the broker has reported which features it supports.
     ``NodeStatus`` explains the attributes ``clock_ahead_ms`` and ``unreachable``.
     """
@@ -68,6 +71,12 @@ class Session:
     unreachable: tuple[int, ...] = ()
     slow_brokers: tuple[SlowBroker, ...] = ()
     is_punctual: bool = True
+    replaceable_at: float = float("inf")
+    is_spared: bool = False  # whether the deadline was extended because fencing would not help
+
+    def on_heard(self) -> None:
+        self.connection_lost = self.is_spared = False
+        self.replaceable_at = float("inf")
 
 
 class BrokerControl:
@@ -98,10 +107,11 @@ class BrokerControl:
         self.deferred_changes.take_over(proposed)
         self.sessions = {
             node_id: Session(
-                now + self.options.takeover_grace + lull,
+                now + self.options.first_heartbeat_timeout + lull,
                 image.index,
                 image.index if broker.shutting_down else NEVER,
                 image.index,
+                replaceable_at=now + self.options.takeover_grace + lull,
             )
             for node_id, broker in sorted(image.brokers.items())
             if not broker.fenced
@@ -138,9 +148,9 @@ class BrokerControl:
             if old.incarnation == request.incarnation:
                 if session is not None:
                     session.deadline = now + self.options.session_timeout
-                    session.connection_lost = False
+                    session.on_heard()
                     return [], RegisterBrokerResponse(0, "", old.broker_epoch, cluster_id)
-            elif session is not None and now < session.deadline:
+            elif session is not None and now < min(session.deadline, session.replaceable_at):
                 return [], RegisterBrokerResponse(
                     ErrorCode.DUPLICATE_BROKER_REGISTRATION,
                     f"Another broker is registered with that broker id. If the broker "
@@ -197,8 +207,8 @@ class BrokerControl:
             self.sessions[broker_id] = session
         gaps = self._gaps.setdefault(broker_id, HeartbeatGaps(now))
         gaps.on_heartbeat(now)
-        session.deadline = now + max(self.options.session_timeout, gaps.expected)
-        session.connection_lost = False
+        session.deadline = now + self._timeout_of(broker_id)
+        session.on_heard()
         session.applied_index = max(session.applied_index, request.applied_index)
         session.disk_full = request.disk_full
         session.loading = request.loading
@@ -293,16 +303,29 @@ class BrokerControl:
         return [fenced, *changes]
 
     def expire(self, now: float, proposed: ProposedState) -> list[Record]:
-        """Fence every broker whose session has expired."""
+        """Fence every broker whose session has expired.
+
+        If all of a broker's partitions have no other replica, fencing would only interrupt them.
+        Such a broker may therefore be silent for ``SILENCE_MAX``.
+        """
         records: list[Record] = []
         for broker_id in sorted(self.sessions):
-            if now < self.sessions[broker_id].deadline:
+            session = self.sessions[broker_id]
+            if now >= session.deadline and not session.is_spared and _is_alone(proposed, broker_id):
+                session.is_spared, session.replaceable_at = True, now
+                session.deadline += max(0.0, SILENCE_MAX - self._timeout_of(broker_id))
+            if now < session.deadline:
                 continue
             del self.sessions[broker_id]
             broker = proposed.image.brokers.get(broker_id)
             if broker is not None and not broker.fenced:
                 records += self.fence(now, proposed, broker_id, "hung")
         return records
+
+    def _timeout_of(self, broker_id: int) -> float:
+        """Return the seconds for which a heartbeat extends this broker's session."""
+        gaps = self._gaps.get(broker_id)
+        return max(self.options.session_timeout, gaps.expected if gaps else 0.0)
 
     def forget(self, broker_id: int) -> None:
         """Forget a broker that is no longer registered."""
@@ -379,6 +402,12 @@ def check_epoch(proposed: ProposedState, broker_id: int, broker_epoch: int) -> i
     if broker is None:
         return ErrorCode.BROKER_ID_NOT_REGISTERED
     return 0 if broker.broker_epoch == broker_epoch else ErrorCode.STALE_BROKER_EPOCH
+
+
+def _is_alone(proposed: ProposedState, broker_id: int) -> bool:
+    """Whether this live broker has partitions, and is the only replica of each."""
+    keys = proposed.partitions_of(broker_id) if proposed.eligible(broker_id) else []
+    return bool(keys) and all(len(proposed.partition(key).replicas) == 1 for key in keys)
 
 
 def _lost_data(old: BrokerState, request: RegisterBrokerRequest) -> bool:

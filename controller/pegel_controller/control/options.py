@@ -11,6 +11,9 @@ from pegel_controller.metadata.wire import Wire
 # A new active controller fences nobody for this many seconds. By then, all leases that its
 # predecessor granted have expired.
 TAKEOVER_GRACE = 1.4
+# If a controller hangs, it has been silent for at least this many seconds when another takes over,
+# and so has the broker on its node. This time counts towards the session timeout.
+ELECTION_SILENCE = 0.6
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +45,11 @@ class ControllerOptions:
     def __post_init__(self) -> None:
         assert self.lease * CLOCK_DRIFT < self.session_timeout
         assert self.lease * CLOCK_DRIFT < self.takeover_grace
+
+    @property
+    def first_heartbeat_timeout(self) -> float:
+        """Seconds for which a new active controller waits for each broker's first heartbeat."""
+        return max(self.takeover_grace, self.session_timeout - ELECTION_SILENCE)
 
 
 @immutable

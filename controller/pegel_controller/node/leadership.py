@@ -26,10 +26,13 @@ from pegel_controller.rpc.framing import RpcRefusedError
 from pegel_controller.rpc.hello import ROLE_BROKER
 from pegel_controller.rpc.server import RpcServer
 
-# How long brokers get to make themselves heard after this process was suspended. In total, a
-# session is extended by at most ``SESSION_GRACE_MAX``.
+# How long brokers get to make themselves heard after this process was suspended.
 SESSION_GRACE = 0.5
-SESSION_GRACE_MAX = 2.0
+# Seconds between two checks meanwhile.
+RECHECK_INTERVAL = 0.1
+# A deadline is put off at most this often, so that a controller which is paused again and again
+# still fences a dead broker. Checks are counted instead of seconds, because a pause has no checks.
+PUT_OFF_MAX = 10
 # Between batches that nobody waits for: each keeps every node busy for some ten milliseconds.
 DEFERRED_BATCH_PAUSE = 0.5
 
@@ -61,6 +64,8 @@ class Leadership:
         self._proposed: dict[int, tuple[bytes, Sequence[Record]]] = {}
         self._timer = DeadlineTimer(clock.monotonic, self.on_timer)
         self._closed = False
+        # The deadline that was last put off after a pause, and how often.
+        self._put_off = float("-inf"), 0
         self._deferred_timer = DeadlineTimer(clock.monotonic, self._propose_deferred_batch)
 
     @property
@@ -220,14 +225,22 @@ class Leadership:
             # What else was due meanwhile must not take that time from the brokers.
             brokers = self._controller.brokers.next_deadline()
             due = deadline if brokers is None or now < brokers else brokers
-            woke = now < min(self._raft.awake_since(now) + SESSION_GRACE, due + SESSION_GRACE_MAX)
-            if self._raft.lease_valid(now) and not woke:
+            if self._raft.lease_valid(now) and not self._puts_off(now, due):
                 try:
                     self._propose(self._controller.tick(now))
                     self._propagation.check()
                 except RpcRefusedError:
                     return
             else:
-                self._timer.arm(now + 0.1)
+                self._timer.arm(now + RECHECK_INTERVAL)
                 return
         self.arm()
+
+    def _puts_off(self, now: float, due: float) -> bool:
+        """Whether the deadline ``due`` has to wait, because this process has just been paused."""
+        if now >= self._raft.awake_since(now) + SESSION_GRACE:
+            return False
+        last, times = self._put_off
+        times = times + 1 if due == last else 1
+        self._put_off = due, times
+        return times <= PUT_OFF_MAX

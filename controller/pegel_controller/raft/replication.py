@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pegel.runtime.pauses import paused_for
 from pegel.runtime.ticks import next_tick
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.messages import (
@@ -37,7 +38,7 @@ class Replication:
         heard[server.node_id] = now
         # If this process was paused, it could not hear from its followers. In that case, ignore
         # their silence until the next heartbeat.
-        stood_still = now > leader.heartbeat_at + options.heartbeat_interval
+        stood_still = paused_for(now, leader.heartbeat_at, options.heartbeat_interval)
         # Only this method advances ``heartbeat_at``. Extra heartbeats are sent to confirm reads,
         # and if those advanced it too, they could keep postponing the check for silent followers.
         leader.heartbeat_at = next_tick(now, options.heartbeat_interval)

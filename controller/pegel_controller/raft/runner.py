@@ -9,6 +9,7 @@ from random import Random
 
 from pegel.runtime import World
 from pegel.runtime.disk import DiskResult
+from pegel.runtime.pauses import Pauses
 from pegel_controller.raft import views
 from pegel_controller.raft.errors import RaftClosedError, RaftError
 from pegel_controller.raft.interfaces import RaftStateMachine, RaftStatus, RaftTransport
@@ -80,7 +81,7 @@ class RaftRunner:
         self._sync_began = 0.0
         self._waiting = Waiting()
         self._reported_leadership: tuple[int | None, int, bool] = (None, 0, False)
-        self._awake_since = float("-inf")  # when this process last resumed after a pause
+        self._pauses = Pauses(options.heartbeat_interval)
         self._applied_index = 0  # The index of the last entry that the state machine has applied.
         # For each peer, the time when it last answered a vote request, and the directory id that it
         # reported.
@@ -119,9 +120,9 @@ class RaftRunner:
         Returns ``now`` if the leader has only just resumed. Callers use this so that they do not
         mistake this process's own pause for silence from the other nodes.
         """
-        node = self._node
-        late = node is not None and now > node.next_deadline() + self._options.heartbeat_interval
-        return now if late else self._awake_since
+        if self._node is not None:
+            self._pauses.on_timer(now, self._node.next_deadline())
+        return self._pauses.awake_since
 
     def status(self) -> RaftStatus:
         return views.status(self._require())
@@ -369,7 +370,7 @@ class RaftRunner:
         assert self._node is not None
         now = self._world.clock.monotonic()
         if now >= self._node.next_deadline():
-            self._awake_since = self.awake_since(now)
+            self._pauses.on_timer(now, self._node.next_deadline())
             self._node.tick(now)
             # A leader can send heartbeats and commit entries without waiting for its own disk. If
             # that disk hangs, the leader therefore has to step down by itself. Otherwise it would

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 
+from pegel.runtime.pauses import paused_for
 from pegel.runtime.ticks import EARLY_MAX
 
 # If a timer fires more than this many seconds late, the event loop or the process was stalled.
@@ -46,7 +47,7 @@ class DeadlineTimer:
             self._handle = None
 
     def _fire(self) -> None:
-        if not self._has_read and self._monotonic() > self._at + STOOD_STILL:
+        if not self._has_read and paused_for(self._monotonic(), self._at, STOOD_STILL):
             self._has_read = True
             self._handle = asyncio.get_running_loop().call_later(READ_FIRST, self._fire)
             return

@@ -542,6 +542,10 @@ BY_TESTS = {
         "tests/system/simulation/test_without_controllers.py::"
         "test_an_isolated_leader_sends_its_consumers_away[all]"
     ),
+    "a controller does not count its own pause against brokers": (
+        "tests/system/simulation/test_stalls.py::"
+        "test_the_only_controller_fences_nobody_for_its_own_pause"
+    ),
     "an empty replica does not lead while another may have the last copy": (
         "tests/controller/control/test_recovery.py::"
         "test_empty_replicas_do_not_lead_while_another_may_have_the_last_copy"

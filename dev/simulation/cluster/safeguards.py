@@ -342,6 +342,12 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "if not self.has_doubts or",
         "if True or",
     ),
+    (
+        "a controller does not count its own pause against brokers",
+        "pegel_controller.node.leadership:Leadership._puts_off",
+        "return times <= PUT_OFF_MAX",
+        "return False",
+    ),
     # -- duplicates and order
     (
         "a retried batch is not written twice",
@@ -521,9 +527,9 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a leader that was paused does not mistake its followers for disconnected",
-        "pegel_broker.replication.partition.follower_links:FollowerLinks.on_standstill",
-        "self._awake_since = now",
-        "pass",
+        "pegel_broker.replication.partition.follower_links:FollowerLinks.look",
+        "max(heard, self.pauses.awake_since)",
+        "heard",
     ),
     (
         "a follower with a slow disk still shows that it is alive",
@@ -534,7 +540,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a follower with an unstable link rejoins the ISR later each time",
         "pegel_broker.replication.partition.follower_links:FollowerLinks.is_unsteady",
-        "or now < link.rejoins_at",
+        "or link.probation.lasts(now)",
         "",
     ),
     (
@@ -607,13 +613,13 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a broker's session lasts longer than its lease",
         "pegel_controller.control.brokers:BrokerControl.heartbeat",
-        "session.deadline = now + max(self.options.session_timeout, gaps.expected)",
+        "session.deadline = now + self._timeout_of(broker_id)",
         "session.deadline = now + 0.45",
     ),
     (
         "a new controller waits until the leases of the old one have expired",
         "pegel_controller.control.brokers:BrokerControl.take_over",
-        "now + self.options.takeover_grace",
+        "now + self.options.first_heartbeat_timeout",
         "now + 0.05",
     ),
     (

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from pegel_broker.replication.partition.follower_links import (
-    FORGIVEN_AFTER,
     REJOIN_PAUSE_MIN,
     FollowerLinks,
 )
 from pegel_broker.replication.partition.partition import Partition
+from pegel_broker.replication.partition.probation import FORGIVEN_AFTER
 from pegel_controller.metadata.image import PartitionState
 
 LAG, SILENCE = 30.0, 3.0
@@ -37,11 +37,18 @@ def test_a_follower_with_a_waiting_fetch_is_not_silent() -> None:
 
 def test_a_leader_that_was_paused_does_not_give_up_its_followers() -> None:
     known = links()
-    known.on_standstill(100.0)
+    known.pauses.on_timer(100.0, due=50.0)
     known.look(100.0, {2: 50.0})
     assert not known.is_silent(2)
     known.look(103.1, {2: 50.0})
     assert known.is_silent(2)
+
+
+def test_a_pause_of_the_leader_does_not_count_as_lag() -> None:
+    core, known = leader(1, 2, 3), links()
+    known.pauses.on_timer(100.0, due=0.4)
+    assert core.wanted_isr(100.0, 5, LAG, links=known) is None
+    assert core.wanted_isr(100.0 + LAG, 5, LAG, links=known) == (1, 2)
 
 
 def test_a_disconnected_follower_is_removed_sooner_than_a_slow_one() -> None:

@@ -80,3 +80,9 @@ def test_a_broker_that_was_fenced_is_judged_anew():
     now = play(hold_ups, 0.0, 4.0, [3])
     hold_ups.on_gone(now, 3)
     assert hold_ups.slow(play(hold_ups, now, 1.0, [3])) == {}
+
+
+def test_a_broker_that_has_recovered_does_not_excuse_the_next_slow_one():
+    hold_ups = HoldUps(1)
+    now = play(hold_ups, play(hold_ups, 0.0, 12.0, [2]), STEADY_MIN, [])
+    assert list(hold_ups.slow(play(hold_ups, now, 3.0, [3]))) == [3]

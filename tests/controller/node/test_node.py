@@ -304,11 +304,11 @@ async def test_a_controller_that_was_paused_does_not_fence_all_brokers(tmp_path:
         active = await cluster.active()
         now = active.world.clock.monotonic()
         session = active.controller.brokers.sessions[7]
-        session.deadline = now - 0.01
-        active.raft._awake_since = now
+        session.deadline = now - 60.0
+        active.raft._pauses.on_timer(now, due=now - 62.0)
         active._leadership.on_timer()
         assert not active.controller.proposed.image.brokers[7].fenced
-        session.deadline = now - 5.0  # its time has expired
-        active._leadership.on_timer()
+        for _ in range(leadership.PUT_OFF_MAX):  # even if the pauses go on
+            active._leadership.on_timer()
         assert active.controller.proposed.image.brokers[7].fenced
         assert broker.node_id == 7

@@ -135,7 +135,7 @@ def test_nobody_leaves_if_the_whole_machine_stutters():
     with three_partitions() as told:
         for machine in told.cluster.nodes.values():
             stutter(told.cluster, machine, 10.0, stopped=0.4)
-        told.waits_for_writes(10.0)
+        told.waits_for_writes(18.0)  # until the others have forgotten their own stalls
         assert slow_brokers(told) == {}
         assert told.cluster.image().partition("t", 0).partition_epoch == 0
 

@@ -217,8 +217,8 @@ class AlterPartitionManager:
     def _look_at_links(self) -> list[int]:
         """Update the state of the links to the followers, and return the silent followers."""
         now = self._clock.monotonic()
-        if self._look_timer is not None and now > self._look_at + TICK:
-            self._links.on_standstill(now)
+        if self._look_timer is not None:
+            self._links.pauses.on_timer(now, self._look_at)
         heard_at = self._heard_at()
         self._links.look(now, heard_at)
         return [follower for follower in heard_at if self._links.is_silent(follower)]

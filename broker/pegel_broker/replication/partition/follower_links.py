@@ -16,12 +16,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from pegel.runtime.pauses import Pauses
+from pegel.runtime.ticks import TICK
+from pegel_broker.replication.partition.probation import Probation
+
 # The first time a follower is removed from the ISR for being silent, it may rejoin as soon as it
 # has caught up. After a second removal, the follower has to wait this many seconds first. The wait
 # doubles with each further removal, up to ``replica.lag.time.max.ms``.
 REJOIN_PAUSE_MIN = 2.0
-# If a follower is not removed again for this many seconds, its earlier removals are forgotten.
-FORGIVEN_AFTER = 600.0
 # The ``max_bytes`` with which a follower signals that its disk is full. Leaders that do not know
 # this convention treat the fetch like any other.
 NO_ROOM_BYTES = 0
@@ -31,11 +33,9 @@ NO_ROOM_BYTES = 0
 class _Link:
     """What the leader knows about its link to one follower."""
 
+    probation: Probation
     silent: bool = False
     given_up: bool = False  # whether the follower was removed from an ISR for its silence
-    failures: int = 0
-    failed_at: float = float("-inf")
-    rejoins_at: float = float("-inf")
 
 
 class FollowerLinks:
@@ -46,14 +46,14 @@ class FollowerLinks:
         self.silence_max = silence_max
         self._pause_max = pause_max
         self._links: dict[int, _Link] = {}
-        self._awake_since = float("-inf")
+        self.pauses = Pauses(TICK)  # of the leader's own process
         self.full: set[int] = set()  # The followers whose disk was full at their last fetch.
         # The slow followers, each with a description of the delays that it caused.
         self.slow: dict[int, str] = {}
 
-    def on_standstill(self, now: float) -> None:
-        """Restart the silence timeouts, because this process was paused and read no fetches."""
-        self._awake_since = now
+    def excused_lag(self, now: float, lag_max: float) -> float:
+        """Return how many seconds of a follower's lag may be due to a pause of this process."""
+        return self.pauses.lasted if self.pauses.ended_within(now, lag_max) else 0.0
 
     def look(self, now: float, heard_at: Mapping[int, float]) -> None:
         """Update the set of silent followers.
@@ -62,19 +62,14 @@ class FollowerLinks:
         is waiting here.
         """
         for follower, heard in heard_at.items():
-            link = self._links.setdefault(follower, _Link())
+            if follower not in self._links:
+                self._links[follower] = _Link(Probation(0.0, REJOIN_PAUSE_MIN, self._pause_max))
+            link = self._links[follower]
             was_silent = link.silent
-            link.silent = now - max(heard, self._awake_since) > self.silence_max
+            link.silent = now - max(heard, self.pauses.awake_since) > self.silence_max
             if was_silent and not link.silent and link.given_up:
-                self._on_return(link, now)
-
-    def _on_return(self, link: _Link, now: float) -> None:
-        if now - link.failed_at > FORGIVEN_AFTER:
-            link.failures = 0
-        pause = REJOIN_PAUSE_MIN * 2.0 ** (link.failures - 1) if link.failures else 0.0
-        link.rejoins_at = now + min(pause, self._pause_max)
-        link.failures += 1
-        link.failed_at, link.given_up = now, False
+                link.probation.begin(now)
+                link.given_up = False
 
     def is_silent(self, follower: int) -> bool:
         link = self._links.get(follower)
@@ -83,7 +78,7 @@ class FollowerLinks:
     def is_unsteady(self, follower: int, now: float) -> bool:
         """Whether the follower is silent, or has to stay connected longer before it may rejoin."""
         link = self._links.get(follower)
-        return link is not None and (link.silent or now < link.rejoins_at)
+        return link is not None and (link.silent or link.probation.lasts(now))
 
     def on_given_up(self, follower: int) -> None:
         """Record that this follower was removed from a partition's ISR for being silent."""

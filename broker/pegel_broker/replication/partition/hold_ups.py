@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from statistics import median_high
 
 from pegel.runtime.plurals import counted
+from pegel_broker.replication.partition.probation import Probation
 
 # Hold-ups are remembered for this many seconds. A hold-up occurs when producers have to wait too
 # long for one replica.
@@ -39,9 +40,14 @@ CONTRAST = 4.0
 # doubles the time, so that the ISR does not flap.
 STEADY_MIN = 10.0
 STEADY_MAX = 320.0
-# Once a broker has not been slow for this many seconds, becoming slow again is no longer treated as
-# a relapse.
-FORGIVEN_AFTER = 600.0
+# A leader withdraws its report on itself if the controller has not confirmed it within this many
+# seconds of the last hold-up. The other brokers must remember their own stalls for longer than this
+# (``PUNCTUAL_FOR``). Otherwise a stall of all brokers would later look like one of the leader alone.
+CONFIRMED_WITHIN = 2.0
+
+
+def _new_probation() -> Probation:
+    return Probation(STEADY_MIN, 2 * STEADY_MIN, STEADY_MAX)
 
 
 @dataclass(slots=True)
@@ -63,8 +69,8 @@ class _Record:
 
     hold_ups: deque[_HoldUp] = field(default_factory=deque)
     watched_at: float = float("-inf")
-    slow_until: float = float("-inf")
-    steady_for: float = STEADY_MIN
+    overdue_at: float = float("-inf")
+    probation: Probation = field(default_factory=_new_probation)
     evidence: str = ""
 
 
@@ -109,25 +115,31 @@ class HoldUps:
             hold_ups.append(_HoldUp(since, self._busy - seconds, seconds))
         self._forget_old(now)
         if evidence := self._evidence_against(now, broker):
-            if now >= record.slow_until:
-                is_relapse = now - record.slow_until < FORGIVEN_AFTER
-                longer = min(2 * record.steady_for, STEADY_MAX)
-                record.steady_for = longer if is_relapse else STEADY_MIN
-            record.slow_until, record.evidence = now + record.steady_for, evidence
+            if record.probation.lasts(now):
+                record.probation.prolong(now)
+            else:
+                record.probation.begin(now)
+            record.overdue_at, record.evidence = now, evidence
+
+    def on_unconfirmed(self, now: float) -> None:
+        """Note that the controller does not agree so far that this leader itself is slow."""
+        record = self._records[self._node_id]
+        if now > record.overdue_at + CONFIRMED_WITHIN:
+            record.probation = _new_probation()
 
     def on_gone(self, now: float, broker: int) -> None:
         """Forget a broker that is fenced. If it returns, it is judged anew."""
         if (record := self._records.get(broker)) is not None:
             record.hold_ups.clear()
             record.watched_at = float("-inf")
-            record.slow_until = min(record.slow_until, now)
+            record.probation.end(now)
 
     def slow(self, now: float) -> dict[int, str]:
         """Return the slow brokers, each with a description of the delays that it caused."""
         return {
             broker: record.evidence
             for broker, record in sorted(self._records.items())
-            if now < record.slow_until
+            if record.probation.lasts(now)
         }
 
     def held_up_by(self, now: float, broker: int) -> float:
@@ -137,8 +149,11 @@ class HoldUps:
 
     def _forget_old(self, now: float) -> None:
         for record in self._records.values():
-            hold_ups = record.hold_ups
-            while hold_ups and hold_ups[0].began + hold_ups[0].seconds < now - WINDOW:
+            hold_ups, since = record.hold_ups, now - WINDOW
+            if not record.probation.lasts(now):
+                # The hold-ups of a broker that has recovered must not excuse the next slow broker.
+                since = max(since, record.probation.until)
+            while hold_ups and hold_ups[0].began + hold_ups[0].seconds < since:
                 hold_ups.popleft()
         while self._overloads and self._overloads[0][0] < now - WINDOW:
             self._overloads.popleft()

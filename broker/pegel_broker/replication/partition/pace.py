@@ -13,6 +13,7 @@ from itertools import islice
 from typing import NamedTuple
 
 from pegel.runtime import Clock
+from pegel.runtime.pauses import paused_for
 from pegel.runtime.ticks import TICK
 from pegel_broker.replication.partition.follower_links import FollowerLinks
 from pegel_broker.replication.partition.hold_ups import HoldUps
@@ -118,6 +119,8 @@ class ReplicaPace:
 
     def _update(self) -> None:
         now, own, before = self._clock.monotonic(), self._metadata.node_id, self._found
+        if own in before and own not in self._reported_by_others:
+            self._hold_ups.on_unconfirmed(now)
         self._found = self._hold_ups.slow(now)
         slow = self._reported_by_others | self._found
         if slow and not self._threshold():
@@ -142,8 +145,7 @@ class ReplicaPace:
         awaited = [r for r in islice(written, SAMPLED_MAX) if r.is_last_write_awaited]
         if written or self._samples:
             self._hold_ups.on_busy(now - began)
-        late = now - began - interval
-        if late > threshold:
+        if late := paused_for(now, began + interval, threshold):
             # Discard the samples. During the delay, followers may have sent fetches that this
             # process has not read yet.
             self._samples.clear()

@@ -353,6 +353,7 @@ class Partition:
             return None
         if state.reported_partition_epoch < state.partition_epoch:
             return None
+        lag_max += links.excused_lag(now, lag_max)
         wanted, gone = {self.node_id}, set()
         for replica, progress in state.followers.items():
             if progress.lags(now, leader_end, lag_max):

@@ -30,6 +30,7 @@ from pegel_controller.metadata.records import (
     ControllerRegisteredRecord,
     decode_records,
 )
+from pegel_controller.node.leadership import PUT_OFF_MAX
 from pegel_controller.node.node import ControllerNode
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.feature_messages import FeatureUpdate, UpdateFeaturesRequest
@@ -155,11 +156,12 @@ async def test_brokers_have_their_time_after_a_standstill_whichever_sessions_of_
         state, broker = node.controller.extension, node.controller.brokers.sessions[7]
         state.take_over(now - 6.0, node.image)
         broker.deadline = now - 0.01
-        node.raft._awake_since = now
+        node.raft._pauses.on_timer(now, due=now - 6.0)
         node._leadership.on_timer()
         assert not node.controller.proposed.image.brokers[7].fenced
         broker.deadline = now + 60.0
-        node._leadership.on_timer()
+        for _ in range(PUT_OFF_MAX + 1):
+            node._leadership.on_timer()
         assert state_of(node.controller.proposed.image).sessions.get(opened.session_id) is None
 
 
