@@ -28,7 +28,7 @@ class Pauses:
         self.lasted = 0.0
 
     def on_timer(self, now: float, due: float) -> None:
-        """Check a timer that is set for ``due``. It may have fired just now, or still be waiting."""
+        """Check a timer that is set for ``due``, whether or not it has fired yet."""
         if seconds := paused_for(now, due, self._tolerance):
             self.awake_since, self.lasted = now, seconds
 

@@ -511,5 +511,6 @@ BROKER_CONFIGS = table([
               "How long an unused transactional id is kept.", minimum=1),
     ConfigKey("unclean.recovery.timeout.ms", _T.LONG, "10000",
               "If all replicas lost their page cache, or the quorum was recovered: how long an "
-              "election waits for replicas that are down, to compare their log ends too.", minimum=0),
+              "election waits for replicas that are down, to compare their log ends too.",
+              minimum=0),
 ])  # fmt: skip

@@ -51,7 +51,7 @@ class Session:
     fenced before it has applied this index, its request is ignored. The reason is that such a
     request predates the unfencing, and the broker has been granted a lease since.
 
-    ``replaceable_at`` is set while the broker is only given the benefit of the doubt. From that time
+    ``replaceable_at`` is set while the broker is only given the benefit of the doubt. From then
     on it has no lease, so a new process with its id need not wait for the ``deadline``.
 
     The attribute ``features`` is None until the broker has reported which features it supports.

@@ -5,7 +5,7 @@ A reassignment is a sequence of records, each committed before the next is made:
 1. *reassigned*: the new replicas are added to the old ones, and start to follow the leader;
 2. *caught up*, once for each new replica: the leader adds it to the ISR (AlterPartition);
 3. if the leader itself is being removed: it resigns, and a replica of the target is elected;
-4. *moved*: every replica of the target is in sync, and the other replicas are removed.
+4. *moved*: the target has caught up (``_has_caught_up``), and the other replicas are removed.
 
 There is no other state. A new active controller sees in the image how far each reassignment has
 come, and continues it by calling ``advance``.
@@ -214,7 +214,7 @@ def advance(proposed: ProposedState, handovers: Handovers, key: PartitionKey) ->
         return []
     target, in_sync = old.target, {r for r in old.isr if proposed.eligible(r)}
     cancelled = target == old.original
-    if not (set(target) <= in_sync or (cancelled and in_sync & set(target))):
+    if not (_has_caught_up(proposed, key, in_sync) or (cancelled and in_sync & set(target))):
         return []
     if old.leader in old.removing:
         handovers.ask(key, old.leader_epoch)
@@ -222,6 +222,19 @@ def advance(proposed: ProposedState, handovers: Handovers, key: PartitionKey) ->
     change = _settle(proposed, key, old, target, CANCELLED if cancelled else COMPLETED)
     proposed.apply([change])
     return [change]
+
+
+def _has_caught_up(proposed: ProposedState, key: PartitionKey, in_sync: set[int]) -> bool:
+    """Whether the replicas outside a reassignment's target can be removed.
+
+    A move does not wait for a replica that it neither adds nor removes, provided that the ISR ends
+    up no smaller than without the move, and large enough for acks=all (KAFKA-19975).
+    """
+    state = proposed.partition(key)
+    target, adding = set(state.target), set(state.adding)
+    min_isr, _ = proposed.policy(key[0])
+    enough = min(max(len(in_sync - adding), min_isr), len(target))
+    return adding <= in_sync and len(in_sync & target) >= enough
 
 
 def advance_all(proposed: ProposedState, handovers: Handovers) -> list[Record]:

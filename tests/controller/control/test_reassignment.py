@@ -70,6 +70,22 @@ def test_replicas_are_added_get_in_sync_and_then_the_old_ones_are_removed() -> N
     assert state.leader_epoch == before.leader_epoch + 1, "replicas went"
 
 
+@pytest.mark.parametrize(
+    ("target", "minimum", "ends"),
+    [((1, 4, 3), "2", True), ((1, 4, 3), "3", False), ((1, 3), "1", False)],
+    ids=["as many in sync", "too few for acks=all", "fewer in sync"],
+)
+def test_a_move_waits_for_a_replica_that_stays_only_if_it_needs_it(
+    target: tuple[int, ...], minimum: str, ends: bool
+) -> None:
+    h = five(min_insync_replicas=minimum)
+    h.elect_preferred()
+    h.kill(3)
+    assert h.move(target) == 0
+    catch_up(h)
+    assert (h.partition().replicas == target) is ends
+
+
 def test_a_replica_that_returns_empty_does_not_count_as_its_predecessor() -> None:
     """Its leader learns both at once, and must not consider the new, empty replica in sync."""
     h = five()

@@ -256,7 +256,11 @@ def test_no_request_of_a_producer_or_consumer_waits_for_a_missing_controller():
 
 def test_a_coordinator_without_producer_ids_commits_transactions_without_a_majority():
     with story() as told:
-        producer = told.client.producer(transactional_id="billing")
+
+        async def new_producer():
+            return told.client.producer(transactional_id="billing")
+
+        producer = told.run(new_producer())
 
         async def commit():
             async with producer.transaction():

@@ -42,7 +42,7 @@ STEADY_MIN = 10.0
 STEADY_MAX = 320.0
 # A leader withdraws its report on itself if the controller has not confirmed it within this many
 # seconds of the last hold-up. The other brokers must remember their own stalls for longer than this
-# (``PUNCTUAL_FOR``). Otherwise a stall of all brokers would later look like one of the leader alone.
+# (``PUNCTUAL_FOR``). Otherwise a stall of all brokers would later be blamed on the leader.
 CONFIRMED_WITHIN = 2.0
 
 
