@@ -53,6 +53,8 @@ async def describe_events(request: Request) -> DescribeEventsResponse:
                 old_isr=list(e.old_isr),
                 eligible_leader_replicas=list(e.elr),
                 replicas=list(e.replicas),
+                election=e.election,
+                has_lost_disk=e.has_lost_disk,
             )
             for e in found.events
         ],

@@ -33,6 +33,10 @@ class ClusterEvent:
     controller's wall clock, -1 if unknown. ``leader``, ``isr``, ``replicas`` and
     ``eligible_leader_replicas`` are the partition's state after the change, ``old_leader`` and
     ``old_isr`` its state before.
+
+    If the leader has changed, ``election`` is "clean", "preferred", "eligible", "unclean" or
+    "offline"; it is empty if an earlier release recorded the event. ``has_lost_disk`` means that
+    the new leader was the last complete replica, and has returned with an empty disk.
     """
 
     sequence: int
@@ -51,6 +55,8 @@ class ClusterEvent:
     old_isr: tuple[int, ...] = ()
     eligible_leader_replicas: tuple[int, ...] = ()
     replicas: tuple[int, ...] = ()
+    election: str = ""
+    has_lost_disk: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,4 +152,6 @@ def _event(e: DescribedEvent) -> ClusterEvent:
         old_isr=tuple(e.old_isr),
         eligible_leader_replicas=tuple(e.eligible_leader_replicas),
         replicas=tuple(e.replicas),
+        election=e.election,
+        has_lost_disk=e.has_lost_disk,
     )

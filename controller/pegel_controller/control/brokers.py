@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from pegel.monitoring.reasons import Reason
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.control import features as levels
 from pegel_controller.control.crash_loops import CrashLoops
@@ -158,11 +159,11 @@ class BrokerControl:
                     "once the heartbeat manager expires the broker's session.",
                 )
             if not old.fenced:
-                records += self.fence(now, proposed, request.broker_id, "restarted")
+                records += self.fence(now, proposed, request.broker_id, Reason.RESTARTED)
             emptied = not set(old.log_dirs) <= set(request.log_dirs) or _is_old_copy(old, request)
             if emptied or _lost_data(old, request):
                 lost = proposed.without(
-                    request.broker_id, "page cache lost", lost=True, emptied=emptied
+                    request.broker_id, Reason.PAGE_CACHE_LOST, lost=True, emptied=emptied
                 )
                 proposed.apply(lost)
                 records += lost
@@ -228,7 +229,9 @@ class BrokerControl:
             records, done = self._shut_down(now, proposed, broker_id, request.shortfalls)
         elif request.wants_fence and not broker.fenced:
             if request.applied_index >= session.unfenced_index:
-                records = self.fence(now, proposed, broker_id, "disk stalled", request.shortfalls)
+                records = self.fence(
+                    now, proposed, broker_id, Reason.DISK_STALLED, request.shortfalls
+                )
         elif broker.fenced and not request.wants_fence and caught_up and not broker.shutting_down:
             session.unfenced_index = NEVER
             unfenced = BrokerUnfencedRecord(broker_id, broker.broker_epoch)
@@ -260,14 +263,14 @@ class BrokerControl:
             asked = BrokerShutdownRequestedRecord(broker_id, broker.broker_epoch)
             proposed.apply([asked])
             changes = self.deferred_changes.on_broker_left(
-                proposed, broker_id, "shutdown", self.handicaps(proposed.image, shortfalls)
+                proposed, broker_id, Reason.SHUTDOWN, self.handicaps(proposed.image, shortfalls)
             )
             return [asked, *changes], False
         if broker_id in self.deferred_changes:
             return [], False
         if self.behind(proposed, self.sessions[broker_id].shutdown_index):
             return [], False
-        return self.fence(now, proposed, broker_id, "shutdown"), True
+        return self.fence(now, proposed, broker_id, Reason.SHUTDOWN), True
 
     def behind(self, proposed: ProposedState, index: int) -> list[int]:
         """Unfenced brokers that have not yet applied `index`."""
@@ -283,7 +286,7 @@ class BrokerControl:
         now: float,
         proposed: ProposedState,
         broker_id: int,
-        reason: str,
+        reason: Reason,
         shortfalls: Iterable[Shortfall] = (),
     ) -> list[Record]:
         """Fence a broker. Return the fence record and the first batch of partition changes.
@@ -294,7 +297,7 @@ class BrokerControl:
             broker_id, proposed.image.brokers[broker_id].broker_epoch, reason
         )
         proposed.apply([fenced])
-        self.crash_loops.on_fenced(now, broker_id, planned=reason == "shutdown")
+        self.crash_loops.on_fenced(now, broker_id, planned=reason == Reason.SHUTDOWN)
         handicaps = self.handicaps(proposed.image, shortfalls)
         changes = self.deferred_changes.on_broker_left(proposed, broker_id, reason, handicaps)
         session = self.sessions.get(broker_id)
@@ -319,7 +322,7 @@ class BrokerControl:
             del self.sessions[broker_id]
             broker = proposed.image.brokers.get(broker_id)
             if broker is not None and not broker.fenced:
-                records += self.fence(now, proposed, broker_id, "hung")
+                records += self.fence(now, proposed, broker_id, Reason.HUNG)
         return records
 
     def _timeout_of(self, broker_id: int) -> float:

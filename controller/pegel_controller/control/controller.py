@@ -7,6 +7,7 @@ from functools import wraps
 from random import Random
 from typing import Concatenate, ParamSpec, TypeVar
 
+from pegel.monitoring.reasons import Reason
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.config import is_secret
 from pegel_controller.control import elections, features, handover, reassignment, replacement
@@ -265,7 +266,9 @@ class Controller:
         del self.brokers.sessions[broker_id]
         if broker.fenced:
             return ControllerResult()
-        return ControllerResult(tuple(self.brokers.fence(now, self.proposed, broker_id, "killed")))
+        return ControllerResult(
+            tuple(self.brokers.fence(now, self.proposed, broker_id, Reason.KILLED))
+        )
 
     def brokers_behind(self, index: int) -> list[int]:
         """Return the live brokers that have not applied ``index``. CreateTopics waits for them."""
@@ -286,7 +289,9 @@ class Controller:
             return ControllerResult((), m.UnregisterBrokerResponse(code, message))
         records: list[r.Record] = []
         if not broker.fenced:
-            records += self.brokers.fence(now, self.proposed, request.broker_id, "unregistered")
+            records += self.brokers.fence(
+                now, self.proposed, request.broker_id, Reason.UNREGISTERED
+            )
         gone = r.BrokerUnregisteredRecord(request.broker_id, broker.broker_epoch)
         self.proposed.apply([gone])
         self.brokers.forget(request.broker_id)

@@ -16,6 +16,7 @@ from collections import deque
 from collections.abc import Iterable
 from itertools import islice
 
+from pegel.monitoring.reasons import Reason
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.control.successors import Handicaps
 from pegel_controller.metadata.records import Record
@@ -30,7 +31,7 @@ class DeferredChanges:
     def __init__(self) -> None:
         # For each absent broker, the reason for its absence and the partitions whose ISR may still
         # include the broker.
-        self._gone: dict[int, tuple[str, deque[PartitionKey]]] = {}
+        self._gone: dict[int, tuple[Reason, deque[PartitionKey]]] = {}
         self._leaderless: deque[PartitionKey] = deque()
 
     def __bool__(self) -> bool:
@@ -57,16 +58,16 @@ class DeferredChanges:
         self.clear()
         leaving = [b for b, state in proposed.brokers.items() if state.shutting_down]
         for broker in [*proposed.absent, *leaving]:
-            self._leave(broker, "fenced", proposed.partitions_of(broker))
+            self._leave(broker, Reason.FENCED, proposed.partitions_of(broker))
         self._leaderless.extend(proposed.leaderless)
 
-    def _leave(self, broker: int, reason: str, partitions: Iterable[PartitionKey]) -> None:
+    def _leave(self, broker: int, reason: Reason, partitions: Iterable[PartitionKey]) -> None:
         self._gone.pop(broker, None)
         if left := deque(partitions):
             self._gone[broker] = reason, left
 
     def on_broker_left(
-        self, proposed: ProposedState, broker: int, reason: str, handicaps: Handicaps
+        self, proposed: ProposedState, broker: int, reason: Reason, handicaps: Handicaps
     ) -> list[Record]:
         """Apply and return the first batch of changes for a broker that must stop leading."""
         partitions = proposed.partitions_of(broker)

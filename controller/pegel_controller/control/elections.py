@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence, Set
 from dataclasses import replace
 from itertools import chain, repeat
 
+from pegel.monitoring.reasons import Reason
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.config import topic_value
 from pegel_controller.control import reassignment
@@ -69,7 +70,7 @@ def alter_partitions(
             proposed.eligible_for(key),
             min_isr=min_isr,
             unclean=unclean,
-            reason="too slow" if len(isr) < len(old.isr) else "caught up",
+            reason=Reason.TOO_SLOW if len(isr) < len(old.isr) else Reason.CAUGHT_UP,
             recovery_state=item.leader_recovery_state,
         )
         if change is not None:
@@ -205,7 +206,7 @@ def _elect_one(
         unclean=unclean or election_type == 1,
         ranking=recoveries.ranking(proposed, key),
         prefer=preferred if election_type == 0 else -1,
-        reason="preferred" if election_type == 0 else "ordered unclean",
+        reason=Reason.PREFERRED if election_type == 0 else Reason.ORDERED_UNCLEAN,
     )
     if change is None or change.leader == -1:
         code = ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
@@ -246,9 +247,9 @@ def adopt_minimum(
             factor = old.replication_factor
             needed = needed_in_sync(new_min, factor)
             if old.leader != NO_LEADER and needed > needed_in_sync(old_min, factor):
-                new = replace(old, reason="more are needed")
+                new = replace(old, reason=Reason.MORE_ARE_NEEDED)
             elif (old.elr or old.last_known_elr) and len(old.isr) >= needed:
-                new = replace(old, elr=(), last_known_elr=(), reason="fewer are enough")
+                new = replace(old, elr=(), last_known_elr=(), reason=Reason.FEWER_ARE_ENOUGH)
             else:
                 continue
             changes.append(change_to(topic_id, number, old, new))
@@ -280,7 +281,7 @@ def elect_where_allowed(
                     proposed.eligible,
                     min_isr=min_isr,
                     unclean=True,
-                    reason="unclean allowed",
+                    reason=Reason.UNCLEAN_ALLOWED,
                     ranking=recoveries.ranking(proposed, (topic_id, number)),
                 )
                 if change is not None:
@@ -399,7 +400,7 @@ def offline_replicas(
             min_isr=min_isr,
             unclean=unclean,
             lost=broker_id,
-            reason="replica failed" if reasons[key] else "log directory failed",
+            reason=Reason.REPLICA_FAILED if reasons[key] else Reason.LOG_DIRECTORY_FAILED,
         )
         if change is not None:
             changes.append(replace(change, detail=reasons[key]))

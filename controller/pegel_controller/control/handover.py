@@ -13,6 +13,7 @@ goes on in a new epoch, and is asked again later.
 from collections.abc import Iterable
 from dataclasses import replace
 
+from pegel.monitoring.reasons import Reason
 from pegel_controller.control.partitions import change_to, next_partition
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.control.successors import Handicaps
@@ -22,7 +23,6 @@ from pegel_controller.rpc import messages as m
 
 # One heartbeat response asks for at most this many handovers. Later responses ask for the rest.
 HAND_OVERS_PER_HEARTBEAT_MAX = 1_000
-CALLED_OFF = "hand-over called off"
 
 
 class Handovers:
@@ -42,7 +42,7 @@ class Handovers:
     def is_called_off(self, proposed: ProposedState, key: PartitionKey) -> bool:
         """Whether the partition's latest hand-over was called off, and no other has begun."""
         state = proposed.find(key)
-        return state is not None and state.reason == CALLED_OFF and key not in self._asked
+        return state is not None and state.reason == Reason.CALLED_OFF and key not in self._asked
 
     def clear(self) -> None:
         self._asked.clear()
@@ -91,7 +91,9 @@ class Handovers:
             )
             if change is None or change.leader == broker:
                 is_there = old.preferred_leader in old.isr
-                again = replace(old, reason=CALLED_OFF if is_there else "preferred is gone again")
+                again = replace(
+                    old, reason=Reason.CALLED_OFF if is_there else Reason.PREFERRED_IS_GONE_AGAIN
+                )
                 change = change_to(*key, old, again, resigned=True)
             proposed.apply([change])
             records.append(change)
@@ -114,12 +116,12 @@ def _successor(
     return best
 
 
-def _why(old: PartitionState, handicaps: Handicaps) -> str:
+def _why(old: PartitionState, handicaps: Handicaps) -> Reason:
     if old.leader in handicaps.full:
-        return "the disk of the leader is full"
+        return Reason.LEADER_IS_FULL
     if old.leader in handicaps.slow:
-        return "the leader is slow"
-    return "the leader moves away" if old.leader in old.removing else "preferred"
+        return Reason.LEADER_IS_SLOW
+    return Reason.LEADER_MOVES_AWAY if old.leader in old.removing else Reason.PREFERRED
 
 
 def wire(found: Iterable[tuple[PartitionKey, int]]) -> tuple[m.HandOver, ...]:

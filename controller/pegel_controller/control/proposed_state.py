@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from uuid import UUID
 
+from pegel.monitoring.reasons import Reason
 from pegel_controller.config import Value, topic_value, value_now
 from pegel_controller.control.partitions import change_like, election_inputs, next_partition
 from pegel_controller.control.successors import NO_HANDICAPS, Handicaps
@@ -194,7 +195,7 @@ class ProposedState:
     def without(
         self,
         broker: int,
-        reason: str,
+        reason: Reason,
         partitions: Iterable[PartitionKey] | None = None,
         *,
         lost: bool = False,
@@ -238,7 +239,7 @@ class ProposedState:
     def revive(self, partitions: Iterable[PartitionKey]) -> list[Record]:
         """Return the elections that have become possible because a broker was unfenced."""
         changes: list[Record] = []
-        cause = _Cause(self, "returned")
+        cause = _Cause(self, Reason.RETURNED)
         for key in partitions:
             if key in self.leaderless:
                 old = self.partition(key)
@@ -258,7 +259,12 @@ class _Cause:
     """
 
     def __init__(
-        self, proposed: ProposedState, reason: str, *, lost: int = NO_LEADER, emptied: bool = False
+        self,
+        proposed: ProposedState,
+        reason: Reason,
+        *,
+        lost: int = NO_LEADER,
+        emptied: bool = False,
     ) -> None:
         self._proposed = proposed
         self._reason, self._lost, self._emptied = reason, lost, emptied

@@ -8,13 +8,12 @@ operator may have chosen its place.
 
 from collections.abc import Set
 
+from pegel.monitoring.reasons import Reason
 from pegel_controller.control.handover import Handovers
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.control.replacement import TIMEOUT_KEY, Slot, room_for_moves, start_moves
 from pegel_controller.metadata.image import PartitionState
 from pegel_controller.metadata.records import Record
-
-REASON = "rack is back"
 
 
 class RackReturn:
@@ -46,7 +45,7 @@ class RackReturn:
             for number, state in enumerate(topic.partitions)
             if state.stand_ins and (slot := _slot(proposed, (topic_id, number), state, unfit))
         ]
-        records = start_moves(proposed, handovers, slots, REASON)
+        records = start_moves(proposed, handovers, slots, Reason.RACK_IS_BACK)
         self._in_vain = None if records else (topics, brokers, unfit)
         return records
 

@@ -15,6 +15,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
+from pegel.monitoring.reasons import Reason
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.control.handover import Handovers
 from pegel_controller.control.partitions import change_to, last_holders, needed_in_sync
@@ -28,7 +29,6 @@ from pegel_controller.rpc.reassignment_messages import (
     ReassignmentResult,
 )
 
-STARTED, COMPLETED, CANCELLED = "reassigned", "moved", "reassignment cancelled"
 ELECT_UNCLEANLY = "order an unclean election, then cancel"
 
 
@@ -39,7 +39,7 @@ def alter(
     target: tuple[int, ...] | None,
     *,
     allow_replication_factor_change: bool = True,
-    reason: str = STARTED,
+    reason: Reason = Reason.REASSIGNED,
     stand_ins: tuple[int, ...] = (),
 ) -> list[Record]:
     """Start or change a partition's reassignment, or cancel it if ``target`` is None.
@@ -147,7 +147,7 @@ def _start(
     key: PartitionKey,
     old: PartitionState,
     target: tuple[int, ...],
-    reason: str,
+    reason: Reason,
     stand_ins: tuple[int, ...],
 ) -> PartitionChangeRecord:
     original = old.original or old.replicas
@@ -179,7 +179,7 @@ def _cancel(
         )
         raise TopicError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
     if old.leader == NO_LEADER or old.leader in old.original:
-        return _settle(proposed, key, old, old.original, CANCELLED)
+        return _settle(proposed, key, old, old.original, Reason.REASSIGNMENT_CANCELLED)
     # The live leader is being removed, so it must resign before another replica is elected.
     leaving = tuple(r for r in old.replicas if r not in old.original)
     new = replace(
@@ -187,7 +187,7 @@ def _cancel(
         replicas=old.original + leaving,
         adding=(),
         removing=leaving,
-        reason=CANCELLED,
+        reason=Reason.REASSIGNMENT_CANCELLED,
         stand_ins=(),
     )
     return change_to(*key, old, new)
@@ -219,7 +219,9 @@ def advance(proposed: ProposedState, handovers: Handovers, key: PartitionKey) ->
     if old.leader in old.removing:
         handovers.ask(key, old.leader_epoch)
         return []
-    change = _settle(proposed, key, old, target, CANCELLED if cancelled else COMPLETED)
+    change = _settle(
+        proposed, key, old, target, Reason.REASSIGNMENT_CANCELLED if cancelled else Reason.MOVED
+    )
     proposed.apply([change])
     return [change]
 
@@ -247,7 +249,7 @@ def _settle(
     key: PartitionKey,
     old: PartitionState,
     replicas: tuple[int, ...],
-    reason: str,
+    reason: Reason,
 ) -> PartitionChangeRecord:
     """Return the record that ends a reassignment, leaving the partition with ``replicas``.
 
@@ -266,6 +268,6 @@ def _settle(
         elr=() if enough else tuple(r for r in old.elr if r in replicas),
         last_known_elr=tuple(r for r in old.last_known_elr if r in replicas),
         reason=reason,
-        stand_ins=old.stand_ins if reason == COMPLETED else (),
+        stand_ins=old.stand_ins if reason == Reason.MOVED else (),
     )
     return change_to(*key, old, new)

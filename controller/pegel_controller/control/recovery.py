@@ -32,11 +32,11 @@ controller asks again and restarts the timeout.
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
+from pegel.monitoring.reasons import Reason
 from pegel_controller.control.partitions import DETAIL_LENGTH_MAX, next_partition
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.metadata.image import NO_LEADER, PartitionState
 from pegel_controller.metadata.quorum_recovery import (
-    REASON,
     awaits_first_leader,
     epoch_after_recovery,
 )
@@ -255,7 +255,7 @@ class Recoveries:
             min_isr=min_isr,
             unclean=True,
             ranking=ranking,
-            reason=REASON if is_recovered else "log ends compared",
+            reason=Reason.QUORUM_RECOVERED if is_recovered else Reason.LOG_ENDS_COMPARED,
         )
         assert change is not None
         return replace(self.with_unused_epoch(state, change), detail=_describe_ends(state, ends))

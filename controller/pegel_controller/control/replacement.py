@@ -15,6 +15,7 @@ from collections import Counter, deque
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
+from pegel.monitoring.reasons import Reason
 from pegel_controller.control import reassignment
 from pegel_controller.control.handover import Handovers
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
@@ -118,11 +119,11 @@ def _rebuild(proposed: ProposedState, handovers: Handovers, lost: set[int]) -> l
         for place, replica in enumerate(old.target)
         if replica in lost
     ]
-    return start_moves(proposed, handovers, slots, "replaced")
+    return start_moves(proposed, handovers, slots, Reason.REPLACED)
 
 
 def start_moves(
-    proposed: ProposedState, handovers: Handovers, slots: Sequence["Slot"], reason: str
+    proposed: ProposedState, handovers: Handovers, slots: Sequence["Slot"], reason: Reason
 ) -> list[Record]:
     """Start moving as many of the replicas in ``slots`` as the limits allow.
 

@@ -11,6 +11,7 @@ from functools import partial
 from itertools import chain, islice, repeat
 from uuid import UUID
 
+from pegel.monitoring.reasons import Election, Reason
 from pegel.protocol.immutable import immutable
 from pegel.runtime.parsing.addresses import write_address
 from pegel_controller.metadata import records as r
@@ -22,6 +23,7 @@ from pegel_controller.metadata.answers import (
 )
 from pegel_controller.metadata.extension import ExtensionRecord
 from pegel_controller.metadata.image import (
+    NO_LEADER,
     RESOURCE_BROKER,
     RESOURCE_TOPIC,
     MetadataImage,
@@ -59,7 +61,8 @@ class Event(Wire):
     wall clock (milliseconds) of the controller that proposed it, -1 if unknown. `leader`, `isr`,
     `elr` and `replicas` are the partition's new state, `old_leader` and `old_isr` the previous one.
     `reason` is the controller's keyword for the cause, `detail` anything else that is known about
-    it.
+    it. `election` is an `Election` if the leader has changed, except in events of earlier releases.
+    `has_lost_disk`: the new leader was the last complete replica, and has returned empty.
     """
 
     sequence: int
@@ -78,6 +81,8 @@ class Event(Wire):
     old_isr: tuple[int, ...] = ()
     elr: tuple[int, ...] = ()
     replicas: tuple[int, ...] = ()
+    election: str = ""
+    has_lost_disk: bool = False
 
 
 class History:
@@ -233,6 +238,8 @@ class History:
             old_isr=() if old is None else old.isr,
             elr=record.elr,
             replicas=record.replicas or (() if old is None else old.replicas),
+            election="" if old is None else election_type(old, record) or "",
+            has_lost_disk=old is not None and _elects_empty_disk(old, record),
         )
 
     def _configure(
@@ -295,6 +302,26 @@ class History:
                 )
         if not all(new.values()):
             self._add(index, at_ms, LOG_DIRECTORY_FAILED, broker=node)
+
+
+def election_type(old: PartitionState, new: r.PartitionChangeRecord) -> Election | None:
+    """How the leader was chosen; None if it did not change.
+
+    A leader from outside ISR and ELR is *unclean*: it may be missing acknowledged records.
+    """
+    if new.leader == old.leader:
+        return None
+    if new.leader == NO_LEADER:
+        return Election.OFFLINE
+    if new.reason == Reason.PREFERRED:
+        return Election.PREFERRED
+    if new.leader in old.isr:
+        return Election.CLEAN
+    return Election.ELIGIBLE if new.leader in old.elr else Election.UNCLEAN
+
+
+def _elects_empty_disk(old: PartitionState, new: r.PartitionChangeRecord) -> bool:
+    return old.is_last_known_empty and old.leader == NO_LEADER and new.leader in old.last_known_elr
 
 
 def _concerns(event: Event, topic: str, partition: int) -> bool:

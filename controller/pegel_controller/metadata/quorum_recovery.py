@@ -16,6 +16,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from pegel.monitoring.reasons import Reason
 from pegel_controller.metadata.image import NO_LEADER, MetadataImage, PartitionState
 from pegel_controller.metadata.log_id import RESOURCE_LOG
 from pegel_controller.metadata.records import (
@@ -32,7 +33,6 @@ PRODUCER_ID_STEP = 1_000_000_000
 PRODUCER_IDS_PER_MS = 100
 # A log whose epoch is ahead of the metadata by more than this many recoveries counts as damaged.
 UNKNOWN_RECOVERIES_MAX = 20
-REASON = "quorum recovered"
 # Its value is "NUMBER:INDEX": the count of recoveries, and up to which index the survivor of the
 # last one knew its log to be committed.
 _KEY = "recovery"
@@ -75,7 +75,7 @@ def recovery_records(image: MetadataImage, commit_index: int, wall_ms: int) -> I
                 leader_epoch=epoch_after_recovery(state.leader_epoch),
                 partition_epoch=state.partition_epoch + 1,
                 leader_recovery_state=state.leader_recovery_state,
-                reason=REASON,
+                reason=Reason.QUORUM_RECOVERED,
                 is_last_known_empty=state.is_last_known_empty and not complete,
             )
 

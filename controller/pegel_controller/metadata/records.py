@@ -194,8 +194,7 @@ class PartitionChangeRecord(Record):
     """The complete new state of a partition; its partition epoch grows by one.
 
     Values are absolute rather than differences, so that replay needs no logic. `reason` is the
-    cause for `pegel explain`: killed, hung, too slow, caught up, ordered, preferred, shutdown, page
-    cache lost, unclean, reassigned, moved …
+    value of a `Reason`, for `pegel explain`.
 
     Empty `replicas`: the replicas, and any reassignment in progress, stay as they are. `original`
     has the replicas from before the reassignment, in case it is cancelled. `stand_ins` goes with

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pegel.runtime.log_events import Event
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata import records as r
-from pegel_controller.node.stats import election_type
+from pegel_controller.metadata.history import election_type
 
 _log = logging.getLogger("pegel.controller")
 

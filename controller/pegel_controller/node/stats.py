@@ -6,25 +6,10 @@ from collections.abc import Sequence
 
 from pegel.metrics import Histogram
 from pegel.metrics.histogram import SECONDS
+from pegel.monitoring.reasons import Election
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata import records as r
-from pegel_controller.metadata.image import NO_LEADER, PartitionState
-
-
-def election_type(old: PartitionState, new: r.PartitionChangeRecord) -> str | None:
-    """How the leader was chosen; None if it did not change.
-
-    A leader from outside ISR and ELR is *unclean*: it may be missing acknowledged records.
-    """
-    if new.leader == old.leader:
-        return None
-    if new.leader == NO_LEADER:
-        return "offline"
-    if new.reason == "preferred":
-        return "preferred"
-    if new.leader in old.isr:
-        return "clean"
-    return "eligible" if new.leader in old.elr else "unclean"
+from pegel_controller.metadata.history import election_type
 
 
 class ControllerStats:
@@ -32,7 +17,7 @@ class ControllerStats:
 
     def __init__(self, node_id: int) -> None:
         self._node_id = node_id
-        self.elections = dict.fromkeys(("clean", "preferred", "eligible", "unclean", "offline"), 0)
+        self.elections = {election.value: 0 for election in Election}
         self.failover = Histogram(SECONDS)
         self._leader: int | None = None
         self._alone_since: float | None = None

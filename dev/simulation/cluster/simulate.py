@@ -315,7 +315,7 @@ class _Run:
             compare_files(cluster)
             check_quiet(cluster, self.advance)
             if has_stall(cluster.seed):
-                stall_all_nodes(cluster, self.advance)
+                stall_all_nodes(cluster, self.advance, self.random.uniform(2.0, 12.0))
             if has_full_follower(cluster.seed):
                 check_full_follower(cluster, self.advance)
                 self._become_healthy()

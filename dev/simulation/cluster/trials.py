@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from random import Random
 
 from dev.simulation.cluster.cluster import Cluster
 from dev.simulation.cluster.progress import readable_ends, readers_behind
@@ -40,13 +39,13 @@ def cut_off_leader(cluster: Cluster, advance: Advance) -> None:
         cluster.network.mend(*path)
 
 
-def stall_all_nodes(cluster: Cluster, advance: Advance) -> None:
+def stall_all_nodes(cluster: Cluster, advance: Advance, seconds: float) -> None:
     """If all nodes stand still together, as on a suspended laptop, no leader changes."""
     cluster.note("TRIAL all nodes stall")
     before = _settled_leaders(cluster)
     for machine in cluster.nodes.values():
         machine.pause()
-    advance(cluster.now + Random(f"{cluster.seed}-stall").uniform(2.0, 12.0))
+    advance(cluster.now + seconds)
     for machine in cluster.nodes.values():
         machine.resume()
     advance(cluster.now + SETTLED_AFTER)

@@ -32,16 +32,17 @@ def keep_one_voter(told):
     return active
 
 
-@pytest.mark.parametrize("seed", range(3))
-def test_a_stall_of_all_nodes_changes_no_leader(seed):
-    with story(seed, Shape(nodes=4)) as told:
-        stall_all_nodes(told.cluster, told.cluster.scheduler.run_until)
+@pytest.mark.parametrize("seconds", [1.9, 5.0, 60.0])
+def test_a_stall_of_all_nodes_changes_no_leader(seconds):
+    with story(shape=Shape(nodes=4)) as told:
+        stall_all_nodes(told.cluster, told.cluster.scheduler.run_until, seconds)
         assert fenced(told) == []
 
 
 def test_the_only_controller_fences_nobody_for_its_own_pause():
-    with story() as told:
-        stall(told, keep_one_voter(told), 12.0)
+    with story(shape=Shape(latency=(0.002, 0.02))) as told:
+        keep_one_voter(told)
+        stall_all_nodes(told.cluster, told.cluster.scheduler.run_until, seconds=12.0)
         assert fenced(told) == []
 
 

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import re
 import uuid
 from dataclasses import replace
 from datetime import datetime
-from pathlib import Path
 
 import pytest
 
@@ -21,6 +19,7 @@ from pegel.admin.types import (
     Reassignment,
     TopicDescription,
 )
+from pegel.monitoring.reasons import Reason
 from pegel.types import TopicPartition
 from pegel_tools.cli.explain import _sentence, clock_time
 from pegel_tools.cli.quorum import _print
@@ -39,8 +38,6 @@ from pegel_tools.health.health import (
     without_moves,
     worst,
 )
-
-CONTROL = Path(__file__).resolve().parents[3] / "controller/pegel_controller/control"
 
 
 def _partition(leader: int, isr: tuple[int, ...], number: int = 0) -> PartitionDescription:
@@ -209,13 +206,7 @@ def test_a_sentence_keeps_the_name_of_a_topic_as_it_is() -> None:
 
 
 def test_every_cause_from_the_controller_has_a_sentence() -> None:
-    given = set()
-    for path in CONTROL.glob("*.py"):
-        text = path.read_text()
-        for match in re.finditer(r"(?:reason=|fence\(|without\()(.*)", text):
-            given |= set(re.findall(r'"([a-z ]+)"', match.group(1)))
-    assert {"killed", "too slow", "caught up", "shutdown", "preferred"} <= given
-    assert given - set(CAUSES) == set()
+    assert set(CAUSES) == set(Reason)
 
 
 def test_a_leader_chosen_by_its_log() -> None:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
+from pegel.security.acl.authorizer import SUPER_USER
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.options import arguments_checked, cluster_options, connect, json_option
 from pegel_tools.cli.output import echo, highlight, print_json, print_table
@@ -197,7 +198,7 @@ def _why(told: Explanation) -> str:
     decision = told.decision
     if decision.reason == BY_RULE and decision.rule is not None:
         return _sentence(decision.rule)
-    if decision.reason == "super user":
+    if decision.reason == SUPER_USER:
         return "a super user may do everything"
     if decision.allowed:
         return f"{decision.reason}, so everybody may"

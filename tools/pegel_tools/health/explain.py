@@ -20,39 +20,49 @@ from pegel.admin.events import (
 )
 from pegel.admin.types import HeldBack, PartitionDescription
 from pegel.monitoring.accepted import Accepted, accepted
+from pegel.monitoring.reasons import Election, Reason
 from pegel.runtime.plurals import counted
 
 # Explanations of the controller's keywords for causes. Unknown ones are shown as they are.
 CAUSES: Mapping[str, str] = {
-    "killed": "its process had exited: its connection closed and its port refused new ones",
-    "hung": "it was silent for longer than the session timeout",
-    "restarted": "its process was restarted",
-    "shutdown": "it was shut down cleanly",
-    "unregistered": "it was removed from the cluster",
-    "fenced": "it was already fenced when another controller took over",
-    "disk stalled": "its disk did not respond, so it could not acknowledge writes",
-    "quorum recovered": "the quorum was recovered after the loss of most controllers",
-    "page cache lost": "its host restarted or a disk was replaced, so it may have lost records",
-    "log directory failed": "its log directory failed",
-    "replica failed": "its files are damaged",
-    "too slow": "it fell behind",
-    "the leader is slow": "the previous leader kept holding up writes",
-    "caught up": "it has caught up",
-    "preferred": "it is the preferred leader, the first replica in the list",
-    "preferred is gone again": "the replica that was to take over became unavailable",
-    "hand-over called off": "the replica that was to take over lacked records, or was impaired",
-    "returned": "a replica that may lead is running again",
-    "fewer are enough": "min.insync.replicas was lowered: replicas that left may no longer lead",
-    "more are needed": "min.insync.replicas was raised",
-    "ordered unclean": "an operator ordered an unclean election",
-    "log ends compared": "all complete replicas lost their page cache; the longest log was chosen",
-    "unclean allowed": "an operator allowed unclean elections (unclean.leader.election.enable)",
-    "reassigned": "its replicas are being moved",
-    "replaced": "a replica's broker is lost for good, and a new replica takes its place",
-    "rack is back": "two replicas shared a rack while another rack was away; one moves back",
-    "moved": "the move of its replicas has finished",
-    "the leader moves away": "the previous leader's replica is being moved to another broker",
-    "reassignment cancelled": "the move of its replicas was cancelled",
+    Reason.KILLED: "its process had exited: its connection closed and its port refused new ones",
+    Reason.HUNG: "it was silent for longer than the session timeout",
+    Reason.RESTARTED: "its process was restarted",
+    Reason.SHUTDOWN: "it was shut down cleanly",
+    Reason.UNREGISTERED: "it was removed from the cluster",
+    Reason.FENCED: "it was already fenced when another controller took over",
+    Reason.DISK_STALLED: "its disk did not respond, so it could not acknowledge writes",
+    Reason.QUORUM_RECOVERED: "the quorum was recovered after the loss of most controllers",
+    Reason.PAGE_CACHE_LOST: (
+        "its host restarted or a disk was replaced, so it may have lost records"
+    ),
+    Reason.LOG_DIRECTORY_FAILED: "its log directory failed",
+    Reason.REPLICA_FAILED: "its files are damaged",
+    Reason.TOO_SLOW: "it fell behind",
+    Reason.LEADER_IS_SLOW: "the previous leader kept holding up writes",
+    Reason.LEADER_IS_FULL: "the disk of the previous leader is full",
+    Reason.CAUGHT_UP: "it has caught up",
+    Reason.PREFERRED: "it is the preferred leader, the first replica in the list",
+    Reason.PREFERRED_IS_GONE_AGAIN: "the replica that was to take over became unavailable",
+    Reason.CALLED_OFF: "the replica that was to take over lacked records, or was impaired",
+    Reason.RETURNED: "a replica that may lead is running again",
+    Reason.FEWER_ARE_ENOUGH: (
+        "min.insync.replicas was lowered: replicas that left may no longer lead"
+    ),
+    Reason.MORE_ARE_NEEDED: "min.insync.replicas was raised",
+    Reason.ORDERED_UNCLEAN: "an operator ordered an unclean election",
+    Reason.LOG_ENDS_COMPARED: (
+        "all complete replicas lost their page cache; the longest log was chosen"
+    ),
+    Reason.UNCLEAN_ALLOWED: (
+        "an operator allowed unclean elections (unclean.leader.election.enable)"
+    ),
+    Reason.REASSIGNED: "its replicas are being moved",
+    Reason.REPLACED: "a replica's broker is lost for good, and a new replica takes its place",
+    Reason.RACK_IS_BACK: "two replicas shared a rack while another rack was away; one moves back",
+    Reason.MOVED: "the move of its replicas has finished",
+    Reason.LEADER_MOVES_AWAY: "the previous leader's replica is being moved to another broker",
+    Reason.REASSIGNMENT_CANCELLED: "the move of its replicas was cancelled",
 }
 # What to do, in one line; docs/runbook.md has the steps (PegelLogCorruption).
 LAST_REPLICA_DAMAGED = (
@@ -62,14 +72,21 @@ LAST_REPLICA_DAMAGED = (
 # Leaders name each replica that fell behind by its bare number.
 _REPLICA_IN_DETAIL = re.compile(r"(?:^|(?<=, ))(?=\d+ (?:was|held up) )")
 # Causes with the same keyword for a broker and for the resulting partition changes.
-_OF_A_BROKER = {"killed", "hung", "restarted", "shutdown", "unregistered", "page cache lost"}
-_PAST = {
-    "killed": "was killed",
-    "hung": "hung",
-    "restarted": "restarted",
-    "shutdown": "was shut down",
-    "unregistered": "was removed",
-    "page cache lost": "lost its page cache",
+_OF_A_BROKER = {
+    Reason.KILLED,
+    Reason.HUNG,
+    Reason.RESTARTED,
+    Reason.SHUTDOWN,
+    Reason.UNREGISTERED,
+    Reason.PAGE_CACHE_LOST,
+}
+_PAST: Mapping[str, str] = {
+    Reason.KILLED: "was killed",
+    Reason.HUNG: "hung",
+    Reason.RESTARTED: "restarted",
+    Reason.SHUTDOWN: "was shut down",
+    Reason.UNREGISTERED: "was removed",
+    Reason.PAGE_CACHE_LOST: "lost its page cache",
 }
 
 
@@ -248,7 +265,7 @@ def _why(
         return f"{name} has no leader, because none of its replicas can be used; {told}"
     if p.leader < 0:
         last = own[-1] if own else None
-        if last is not None and last.reason == "page cache lost" and last.detail:
+        if last is not None and last.reason == Reason.PAGE_CACHE_LOST and last.detail:
             return (
                 f"{name} has no leader: all complete replicas lost their page cache; {last.detail}"
             )
@@ -262,24 +279,39 @@ def _why(
         since = "since the topic was created" if made else "for as long as the history goes back"
         first = ", as the first replica of its list" if p.replicas[:1] == (p.leader,) else ""
         return f"{leads}: it has led {since}{first}"
-    before = [e for e in own if e.kind == PARTITION_CHANGED and e.sequence < elected.sequence]
-    if p.replicas == (p.leader,) and before and "has lost its disk" in before[-1].detail:
+    if p.replicas == (p.leader,) and _has_lost_disk(elected, own):
         return f"{leads}: it has lost its disk with the only replica, so earlier records are lost"
-    if elected.reason in {"log ends compared", "quorum recovered"}:
+    if elected.reason in {Reason.LOG_ENDS_COMPARED, Reason.QUORUM_RECOVERED}:
         return f"{leads}: {CAUSES[elected.reason]} ({elected.detail})"
     if elected.reason in {
-        "preferred",
-        "moved",
-        "the leader is slow",
-        "ordered unclean",
-        "unclean allowed",
+        Reason.PREFERRED,
+        Reason.MOVED,
+        Reason.LEADER_IS_SLOW,
+        Reason.ORDERED_UNCLEAN,
+        Reason.UNCLEAN_ALLOWED,
     }:
         return f"{leads}: {CAUSES[elected.reason]}"
-    listed = ", ".join(map(str, p.replicas))
-    return (
-        f"{leads}, because {_cause_of(elected)}; "
-        f"of the replicas {listed} it was the first one alive and in sync"
-    )
+    return f"{leads}, because {_cause_of(elected)}; {_how_chosen(elected, p.replicas)}"
+
+
+def _has_lost_disk(elected: ClusterEvent, own: Sequence[ClusterEvent]) -> bool:
+    if elected.election:
+        return elected.has_lost_disk
+    # Earlier releases have stored this only in words, and their wording is fixed.
+    before = [e for e in own if e.kind == PARTITION_CHANGED and e.sequence < elected.sequence]
+    return bool(before) and "has lost its disk" in before[-1].detail
+
+
+def _how_chosen(elected: ClusterEvent, replicas: Sequence[int]) -> str:
+    if elected.election == Election.UNCLEAN:
+        return "the election was unclean, so acknowledged records may be lost"
+    if elected.election == Election.ELIGIBLE:
+        return "it had left the in-sync replicas, but has all committed records"
+    if elected.leader not in elected.old_isr:  # in an event of an earlier release
+        return "it was not in sync, and the history does not say whether it had all records"
+    first = next((r for r in replicas if r in elected.isr and r != elected.old_leader), -1)
+    which = "first" if first == elected.leader else "most suitable"
+    return f"of the replicas {_numbers(replicas)} it was the {which} one alive and in sync"
 
 
 def _cause_of(event: ClusterEvent) -> str:
@@ -442,19 +474,29 @@ def _change(e: ClusterEvent) -> str:
             told.append(
                 f"broker {e.leader} leads instead of {e.old_leader}, epoch {e.leader_epoch}"
             )
+    if e.election == Election.UNCLEAN:
+        told.append("by an unclean election")
     left = [r for r in e.old_isr if r not in e.isr]
     joined = [r for r in e.isr if r not in e.old_isr]
     if left:
         told.append(f"{_numbers(left)} left the in-sync replicas")
     if joined:
         told.append(f"{_numbers(joined)} joined the in-sync replicas")
-    if e.reason in {"reassigned", "replaced", "rack is back", "moved", "reassignment cancelled"}:
+    if e.reason in {
+        Reason.REASSIGNED,
+        Reason.REPLACED,
+        Reason.RACK_IS_BACK,
+        Reason.MOVED,
+        Reason.REASSIGNMENT_CANCELLED,
+    }:
         told.append(f"replicas are now {_numbers(e.replicas)}")
     if not told:
         told.append(f"epoch {e.leader_epoch}")
     cause = CAUSES.get(e.reason, e.reason)
     if e.detail:
-        detail = _REPLICA_IN_DETAIL.sub("broker ", e.detail) if e.reason == "too slow" else e.detail
+        detail = (
+            _REPLICA_IN_DETAIL.sub("broker ", e.detail) if e.reason == Reason.TOO_SLOW else e.detail
+        )
         cause = f"{cause}: {detail}" if cause else detail
     after = f"; in sync: {_numbers(e.isr) or 'none'}"
     if e.eligible_leader_replicas:

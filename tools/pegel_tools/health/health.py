@@ -20,6 +20,7 @@ from pegel.admin.types import (
     TopicDescription,
 )
 from pegel.monitoring.cut_links import cut_links
+from pegel.monitoring.reasons import Reason
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import counted, span
 from pegel.runtime.reserved_space import AUTOMATIC, reserve_of
@@ -49,11 +50,11 @@ _CHECK_DISK = "check its disk, and the kernel's log on its host (journalctl -k)"
 _CHECK_PROCESS = "check that it is running; if it is, it hangs, is overloaded or cut off"
 _CHECK_HOST = "check its disk, processors and network; it returns by itself once it is steady"
 # Why a broker is fenced, by the controller's keywords, and what helps.
-_GONE = {
-    "killed": ("is down: its process is not running", "start it again"),
-    "shutdown": ("is down: it was shut down", "start it again"),
-    "hung": ("is fenced: it hangs or is cut off", "check its host and network, or restart it"),
-    "disk stalled": ("is fenced: its disk does not respond", _CHECK_DISK),
+_GONE: dict[str, tuple[str, str]] = {
+    Reason.KILLED: ("is down: its process is not running", "start it again"),
+    Reason.SHUTDOWN: ("is down: it was shut down", "start it again"),
+    Reason.HUNG: ("is fenced: it hangs or is cut off", "check its host and network, or restart it"),
+    Reason.DISK_STALLED: ("is fenced: its disk does not respond", _CHECK_DISK),
 }
 _FENCED = "is fenced: it is down, hung or cut off", "pegel cluster events --last 20"
 
@@ -114,7 +115,9 @@ def _broker_problems(
         if b.fenced:
             why = fenced_for.get(b.node_id, "")
             text, command = _GONE.get(why, _FENCED)
-            command = brokers.way_back.get(b.node_id, command) if why != "disk stalled" else command
+            command = (
+                brokers.way_back.get(b.node_id, command) if why != Reason.DISK_STALLED else command
+            )
             kind, about["why"] = "broker down", why if why in _GONE else ""
         elif b.node_id in brokers.silent:
             text, command = "does not respond", brokers.way_back.get(b.node_id, _CHECK_PROCESS)

@@ -5,7 +5,7 @@ Only Pegel has this API. It is flexible from the start, so that tagged fields ma
 
 from __future__ import annotations
 
-from pegel.protocol.schema import Message, Struct, array, int16, int32, int64, string
+from pegel.protocol.schema import Message, Struct, array, boolean, int16, int32, int64, string
 
 
 class DescribeEventsRequest(Message):
@@ -35,6 +35,8 @@ class DescribedEvent(Struct):
     old_isr: list[int] = array("int32", "0+")
     eligible_leader_replicas: list[int] = array("int32", "0+")
     replicas: list[int] = array("int32", "0+")
+    election: str = string("0+", tag=0)
+    has_lost_disk: bool = boolean("0+", tag=1)
 
 
 class DescribeEventsResponse(Message):
