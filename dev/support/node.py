@@ -221,7 +221,7 @@ async def unhurried_node() -> AsyncIterator[NodeUnderTest]:
     the leader and in the cluster."""
     async with running_node(broker_session_timeout_ms=600_000) as node:
         assert node.node.replicas is not None
-        node.node.replicas.on_lease(float("inf"))
+        node.node.replicas.authority.on_lease(float("inf"))
         yield node
 
 

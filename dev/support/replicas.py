@@ -225,7 +225,7 @@ class Replicas:
             lambda: None,
             ask_broker=lambda *asked: peers.ask(*asked),  # noqa: PLW0108 (it is made below)
         )
-        member.manager.on_lease(float("inf"))
+        member.manager.authority.on_lease(float("inf"))
         peers = InterBrokerClient(world, member.node_id, lambda: member.image, _nobody)
         ids = ProducerIds(_no_ids)
         broker = Broker(

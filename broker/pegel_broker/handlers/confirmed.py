@@ -62,7 +62,7 @@ def confirmed(handler: Handler) -> Handler:
     """``handler``, with responses that wait for a confirmation while there is no lease."""
 
     def answer(request: Request) -> Answer:
-        confirmation = request.broker.replicas.confirmation()
+        confirmation = request.broker.replicas.authority.confirmation()
         found = handler(request)
         if confirmation is None or found is None:
             return found

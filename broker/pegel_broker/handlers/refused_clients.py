@@ -23,5 +23,7 @@ _LEADER_ERRORS = frozenset(
 def note_refused(request: Request, error: ErrorCode) -> None:
     """Remember the client if this error of a partition means that it needs another broker."""
     broker = request.broker
-    if error in _LEADER_ERRORS and not broker.replicas.holds_lease(broker.world.clock.monotonic()):
+    if error in _LEADER_ERRORS and not broker.replicas.authority.holds_lease(
+        broker.world.clock.monotonic()
+    ):
         broker.refused_clients.add(request.peer)

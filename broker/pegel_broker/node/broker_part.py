@@ -236,12 +236,12 @@ class BrokerPart:
             registration=lambda: self._registration,
             listener=SessionListener(
                 on_metadata=self._on_metadata,
-                on_lease=replicas.on_lease,
-                on_lost=replicas.resign,
-                on_hand_over=replicas.hand_over,
+                on_lease=replicas.authority.on_lease,
+                on_lost=replicas.authority.resign,
+                on_hand_over=replicas.authority.hand_over,
                 on_slow_brokers=replicas.on_slow_brokers,
-                acknowledge=partial(replicas.acknowledge, timeout=HAND_OVER_TIMEOUT),
                 on_cluster_time=self._storage.clock.on_cluster_time,
+                acknowledge=partial(replicas.succession.acknowledge, timeout=HAND_OVER_TIMEOUT),
                 on_silence=self._on_silence,
                 on_rival=self._own_address.on_rival,
                 on_failed=self._context.fail,
@@ -373,9 +373,9 @@ class BrokerPart:
 
         Returns the epoch of the registration under which the logs were written last, or -1.
         """
-        self.replicas.retire()
+        self.replicas.authority.retire()
         if controlled and not self.session.fenced:
-            await self.replicas.acknowledge_all(HAND_OVER_TIMEOUT)
+            await self.replicas.succession.acknowledge_all(HAND_OVER_TIMEOUT)
             if at_risk := await self.replicas.succession.wait_for_successors(SUCCESSOR_TIMEOUT):
                 _log.warning(
                     "no follower has caught up in %s, such as %s: the newest records that were "
@@ -441,13 +441,16 @@ class BrokerPart:
         This broker cannot know who the new leaders are. Clients that only get errors would keep
         asking this broker, because they prefer existing connections.
         """
-        self.replicas.on_controllers_silent()
+        self.replicas.authority.on_controllers_silent()
         number = self._config.number_at_start
         session_timeout = number("broker.session.timeout.ms") / 1000
         # The session started together with the lease, and the controller notices its end up to one
         # tick later.
         over_after = session_timeout - number("broker.lease.ms") / 1000 + TICK
-        if self.replicas.lease_lapsed_for(self._context.world.clock.monotonic()) > over_after:
+        if (
+            self.replicas.authority.lease_lapsed_for(self._context.world.clock.monotonic())
+            > over_after
+        ):
             self.listener.send_refused_away(session_timeout)
 
     # -- what the components ask each other

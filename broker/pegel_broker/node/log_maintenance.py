@@ -71,7 +71,7 @@ class LogMaintenance:
         replica = self._broker.replicas.replica(log.topic, log.partition)
         if replica is None or not isinstance(replica.core.state, Leader):
             return False
-        return self._broker.replicas.may_act(replica)
+        return self._broker.replicas.authority.may_act(replica)
 
     def _save_time(self) -> None:
         time = self._clock.to_save()

@@ -1,4 +1,4 @@
-"""Every replica on this broker: produce, fetch, metadata updates and the leader lease.
+"""Every replica on this broker: produce, fetch and metadata updates.
 
 ``ReplicaManager`` creates the components and passes each one its collaborators through the
 constructor. The shared components are created first: the hosted replicas (``LocalReplicas``), the
@@ -10,7 +10,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any, TypeVar
-from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.control import EndMarker
@@ -21,6 +20,7 @@ from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.replication.follower.fetchers import ReplicaFetchers
 from pegel_broker.replication.leader import consumer_fetch, list_offsets
 from pegel_broker.replication.leader.appending import Appender
+from pegel_broker.replication.leader.authority import Authority
 from pegel_broker.replication.leader.compression_queue import CompressionQueue
 from pegel_broker.replication.leader.delete_records import RecordDeletion
 from pegel_broker.replication.leader.follower_fetch import FollowerFetches
@@ -107,7 +107,7 @@ class ReplicaManager:
         # Several components share the following objects.
         metadata = self._metadata = MetadataCache(node_id, broker_epoch, options.static_configs)
         partitions = self._partitions = LocalReplicas(metadata)
-        lease = self._lease = Lease()
+        lease = Lease()
         purgatory = self.purgatory = Purgatory()
         if pending_replicas is None:
             pending_replicas = PendingReplicas()
@@ -140,6 +140,9 @@ class ReplicaManager:
             metadata=metadata,
             partitions=partitions,
             ask=ask_broker,
+        )
+        self.authority = Authority(
+            clock=clock, lease=lease, without_lease=self._without_lease, partitions=partitions
         )
         self.succession = Succession(clock, metadata, partitions)
         retried_batches = self.retried_batches = RetriedBatches()
@@ -228,118 +231,19 @@ class ReplicaManager:
         """
         return log_ends(self._partitions, wanted)
 
-    # -- the lease
-
-    def on_lease(self, valid_until: float) -> None:
-        """Renew the lease after a heartbeat; ``valid_until`` is monotonic time in seconds."""
-        self._lease.renew(valid_until)
-        if self._lease.holds(self.clock.monotonic()):
-            self._without_lease.stop_asking(has_lease=True)
-
-    def on_controllers_silent(self) -> None:
-        """Prepare for the lease to expire, because no controller answers."""
-        self._without_lease.begin_asking()
-
-    def resign(self) -> None:
-        """Accept no writes until the next lease, because this broker was fenced."""
-        self._lease.resign()
-        self._without_lease.stop_asking(has_lease=False)
-
-    def retire(self) -> None:
-        """Accept no more writes, ever. Call this before asking the controller for new leaders."""
-        self._lease.retire()
-        self._without_lease.stop_asking(has_lease=False)
-
-    def hand_over(
-        self, asked: Iterable[tuple[UUID, int, int]]
-    ) -> tuple[tuple[UUID, int, int], ...]:
-        """Stop accepting writes for the given partitions, in order to hand over their leadership.
-
-        Each entry of ``asked`` is (topic id, partition, leader epoch). Returns every partition that
-        this broker has given up and that has no new leader yet. The caller keeps reporting each
-        such partition to the controller until the partition's leader epoch has ended.
-        """
-        for topic_id, number, epoch in asked:
-            replica = self._partitions.get_by_id(topic_id, number)
-            if replica is not None:
-                self._lease.hand_over(topic_id, replica.core, epoch)
-        return self._lease.handed_over()
-
-    async def acknowledge(self, given_up: Iterable[tuple[UUID, int, int]], timeout: float) -> None:
-        """Wait up to ``timeout`` seconds until the ISR has all records of these partitions.
-
-        Without this wait, no follower might have the records that it needs in order to take over.
-        Also, a producer with acks=all could learn of the new leader before it gets its response.
-        The producer would then consider its writes rejected, and librdkafka may resend them under a
-        new producer epoch.
-        """
-        found = [self._partitions.get_by_id(topic_id, number) for topic_id, number, _ in given_up]
-        await self._catch_up([(h, h.log.log_end_offset) for h in found if h is not None], timeout)
-
-    async def acknowledge_all(self, timeout: float) -> None:
-        """Like ``acknowledge``, for every partition on this broker.
-
-        The broker must have stopped accepting writes.
-        """
-        await self._catch_up([(h, h.log.log_end_offset) for h in self.unsorted()], timeout)
-
     async def count_all(self, asked: Iterable[tuple[str, int]]) -> None:
         """Wait briefly until the high watermarks cover the records written with acks=1."""
         found = [self._partitions.get(*key) for key in asked]
-        await self._catch_up([(h, h.alone_until) for h in found if h is not None], COUNTED_WITHIN)
-
-    async def _catch_up(self, asked: Iterable[tuple[LocalReplica, int]], timeout: float) -> None:
-        await followed_up_to(asked, self.clock.monotonic() + timeout)
-
-    def holds_lease(self, now: float) -> bool:
-        """Whether the lease is valid, which proves that no partition led here has a new leader."""
-        return self._lease.holds(now)
+        ends = [(replica, replica.alone_until) for replica in found if replica is not None]
+        await followed_up_to(ends, self.clock.monotonic() + COUNTED_WITHIN)
 
     def accepts_writes(self, replica: LocalReplica) -> bool:
         """Whether this replica leads, and either has a lease or may continue without one."""
         return self._appender.accepts_writes(replica, self.clock.monotonic())
 
-    def may_serve(self, replica: LocalReplica) -> bool:
-        """Whether this leader may serve requests.
-
-        If the lease has expired, other brokers also have to confirm this broker's leadership before
-        each response (see ``confirmation``).
-        """
-        has_lease = self._lease.may_write(replica.core.state, self.clock.monotonic())
-        return has_lease or self._without_lease.may_go_on(replica)
-
-    def may_be_outdated(self, replica: LocalReplica) -> bool:
-        """Whether another broker may lead by now, so that readers must not wait here."""
-        return self._without_lease.may_be_outdated(replica)
-
-    def may_act(self, replica: LocalReplica) -> bool:
-        """Whether this leader may act without a request, for example to expire a group member.
-
-        Such an action requires a valid lease or a recent confirmation by the in-sync replicas.
-        Either one shows that the replica still leads, and that this process has not been paused for
-        long.
-        """
-        now = self.clock.monotonic()
-        has_lease = self._lease.may_write(replica.core.state, now)
-        return has_lease or self._without_lease.is_confirmed(replica, now)
-
-    def confirmation(self) -> asyncio.Future[bool] | None:
-        """Ask other brokers to confirm that this broker was still leader at the time of the call.
-
-        Returns a future with the outcome, or None if the lease is valid or this broker already
-        knows that it must stop leading.
-        """
-        if self._lease.holds(self.clock.monotonic()):
-            return None
-        return self._without_lease.confirmation()
-
     def unanswered(self, now: float) -> set[int]:
         """Return the leaders that do not respond to this broker's fetches."""
         return self._fetchers.unanswered(now)
-
-    def lease_lapsed_for(self, now: float) -> float:
-        """Seconds since the lease expired; 0 if the lease is still valid or was given up."""
-        return self._lease.lapsed_for(now)
 
     # -- slow brokers
 
@@ -517,7 +421,7 @@ class ReplicaManager:
 
     async def close(self) -> None:
         """Stop fetching and fail all waiting requests; the logs stay open."""
-        self.resign()
+        self.authority.resign()
         self._metadata_applier.close()
         for replica in self.all_replicas():
             replica.fail_waiting(ErrorCode.NOT_LEADER_OR_FOLLOWER)

@@ -115,7 +115,7 @@ class Observer:
         machine = next(machine for machine in self.cluster.nodes.values() if machine.name == name)
         assert machine.node is not None
         assert machine.node.replicas is not None
-        return machine.node.replicas.holds_lease(machine.clock.monotonic())
+        return machine.node.replicas.authority.holds_lease(machine.clock.monotonic())
 
     def on_acknowledging_alone(self, replica: LocalReplica) -> None:
         """A leader that has a successor acknowledges no write that only it has."""
@@ -342,7 +342,7 @@ class Checker:
             and not machine.paused
             and node is not None
             and node.replicas is not None
-            and node.replicas.holds_lease(machine.clock.monotonic())
+            and node.replicas.authority.holds_lease(machine.clock.monotonic())
         )
 
     def _partition(self, key: Key, image: MetadataImage) -> None:

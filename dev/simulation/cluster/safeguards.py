@@ -224,7 +224,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a coordinator without a lease responds only once other brokers have confirmed it",
-        "pegel_broker.replication.manager:ReplicaManager.confirmation",
+        "pegel_broker.replication.leader.authority:Authority.confirmation",
         "return self._without_lease.confirmation()",
         "return None",
     ),
@@ -467,8 +467,8 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a follower replaces a connection without responses",
-        "pegel_broker.replication.follower.fetcher:ReplicaFetcher._abandon_request",
-        "_settle(self._answer, None)",
+        "pegel_broker.replication.follower.leader_connection:LeaderConnection.abandon",
+        "_settle(self._awaited, None)",
         "pass",
     ),
     (
@@ -534,7 +534,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a follower with a slow disk still shows that it is alive",
         "pegel_broker.replication.follower.fetcher:ReplicaFetcher._keep_alive",
-        "connection.send_to(lambda _answer: None, request)",
+        "self._leader.send(request)",
         "pass",
     ),
     (

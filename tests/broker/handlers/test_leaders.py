@@ -86,14 +86,14 @@ async def test_without_a_lease_a_leader_rejects_writes_and_names_no_leader() -> 
         replicas.create(1)
         replicas.tell()
         one = replicas.members[1]
-        one.manager.resign()
+        one.manager.authority.resign()
         async with _connected(replicas, 1) as client:
             response = await _produce(client, 12)
         answer = response.responses[0].partition_responses[0]
         assert answer.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
         assert (answer.current_leader.leader_id, answer.current_leader.leader_epoch) == NOWHERE
         assert one.log.log_end_offset == 0
-        one.manager.on_lease(float("inf"))
+        one.manager.authority.on_lease(float("inf"))
         assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
 
 
@@ -102,12 +102,12 @@ async def test_a_leader_that_resigned_rejects_writes_in_that_epoch() -> None:
         replicas.create(1, 2)
         replicas.tell()
         one = replicas.members[1]
-        assert one.manager.hand_over([(TOPIC_ID, 0, 0)]) == ((TOPIC_ID, 0, 0),)
+        assert one.manager.authority.hand_over([(TOPIC_ID, 0, 0)]) == ((TOPIC_ID, 0, 0),)
         refused = await replicas.produce(1, b"a", acks=1)
         assert refused.error is ErrorCode.NOT_LEADER_OR_FOLLOWER
         replicas.elect(1)
         replicas.tell()
-        assert one.manager.hand_over([]) == ()
+        assert one.manager.authority.hand_over([]) == ()
         assert (await replicas.produce(1, b"a", acks=1)).error is ErrorCode.NONE
 
 

@@ -477,7 +477,7 @@ async def test_only_refused_producers_are_disconnected() -> None:
         await node.create("t")
         writer, reader, served = await node.connect(), await node.connect(), await node.connect()
         await produce(served, "t", records(b"a"))
-        node.node.replicas.retire()
+        node.node.replicas.authority.retire()
         await produce(writer, "t", records(b"b"))
         assert size_of((await fetch(reader, fetch_request("t", 0)))[0]) > 0
         listener = node.node.listener

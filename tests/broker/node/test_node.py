@@ -46,7 +46,7 @@ async def test_metadata_that_cannot_be_applied_stops_the_node(
         async with asyncio.timeout(TIMEOUT):
             error = await node.failed
         assert str(error) == "the task metadata of this broker failed: KeyError: 'no such replica'"
-        assert not replicas.holds_lease(node.world.clock.monotonic())
+        assert not replicas.authority.holds_lease(node.world.clock.monotonic())
         await asyncio.gather(*session._tasks, return_exceptions=True)  # it sends no more heartbeats
         asking.cancel()
         await asyncio.gather(asking, return_exceptions=True)
@@ -69,7 +69,7 @@ async def test_a_single_replica_that_cannot_be_updated_stops_the_node(
         async with asyncio.timeout(TIMEOUT):
             error = await node.failed
         assert "cannot apply the metadata: KeyError: 'no such replica'" in str(error)
-        assert not replicas.holds_lease(node.world.clock.monotonic())
+        assert not replicas.authority.holds_lease(node.world.clock.monotonic())
         asking.cancel()
         await asyncio.gather(asking, return_exceptions=True)
 

@@ -114,7 +114,7 @@ async def test_records_of_internal_topics_cannot_be_deleted() -> None:
 async def test_a_leader_without_a_lease_deletes_nothing() -> None:
     async with Replicas() as replicas:
         await _with_ten_records(replicas)
-        replicas.members[1].manager.resign()
+        replicas.members[1].manager.authority.resign()
         assert (await _trim(replicas, 1, 4)).error is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 

@@ -11,7 +11,7 @@ import pytest
 from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
-from pegel_broker.replication.follower import fetcher as fetcher_module
+from pegel_broker.replication.follower import leader_connection
 from pegel_broker.replication.leader import consumer_fetch as fetching_module
 from pegel_broker.replication.leader import follower_fetch
 from pegel_broker.replication.leader.list_offsets import LATEST
@@ -27,7 +27,7 @@ def _held_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:
     """Held records are sent only for a reason, however slow the machine is."""
     monkeypatch.setattr(fetch_batching, "BATCHING_SECONDS", FOR_EVER)
     monkeypatch.setattr(follower_fetch, "NEWS_WAIT_SECONDS", FOR_EVER)
-    monkeypatch.setattr(fetcher_module, "ANSWER_TIMEOUT_MIN", FOR_EVER)
+    monkeypatch.setattr(leader_connection, "ANSWER_TIMEOUT_MIN", FOR_EVER)
 
 
 def pair() -> Replicas:
@@ -107,13 +107,15 @@ async def _by_size(replicas: Replicas) -> None:
 
 async def _by_a_hand_over(replicas: Replicas) -> None:
     manager = replicas.members[1].manager
-    await manager.acknowledge(manager.hand_over([(TOPIC_ID, 0, 0)]), timeout=60.0)
+    await manager.succession.acknowledge(
+        manager.authority.hand_over([(TOPIC_ID, 0, 0)]), timeout=60.0
+    )
 
 
 async def _by_the_end_of_the_broker(replicas: Replicas) -> None:
     manager = replicas.members[1].manager
-    manager.retire()
-    await manager.acknowledge_all(timeout=60.0)
+    manager.authority.retire()
+    await manager.succession.acknowledge_all(timeout=60.0)
 
 
 @pytest.mark.parametrize(
@@ -141,7 +143,7 @@ async def test_below_min_isr_no_records_are_held() -> None:
         replicas.configure(min_insync_replicas=3)
         replicas.commit([replace(replicas.partition, isr=(1,), partition_epoch=1)])
         replicas.tell()
-        await replicas.members[1].manager.acknowledge_all(timeout=60.0)
+        await replicas.members[1].manager.succession.acknowledge_all(timeout=60.0)
         await until(lambda: replicas.members[2].log.log_end_offset == 2)
 
 

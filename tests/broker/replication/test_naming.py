@@ -82,10 +82,10 @@ def following(leader: Leader) -> ReplicaFetcher:
     )
 
     async def connect() -> bool:
-        fetcher._connection = cast(Connection, leader)
+        fetcher._leader._connection = cast(Connection, leader)
         return True
 
-    fetcher._connect = connect  # type: ignore[method-assign]
+    fetcher._leader.open = connect  # type: ignore[method-assign]
     return fetcher
 
 

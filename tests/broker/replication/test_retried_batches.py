@@ -32,9 +32,9 @@ async def test_no_batch_overtakes_one_that_was_rejected_without_a_lease(of: str)
         one = replicas.members[1]
         if known:
             assert not (await replicas.produce(1, b"before", producer=(7, 0, 0))).error
-        one.manager.resign()
+        one.manager.authority.resign()
         assert (await replicas.produce(1, b"a", producer=(7, 0, known))).error is NOT_LEADER
-        one.manager.on_lease(float("inf"))
+        one.manager.authority.on_lease(float("inf"))
         for number in (1, 2):
             behind = await replicas.produce(1, b"behind", producer=(7, 0, known + number))
             assert behind.error is NOT_LEADER
@@ -54,9 +54,9 @@ async def test_a_batch_that_was_written_after_all_is_not_missing() -> None:
         replicas.tell()
         one = replicas.members[1]
         assert not (await replicas.produce(1, b"a", producer=(7, 0, 0))).error
-        one.manager.resign()
+        one.manager.authority.resign()
         assert (await replicas.produce(1, b"a", producer=(7, 0, 0))).error is NOT_LEADER
-        one.manager.on_lease(float("inf"))
+        one.manager.authority.on_lease(float("inf"))
         assert not (await replicas.produce(1, b"b", producer=(7, 0, 1))).error
 
 
@@ -91,9 +91,9 @@ async def test_a_gap_with_another_cause_is_reported() -> None:
         replicas.tell()
         one = replicas.members[1]
         assert not (await replicas.produce(1, b"a", producer=(7, 0, 0))).error
-        one.manager.resign()
+        one.manager.authority.resign()
         await replicas.produce(1, b"b", producer=(7, 0, 1))
-        one.manager.on_lease(float("inf"))
+        one.manager.authority.on_lease(float("inf"))
         answers = [
             (await replicas.produce(1, b"c", producer=(7, 0, 2))).error
             for _ in range(BEHIND_MAX + 1)
@@ -106,9 +106,9 @@ async def test_a_new_producer_epoch_starts_again() -> None:
         replicas.create(1)
         replicas.tell()
         one = replicas.members[1]
-        one.manager.resign()
+        one.manager.authority.resign()
         await replicas.produce(1, b"a", producer=(7, 0, 0))
-        one.manager.on_lease(float("inf"))
+        one.manager.authority.on_lease(float("inf"))
         assert not (await replicas.produce(1, b"a", producer=(7, 1, 0))).error
 
 

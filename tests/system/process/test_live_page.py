@@ -28,7 +28,6 @@ def cluster() -> Iterator[LocalCluster]:
         "broker.session.timeout.ms": "8000",
         "replica.lag.time.max.ms": "30000",
         "auto.leader.rebalance.enable": "false",
-        "replica.slow.threshold.ms": "0",  # only the test's own buttons may move a leader
     }
     with LocalCluster(settings=settings) as found:
         yield found

@@ -134,7 +134,7 @@ def test_a_leader_that_has_stalled_for_longer_than_its_lease_refuses_nothing():
         machine.pause()
         told.pass_time(1.3)
         machine.resume()
-        assert not machine.node.replicas.holds_lease(machine.clock.monotonic())
+        assert not machine.node.replicas.authority.holds_lease(machine.clock.monotonic())
         assert error_of(told, produce_at(told, leader, acks=1)) is ErrorCode.NONE
         assert told.leader == leader
 
@@ -395,12 +395,12 @@ def test_a_coordinator_expires_nobody_right_after_a_stall():
         machine = told.cluster.nodes[told.leader]
         replicas = machine.node.replicas
         replica = replicas.replica("t", 0)
-        assert replicas.may_act(replica)
+        assert replicas.authority.may_act(replica)
         machine.pause()
         told.pass_time(1.5)
-        assert not replicas.may_act(replica)
+        assert not replicas.authority.may_act(replica)
         machine.resume()
         told.pass_time(0.05)
-        assert not replicas.may_act(replica)
+        assert not replicas.authority.may_act(replica)
         told.pass_time(0.5)
-        assert replicas.may_act(replica)
+        assert replicas.authority.may_act(replica)

@@ -130,11 +130,11 @@ class ReplicaLog(LocalReplicaLog):
 
     @property
     def may_serve(self) -> bool:
-        return self.is_current and self._replicas.may_serve(self.replica)
+        return self.is_current and self._replicas.authority.may_serve(self.replica)
 
     @property
     def may_act(self) -> bool:
-        return self.is_current and self._replicas.may_act(self.replica)
+        return self.is_current and self._replicas.authority.may_act(self.replica)
 
     def append(self, batch: bytearray) -> tuple[ErrorCode, int]:
         if not self.is_current:

@@ -11,11 +11,8 @@ import asyncio
 import logging
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import partial
 
-from pegel.cluster.network.backoff import AnswerTimeout
-from pegel.cluster.network.connection import Connection
-from pegel.errors import ConnectionFailedError, PegelError, in_words
+from pegel.errors import PegelError, in_words
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import (
     FetchRequest,
@@ -23,13 +20,13 @@ from pegel.protocol.messages.fetch import (
     PartitionData,
     ReplicaState,
 )
-from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel.runtime.log_events import Event
 from pegel.runtime.timeouts import end_tasks
 from pegel_broker.log.errors import LogError, NoRoomError
 from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.replication.follower.fetcher_session import FetchedPartition, FetcherSession, Key
+from pegel_broker.replication.follower.leader_connection import Answer, LeaderConnection
 from pegel_broker.replication.leader.fetch_session import FINAL_EPOCH, NO_SESSION
 from pegel_broker.replication.options import ReplicationOptions
 from pegel_broker.replication.partition.follower_links import NO_ROOM_BYTES
@@ -43,18 +40,10 @@ from pegel_broker.replication.partition.throttle import (
     ReassignmentPace,
     ResponseDelays,
 )
-from pegel_broker.security.sasl.sasl import BrokerCredentials
 from pegel_controller.metadata.quorum_recovery import predates_recovery
 
 _log = logging.getLogger("pegel.broker")
 
-# Seconds to wait for a connection. The kernel sends a SYN at once and repeats it after a second.
-# With this timeout and the back-off below, the fetcher reconnects within 1.3 seconds after a leader
-# has become reachable again.
-CONNECT_TIMEOUT = 2.0
-# Seconds to wait for a response, in addition to the time for which the leader may hold the fetch;
-# see ``AnswerTimeout``.
-ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX = 2.0, 10.0
 # Seconds between keep-alive requests while a slow local disk delays the next fetch.
 KEEP_ALIVE_INTERVAL = 1.0
 BACK_OFF_MIN = 0.010
@@ -92,10 +81,6 @@ THROTTLED_AT_ONCE = 50
 # matters when each partition has only a batch or two, because switching to another log takes longer
 # than appending further batches to the same log.
 PARTITIONS_AT_ONCE = 20
-
-
-# The outcome of a fetch; None means that the request was abandoned.
-_Answer = Message | ConnectionFailedError | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,7 +124,6 @@ class ReplicaFetcher:
         has_room: Callable[[], bool] = lambda: True,
     ) -> None:
         self.leader_id = leader_id
-        self._world = world
         self._clock = world.clock
         self._options = options
         self._metadata = metadata
@@ -149,13 +133,12 @@ class ReplicaFetcher:
         self._has_room = has_room
         self._reported_no_room = False  # whether the latest request said that the disk is full
         self._delays = ResponseDelays()
-        self._answer_timeout = AnswerTimeout(ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX)
         self._loop = asyncio.get_running_loop()
         self._followed = FetcherSession(options.fetch_max_bytes)
         # Partitions with appended records that might not be written yet.
         self._appended: dict[Key, FetchedPartition] = {}
-        self._connection: Connection | None = None
-        self._secret = b""  # the secret with which the connection was authenticated
+        timeout = None if throttled is None else THROTTLED_REQUEST_TIMEOUT
+        self._leader = LeaderConnection(leader_id, world, metadata, timeout)
         self._taken = 0
         # Whether the current response has brought records or a higher log start offset.
         self._has_stored = False
@@ -163,15 +146,11 @@ class ReplicaFetcher:
         self._asks_since: float | None = None  # The time when the first unanswered fetch was sent.
         self._answered_at = 0.0
         self._changed = asyncio.Event()  # This event is set when there may be something to fetch.
-        # The response to the request in flight.
-        self._answer: asyncio.Future[_Answer] | None = None
         # The response to an extra request that was sent to interrupt the request in flight.
-        self._interrupting_answer: asyncio.Future[_Answer] | None = None
+        self._interrupting_answer: asyncio.Future[Answer] | None = None
         self._may_wait = True  # Whether the leader may delay its response to the request in flight.
         # Seconds for which the leader may delay its response to the request in flight.
         self._longest_wait = 0.0
-        # This timer abandons the request in flight if the leader stays silent.
-        self._silence: asyncio.TimerHandle | None = None
         self._interrupt_timer: asyncio.TimerHandle | None = None
         self._task = asyncio.create_task(
             self._run(),
@@ -263,19 +242,19 @@ class ReplicaFetcher:
                 continue
             if self._asks_since is None:
                 self._asks_since = self._clock.monotonic()
-            connection, secret = self._connection, self._metadata.image.inter_broker_secret
             try:
-                if connection is not None and not connection.closed and secret == self._secret:
+                if self._leader.is_current:
                     self._has_stored = False
                     if self._throttled is None:
-                        await self._round(connection)
+                        await self._round()
                     else:
-                        await self._throttled_round(connection, self._throttled)
+                        await self._throttled_round(self._throttled)
                     if self._reported_no_room and self._may_wait and not self._has_stored:
                         await self._pause_without_room()
                     back_off = BACK_OFF_MIN
                     continue
-                if await self._connect():
+                self._disconnect()
+                if await self._leader.open():
                     # Check the partitions again before fetching, because one may have been added
                     # while the fetcher was connecting.
                     continue
@@ -294,12 +273,12 @@ class ReplicaFetcher:
         if remaining > 0:
             await asyncio.sleep(remaining)
 
-    async def _throttled_round(self, connection: Connection, throttled: ThrottledFetchers) -> None:
+    async def _throttled_round(self, throttled: ThrottledFetchers) -> None:
         async with throttled.turn:
             await self._wait_for_quota(throttled.limit)
             # A partition may have been removed or added during the wait.
             if self._followed.partitions and not self._unwritten():
-                await self._round(connection)
+                await self._round()
                 await self._pause_for_clients(throttled)
 
     async def _wait_for_change(self) -> None:
@@ -318,11 +297,10 @@ class ReplicaFetcher:
         Otherwise the leader would remove the follower from the ISR. The request is a fetch with no
         session and no partitions, so it acknowledges no records.
         """
-        connection = self._connection
-        if self._followed.partitions and connection is not None and not connection.closed:
+        if self._followed.partitions and self._leader.is_open:
             request = self._request(FINAL_EPOCH, 0)
             request.session_id = NO_SESSION
-            connection.send_to(lambda _answer: None, request)
+            self._leader.send(request)
             # Wake the fetch loop, so that it checks the partitions again and schedules the next
             # keep-alive.
             self._changed.set()
@@ -385,57 +363,23 @@ class ReplicaFetcher:
         lag = sum(max(0, f.leader_high_watermark - end) for end, f in logs)
         return sum(end for end, _ in logs), lag
 
-    async def _connect(self) -> bool:
-        """Replace the connection. Return False if the leader's address is not known."""
-        self._secret = self._metadata.image.inter_broker_secret
-        self._disconnect()
-        broker = self._metadata.image.brokers.get(self.leader_id)
-        if broker is None:
-            return False
-        self._connection = await Connection.open(
-            self._world.network,
-            self._clock,
-            broker.host,
-            broker.port,
-            client_id=f"broker-{self._metadata.node_id}-fetcher",
-            timeout=CONNECT_TIMEOUT,
-            credentials=BrokerCredentials.of(self._metadata.image),
-        )
-        return True
-
     def _disconnect(self) -> None:
-        if self._connection is not None:
-            self._connection.close()
-            self._connection = None
+        self._leader.close()
         self._interrupting_answer = None
         self._followed.reset()
 
-    async def _round(self, connection: Connection) -> None:
+    async def _round(self) -> None:
         """Send one request and process its response."""
         self._round_began = self._clock.monotonic()
-        # One future stands for all outcomes, and is completed by whichever comes first: the
-        # response, a failure, the timeout or an interruption. Waiting for several futures would
-        # need a task, and that task would be the most expensive part of this method.
         answer, self._interrupting_answer = self._interrupting_answer, None
         if answer is None:
-            answer = self._loop.create_future()
-            connection.send_to(partial(_settle, answer), self._build())
-        self._answer = answer
-        self._wait_for_answer(connection)
-        try:
-            response = await answer
-        finally:
-            assert self._silence is not None
-            self._silence.cancel()
-            self._answer = None
+            answer = self._leader.send(self._build())
+        response = await self._leader.wait_for(answer, self._longest_wait)
         if response is None:
             # The leader hangs, or the connection was lost.
             self._disconnect()
             return
-        if isinstance(response, ConnectionFailedError):
-            raise response
         self._answered_at, self._asks_since = self._clock.monotonic(), None
-        self._answer_timeout.on_answer(self._answered_at - self._round_began - self._longest_wait)
         assert isinstance(response, FetchResponse)
         if response.error_code:
             _log.debug("fetch session of broker %d: error %d", self.leader_id, response.error_code)
@@ -465,27 +409,6 @@ class ReplicaFetcher:
         for following in self._appended.values():
             following.replica.log.write_at_once()
 
-    def _wait_for_answer(self, connection: Connection, received: int = 0) -> None:
-        """Abandon the request in flight if no bytes have arrived during the timeout."""
-
-        def over() -> None:
-            partial_bytes = connection.partial_bytes
-            if partial_bytes > received:
-                self._wait_for_answer(connection, partial_bytes)
-            else:
-                self._answer_timeout.on_timeout()
-                self._abandon_request()
-
-        seconds = self._longest_wait + self._answer_timeout.seconds
-        if self._throttled is not None:
-            seconds = THROTTLED_REQUEST_TIMEOUT
-        self._silence = self._loop.call_later(seconds, over)
-
-    def _abandon_request(self) -> None:
-        """Abandon the request in flight."""
-        if self._answer is not None:
-            _settle(self._answer, None)
-
     def _interrupt_request(self) -> None:
         """Make the leader respond to the request in flight now, with the records it has so far.
 
@@ -493,16 +416,13 @@ class ReplicaFetcher:
         answers the waiting request as soon as the next one arrives. The interrupting request names
         no partitions, so both responses cover the partitions that were already in the session.
         """
-        connection, followed = self._connection, self._followed
-        if self._answer is None or connection is None or connection.closed:
+        if not self._leader.is_waiting:
             return
-        if not followed.session_id:
-            self._abandon_request()
+        if not self._followed.session_id:
+            self._leader.abandon()
             return
         self._may_wait = False
-        interrupting = self._loop.create_future()
-        connection.send_to(partial(_settle, interrupting), self._request(followed.next_epoch, 0))
-        self._interrupting_answer = interrupting
+        self._interrupting_answer = self._leader.send(self._request(self._followed.next_epoch, 0))
 
     def _build(self) -> FetchRequest:
         followed = self._followed
@@ -761,9 +681,3 @@ class ReplicaFetcher:
 def _is_refusal(data: PartitionData) -> bool:
     """Whether the response is an error, or says that the logs diverge before the fetch offset."""
     return data.error_code != 0 or data.diverging_epoch.epoch >= 0
-
-
-def _settle(answer: asyncio.Future[_Answer], outcome: _Answer) -> None:
-    """Complete the future with the first outcome: a response, a failure or an abandoned request."""
-    if not answer.done():
-        answer.set_result(outcome)

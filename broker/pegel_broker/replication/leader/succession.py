@@ -1,14 +1,15 @@
-"""Finds out which followers could take over from this leader without losing a record."""
+"""Lets followers catch up with a leader that leaves, and finds out which could take over."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable
+from uuid import UUID
 
 from pegel.runtime import Clock
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.partition import Leader
-from pegel_broker.replication.partition.replica import LocalReplica
+from pegel_broker.replication.partition.replica import LocalReplica, followed_up_to
 from pegel_broker.replication.partition.replicas import LocalReplicas
 from pegel_controller.rpc.messages import Shortfall
 
@@ -26,6 +27,28 @@ class Succession:
         self._clock = clock
         self._metadata = metadata
         self._partitions = partitions
+
+    async def acknowledge(self, given_up: Iterable[tuple[UUID, int, int]], timeout: float) -> None:
+        """Wait up to ``timeout`` seconds until the ISR has all records of these partitions.
+
+        Without this wait, no follower might have the records that it needs in order to take over.
+        Also, a producer with acks=all could learn of the new leader before it gets its response.
+        The producer would then consider its writes rejected, and librdkafka may resend them under a
+        new producer epoch.
+        """
+        found = [self._partitions.get_by_id(topic_id, number) for topic_id, number, _ in given_up]
+        await self._catch_up([replica for replica in found if replica is not None], timeout)
+
+    async def acknowledge_all(self, timeout: float) -> None:
+        """Like ``acknowledge``, for every partition on this broker.
+
+        The broker must have stopped accepting writes.
+        """
+        await self._catch_up(self._partitions.unsorted(), timeout)
+
+    async def _catch_up(self, replicas: Iterable[LocalReplica], timeout: float) -> None:
+        ends = [(replica, replica.log.log_end_offset) for replica in replicas]
+        await followed_up_to(ends, self._clock.monotonic() + timeout)
 
     def shortfalls(self) -> tuple[Shortfall, ...]:
         """Return the followers that lack acknowledged records, in all partitions led here."""

@@ -129,5 +129,5 @@ async def _notice_who_is_gone(request: Request) -> None:
     If this broker stood still for long, the client may have given up its place in a queue meanwhile
     through another broker. Nobody would ever leave the place that this request takes.
     """
-    if not request.broker.replicas.holds_lease(request.broker.world.clock.monotonic()):
+    if not request.broker.replicas.authority.holds_lease(request.broker.world.clock.monotonic()):
         await asyncio.sleep(_NOTICED_WITHIN)

@@ -300,7 +300,9 @@ class ShareGroups:
             return self._replicas.missing_replica_error(topic.name, key.partition)
         if replica.log.offline is not None:
             return ErrorCode.KAFKA_STORAGE_ERROR
-        if not isinstance(replica.core.state, Leader) or self._replicas.may_be_outdated(replica):
+        if not isinstance(replica.core.state, Leader) or self._replicas.authority.may_be_outdated(
+            replica
+        ):
             return ErrorCode.NOT_LEADER_OR_FOLLOWER
         return replica
 

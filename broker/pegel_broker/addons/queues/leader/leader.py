@@ -297,7 +297,7 @@ class ShareLeader:
             self.end(ErrorCode.NOT_LEADER_OR_FOLLOWER)
             return
         core = self.core
-        if core is None or not self._replicas.may_act(self._replica):
+        if core is None or not self._replicas.authority.may_act(self._replica):
             return
         options = self._options()
         core.limits = options.limits

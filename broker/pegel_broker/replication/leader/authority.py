@@ -1,0 +1,106 @@
+"""The right of this broker to act as a leader: how it is granted, given up and checked."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable
+from uuid import UUID
+
+from pegel.runtime import Clock
+from pegel_broker.replication.leader.without_lease import WithoutLease
+from pegel_broker.replication.partition.lease import Lease
+from pegel_broker.replication.partition.replica import LocalReplica
+from pegel_broker.replication.partition.replicas import LocalReplicas
+
+
+class Authority:
+    """Combines the lease from the controller with what other brokers confirm in its absence."""
+
+    def __init__(
+        self, *, clock: Clock, lease: Lease, without_lease: WithoutLease, partitions: LocalReplicas
+    ) -> None:
+        self._clock = clock
+        self._lease = lease
+        self._without_lease = without_lease
+        self._partitions = partitions
+
+    # -- changes
+
+    def on_lease(self, valid_until: float) -> None:
+        """Renew the lease after a heartbeat; ``valid_until`` is monotonic time in seconds."""
+        self._lease.renew(valid_until)
+        if self._lease.holds(self._clock.monotonic()):
+            self._without_lease.stop_asking(has_lease=True)
+
+    def on_controllers_silent(self) -> None:
+        """Prepare for the lease to expire, because no controller answers."""
+        self._without_lease.begin_asking()
+
+    def resign(self) -> None:
+        """Accept no writes until the next lease, because this broker was fenced."""
+        self._lease.resign()
+        self._without_lease.stop_asking(has_lease=False)
+
+    def retire(self) -> None:
+        """Accept no more writes, ever. Call this before asking the controller for new leaders."""
+        self._lease.retire()
+        self._without_lease.stop_asking(has_lease=False)
+
+    def hand_over(
+        self, asked: Iterable[tuple[UUID, int, int]]
+    ) -> tuple[tuple[UUID, int, int], ...]:
+        """Stop accepting writes for the given partitions, in order to hand over their leadership.
+
+        Each entry of ``asked`` is (topic id, partition, leader epoch). Returns every partition that
+        this broker has given up and that has no new leader yet. The caller keeps reporting each
+        such partition to the controller until the partition's leader epoch has ended.
+        """
+        for topic_id, number, epoch in asked:
+            replica = self._partitions.get_by_id(topic_id, number)
+            if replica is not None:
+                self._lease.hand_over(topic_id, replica.core, epoch)
+        return self._lease.handed_over()
+
+    # -- checks
+
+    def holds_lease(self, now: float) -> bool:
+        """Whether the lease is valid, which proves that no partition led here has a new leader."""
+        return self._lease.holds(now)
+
+    def lease_lapsed_for(self, now: float) -> float:
+        """Seconds since the lease expired; 0 if the lease is still valid or was given up."""
+        return self._lease.lapsed_for(now)
+
+    def may_serve(self, replica: LocalReplica) -> bool:
+        """Whether this leader may serve requests.
+
+        If the lease has expired, other brokers also have to confirm this broker's leadership before
+        each response (see ``confirmation``).
+        """
+        has_lease = self._lease.may_write(replica.core.state, self._clock.monotonic())
+        return has_lease or self._without_lease.may_go_on(replica)
+
+    def may_act(self, replica: LocalReplica) -> bool:
+        """Whether this leader may act without a request, for example to expire a group member.
+
+        Such an action requires a valid lease or a recent confirmation by the in-sync replicas.
+        Either one shows that the replica still leads, and that this process has not been paused for
+        long.
+        """
+        now = self._clock.monotonic()
+        has_lease = self._lease.may_write(replica.core.state, now)
+        return has_lease or self._without_lease.is_confirmed(replica, now)
+
+    def may_be_outdated(self, replica: LocalReplica) -> bool:
+        """Whether another broker may lead by now, so that readers must not wait here."""
+        return self._without_lease.may_be_outdated(replica)
+
+    def confirmation(self) -> asyncio.Future[bool] | None:
+        """Ask other brokers to confirm that this broker was still leader at the time of the call.
+
+        Returns a future with the outcome, or None if the lease is valid or this broker already
+        knows that it must stop leading.
+        """
+        if self._lease.holds(self._clock.monotonic()):
+            return None
+        return self._without_lease.confirmation()
