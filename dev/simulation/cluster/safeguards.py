@@ -1214,6 +1214,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
 # Detected by the cluster simulation within a few seeds from this one on. Every ``make test`` checks
 # those that no test in ``BY_TESTS`` detects, the long run checks all.
 QUICK = {
+    "a leader without a lease acknowledges acks=1 only as it would acks=all": 3,
     "acks=all waits for the high watermark": 20,
     "the high watermark waits for all in-sync replicas": 0,
     "the high watermark never moves back": 0,

@@ -55,8 +55,10 @@ from dev.simulation.cluster.transactions import Copying, copies
 from dev.simulation.cluster.trials import (
     cut_off_leader,
     has_cut_off_leader,
+    has_replaced_leader,
     has_stall,
     stall_all_nodes,
+    wake_replaced_leader,
 )
 from dev.simulation.cluster.workload import (
     GROUP,
@@ -319,6 +321,8 @@ class _Run:
             if has_full_follower(cluster.seed):
                 check_full_follower(cluster, self.advance)
                 self._become_healthy()
+            if has_replaced_leader(cluster.seed) and not cluster.violations:
+                wake_replaced_leader(cluster)
         if any(fault.kind in LOSE_COMMITS for fault in self.chosen):
             cluster.history.group_commits.clear()
         for line in judge(cluster.history).lines:
