@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+from collections import deque
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future
 from functools import partial
@@ -64,16 +65,52 @@ class Handler:
 def is_pending(result: object) -> bool:
     """Whether the function has returned work that is yet to be done.
 
-    So do ``lambda job: send(job.value)`` and ``lambda job: pool.submit(send, job)``.
+    So do ``lambda job: send(job.value)``, ``lambda job: pool.submit(send, job)``, and a function
+    that returns a list of tasks.
     """
-    return inspect.isawaitable(result) or isinstance(result, Future)
+    return bool(_pending_parts(result))
+
+
+def _pending_parts(result: object) -> list[Any]:
+    """Return the awaitables and futures in a result, also those in nested collections."""
+    found: list[Any] = []
+    seen: set[int] = set()
+    waiting = deque([result])
+    while waiting:
+        part = waiting.popleft()
+        if isinstance(part, str | bytes | int | float | None) or id(part) in seen:
+            continue
+        seen.add(id(part))
+        if inspect.isawaitable(part) or isinstance(part, Future):
+            found.append(part)
+        elif isinstance(part, dict):
+            waiting += [*part, *part.values()]
+        elif isinstance(part, list | tuple | set | frozenset | deque):
+            waiting += part
+    return found
 
 
 async def awaited(result: Any) -> object:
-    """Wait until the function's result is not pending any more."""
-    while is_pending(result):
+    """Wait until the function's result is not pending any more; raises the first error."""
+    while inspect.isawaitable(result) or isinstance(result, Future):
         result = await (asyncio.wrap_future(result) if isinstance(result, Future) else result)
+    parts = [part for part in _pending_parts(result) if not _is_dealt_with(part)]
+    # All parts have to end, or the job's next attempt would run beside them.
+    waits = [asyncio.create_task(awaited(part)) for part in parts]
+    if waits:
+        await asyncio.gather(*waits, return_exceptions=True)
+    for wait in waits:
+        wait.result()
     return result
+
+
+def _is_dealt_with(part: object) -> bool:
+    """Whether the function has run this coroutine itself, or has cancelled this task."""
+    if inspect.iscoroutine(part):
+        return inspect.getcoroutinestate(part) == inspect.CORO_CLOSED
+    if isinstance(part, asyncio.Task) and not part.done():
+        return part.cancelling() > 0
+    return isinstance(part, asyncio.Future | Future) and part.cancelled()
 
 
 def after_return(job: Job[Any], result: object, dropped: Sequence[str]) -> Failure | None:
