@@ -69,6 +69,22 @@ async def test_somebody_elses_topic_is_left_as_it_is(sites: Sites) -> None:
 
 
 @with_sites
+async def test_records_that_are_deleted_while_their_topic_is_refused_are_a_loss(
+    sites: Sites,
+) -> None:
+    await with_records(sites)
+    await sites.a.admin.delete_records({pegel.TopicPartition("t", 0): 1})
+    await sites.b.create_topic("a.t", partitions=1)
+    await write(sites.b, "a.t", [99])
+    async with sites.mirror(ROUTE) as mirror:
+        assert mirror.verdict().topics[0].problems
+    await sites.a.admin.delete_records({pegel.TopicPartition("t", 0): 2})
+    await sites.b.delete_topic("a.t")
+    await sites.copy()
+    assert "t-0: offsets 1 to 1 were deleted in the source" in await alarms(sites)
+
+
+@with_sites
 async def test_a_new_topic_owes_all_records_unless_the_route_asks_for_it_later(
     sites: Sites,
 ) -> None:

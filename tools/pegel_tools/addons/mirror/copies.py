@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from pegel.admin.types import TopicDescription
 from pegel.batches import BatchFetcher
@@ -93,6 +93,26 @@ async def ends_of_copies(
         return CopyEnd(bounds[tp], proof, has_more or (is_fenced and stable < end))
 
     return dict(zip(positions, await each(positions, end_of), strict=True))
+
+
+async def note_starts(
+    origin: AsyncClient, route: Route, source: Source, prepared: Prepared
+) -> None:
+    """Record where the source begins for partitions that are stopped before their first record.
+
+    Their records are reported as waiting from now on, so deleting those is a loss.
+    """
+    positions = prepared.positions
+    unstarted = [
+        tp
+        for tp in source.readable
+        if (position := positions[copy_of(route, tp)]).offset == WHEREVER_IT_BEGINS
+        and position.problem
+        and not position.incident
+    ]
+    for tp, bounds in (await bounds_of(origin, unstarted)).items():
+        copy = copy_of(route, tp)
+        positions[copy] = replace(positions[copy], offset=bounds.start)
 
 
 class Copies:

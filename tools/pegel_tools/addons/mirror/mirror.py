@@ -21,7 +21,7 @@ from pegel.protocol.record_batch import BatchHeader
 from pegel.runtime import Clock
 from pegel.runtime.log_events import LogLimit
 from pegel.types import TopicPartition
-from pegel_tools.addons.mirror.copies import Copies
+from pegel_tools.addons.mirror.copies import Copies, note_starts
 from pegel_tools.addons.mirror.groups import GroupTranslator
 from pegel_tools.addons.mirror.history import History
 from pegel_tools.addons.mirror.inspection import Inspection
@@ -178,13 +178,15 @@ class Mirror:
             producer = await self._take_over(destination, source_id)
             history, self._contradicted = History(origin, destination, route), {}
             copies = Copies(destination, route, self.ledger, self._opposite, history)
+            prepared = await copies.prepare(source, existing, clock.wall_ms())
+            await note_starts(origin, route, source, prepared)
             session = Session(
                 route,
                 source=origin,
                 history=history,
                 producer=producer,
                 ledger=self.ledger,
-                prepared=await copies.prepare(source, existing, clock.wall_ms()),
+                prepared=prepared,
                 owner=Owner(self._process, source_id, 0, route.topics, route.same_names),
                 totals=self.totals,
                 clock=clock,

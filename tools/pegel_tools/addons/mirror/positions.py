@@ -150,7 +150,8 @@ def resume(stored: Position | None, new: Position, opposite: Position | None) ->
     if stored is None:
         position = new
     elif not stored.copy_id:  # the destination had refused the topic
-        position = replace(new, offset=stored.offset)
+        is_same_source = stored.source_id == new.source_id
+        position = replace(new, offset=stored.offset if is_same_source else 0)
     elif stored.copy_id != new.copy_id:
         position = replace(new, offset=WHEREVER_IT_BEGINS)
         position = _incident(position, _COPIED_AGAIN, now_ms, Cause.COPY_DELETED)
