@@ -68,6 +68,8 @@ class Clients:
             offsets = range(self._written, self._written + RECORDS_AT_ONCE)
             await client.send_many(TOPIC, map(_value, offsets), partition=0)
             self._written = offsets.stop
+            if self._written * RECORD_BYTES % (500 * MB) == 0:
+                print(f"{self._written * RECORD_BYTES // MB:,} MB are written", flush=True)
         self.counts["MB written"] = self._written * RECORD_BYTES // MB
 
     async def _be_refused(self, name: str, refusal: refusals.Refusal) -> None:
