@@ -656,6 +656,8 @@ class Consumer(Generic[K, V]):
         finished = self._progress.on_seek(state, offset)
         if finished is not None:
             self._on_processed({state.topic_partition: finished})
+        if self._group is not None:
+            self._group.offsets.on_seek(state.topic_partition, offset)
         state.seek(offset)
         if self._fetcher is not None and self._buffer is not None:
             self._buffer.drop_stale()

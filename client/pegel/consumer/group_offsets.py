@@ -68,6 +68,9 @@ class GroupOffsets:
         self._uses_transactions = False
         # With commit="manual", starts wait here until the program gives the group a position.
         self._unsaved_starts: dict[TopicPartition, CommittedOffset] = {}
+        # The starts that this consumer has chosen, until it processes or commits records there.
+        self._own_starts: dict[TopicPartition, int] = {}
+        self._defers_starts = False
         # Partitions that were revoked at some time; with the committed offset at their return.
         self._given_up: dict[TopicPartition, RewindPoint | None] = {}
 
@@ -142,7 +145,27 @@ class GroupOffsets:
             return self._starts.start(tp)
         return EARLIEST if self._options.offset_reset == "earliest" else LATEST
 
+    def defer_starts(self) -> None:
+        """Save no start before ``on_reading``: the program may only be looking at the group."""
+        self._defers_starts = True
+
+    def on_reading(self) -> None:
+        """The program asks for records."""
+        if self._defers_starts:
+            self._defers_starts = False
+            for tp, offset in list(self._own_starts.items()):
+                if tp in self._subscription.states:
+                    self._save_start(tp, offset)
+
+    def on_seek(self, tp: TopicPartition, offset: int) -> None:
+        """A seek back replaces a start, which would otherwise hide the records in between."""
+        if offset < self._own_starts.get(tp, 0):
+            self._save_start(tp, offset)
+
     def _save_start(self, tp: TopicPartition, offset: int) -> None:
+        self._own_starts[tp] = offset
+        if self._defers_starts:
+            return
         if self._auto is not None:
             self._auto.finished(tp, CommittedOffset(offset))
         elif self._options.commit == "manual":
@@ -152,6 +175,7 @@ class GroupOffsets:
 
     def on_processed(self, tp: TopicPartition, position: CommittedOffset) -> None:
         """The program has processed everything before ``position``."""
+        self._own_starts.pop(tp, None)
         if self._auto is not None and not self._uses_transactions:
             self._hold.add(tp, position)
 
@@ -244,6 +268,7 @@ class GroupOffsets:
         """Add offsets to a transaction with ``send``. Raises PegelError."""
         async with by_hand(self._auto, offsets, timeout) as left:
             await self._send_with_starts({}, left)
+            self._forget_waiting(offsets)
             await send(offsets, left)
 
     # -- giving partitions up
@@ -280,6 +305,7 @@ class GroupOffsets:
     def _forget_waiting(self, partitions: Iterable[TopicPartition]) -> None:
         for tp in partitions:
             self._hold.forget(tp)
+            self._own_starts.pop(tp, None)
             self._unsaved_starts.pop(tp, None)
 
     def on_closing(self, *, has_failed: bool) -> None:

@@ -165,3 +165,23 @@ async def test_a_group_has_no_lag_behind_an_aborted_transaction(site):
             await producer.abort_transaction()
         assert await read(consumer) == []
         assert (await site.offsets())[0] == 6
+
+
+@simulated
+async def test_a_consumer_with_its_own_partitions_saves_its_start_only_if_it_reads(site):
+    await site.write(b"old")
+    async with site.client.consumer(partitions=[("orders", 0)], group="g") as consumer:
+        assert await consumer.committed() == {}
+    assert await site.offsets() == {}
+    async with site.client.consumer(partitions=[("orders", 0)], group="g") as consumer:
+        assert await read(consumer) == []
+    assert await site.offsets() == {0: 1}
+
+
+@simulated
+async def test_a_seek_back_replaces_the_start_of_a_new_group(site):
+    await site.write(b"old")
+    async with site.member() as consumer:
+        await consumer.wait_for_assignment()
+        await consumer.seek_to_beginning()
+    assert await site.offsets() == {0: 0, 1: 0, 2: 0}
