@@ -113,3 +113,38 @@ def test_offsets_of_a_transaction_survive_with_a_synced_topic(site: DisasterSite
     cut_power(site, loses="__consumer_offsets")
     site.until_healthy()
     assert committed(site, "g") == len(site.acknowledged)
+
+
+def _leave_offsets_open(site: DisasterSite, group: str) -> None:
+    """A program dies after it has added offsets to a transaction with a long timeout."""
+    loop, client, _ = site.cluster.client("copier")
+    node = site.nodes[1].node
+    assert node is not None
+    assert node.broker is not None
+    coordinators = node.broker.coordinators
+    shard = coordinators.groups.machine(coordinators.group_partition(group))
+
+    async def copy() -> None:
+        async with (
+            client.consumer(TOPIC, group=group, commit="manual") as consumer,
+            client.producer(transactional_id="copier", transaction_timeout=600.0) as producer,
+            producer.transaction(consumer),
+        ):
+            await consumer.next_batch()
+
+    task = loop.start(copy())
+    while not shard.is_open(group, *PLACE):
+        assert not task.done()
+        site.cluster.scheduler.run_until(site.cluster.now + 0.00005)
+    site.cluster.clients["copier"].end_process()
+    site.wait(0.5)
+    assert shard.is_open(group, *PLACE)
+
+
+def test_a_valid_offset_does_not_wait_for_an_open_transaction(site: DisasterSite) -> None:
+    start_with(site, {})
+    commit(site, "billing", 1)
+    _leave_offsets_open(site, "billing")
+    write_back(site)
+    cut_power(site, loses=TOPIC)
+    assert committed(site, "billing") == 1

@@ -78,6 +78,9 @@ class OffsetCheck:
         self._peers = peers
         self._corrections = corrections
         self._loaded_at = clock.monotonic()
+        # The leaders' answers in the latest round. An offset that they confirm is given out before
+        # it is committed again, because an open transaction can hold that commit up for minutes.
+        self._ends: dict[_Question, int] = {}
         self.task = RetriedCheck("check offsets", self._check_all)
 
     def on_loaded(self) -> None:
@@ -105,10 +108,13 @@ class OffsetCheck:
                     continue
                 if (offset := shard.offset(group_id, topic, partition)) is None:
                     continue
-                is_unchecked = _epoch_to_check(state, offset) is not None
-                if state.leader >= 0 and is_unchecked:
-                    self.task.wake()
-                    return True
+                epoch = _epoch_to_check(state, offset)
+                if state.leader >= 0 and epoch is not None:
+                    asked = _Question(state.leader, state.leader_epoch, topic, partition, epoch)
+                    if asked not in self._ends or offset.offset > self._ends[asked]:
+                        self.task.wake()
+                        return True
+                is_unchecked = epoch is not None
                 if state.leader < 0 and awaits_leaders and (is_unchecked or state.last_known_elr):
                     return True
         return False
@@ -133,6 +139,7 @@ class OffsetCheck:
                 await asyncio.gather(
                     *(self._commit(number, one, ends[one.question]) for one in some)
                 )
+        self._ends = ends
         return is_done
 
     async def _find_unchecked(self, number: int, topics: set[str]) -> list[_Unchecked]:
