@@ -176,6 +176,9 @@ class AsyncClient:
         if self._closed:
             return
         self._closed = True
+        for reader in self._readers:
+            if isinstance(reader, Consumer):
+                reader._on_closing()
         async with AsyncExitStack() as last_first:
             last_first.push_async_callback(self._cluster.close)
             if self._heartbeat_runner is not None:

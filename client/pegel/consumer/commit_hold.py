@@ -36,15 +36,21 @@ class CommitHold:
         self._loop = asyncio.get_running_loop()
         self._held: dict[TopicPartition, CommittedOffset] = {}
         self._timer: asyncio.TimerHandle | None = None
+        self._is_abandoned = False
         self.is_released = False
 
     def add(self, tp: TopicPartition, position: CommittedOffset) -> None:
+        if self._is_abandoned:
+            return
         if self.is_released:
             self._commit(tp, position)
             return
         self._held[tp] = position
         if self._timer is None:
             self._check(since=self._loop.time())
+
+    def holds(self, tp: TopicPartition) -> bool:
+        return tp in self._held
 
     def forget(self, tp: TopicPartition) -> None:
         self._held.pop(tp, None)
@@ -54,6 +60,11 @@ class CommitHold:
         self.is_released = True
         for tp, position in self._held.items():
             self._commit(tp, position)
+        self.discard()
+
+    def abandon(self) -> None:
+        """Drop what is held, and all later positions, which would commit the same records."""
+        self._is_abandoned |= bool(self._held)
         self.discard()
 
     def discard(self) -> None:

@@ -24,11 +24,12 @@ from pegel.consumer.group_offsets import GroupOffsets
 from pegel.consumer.hooks import RebalanceCallbacks
 from pegel.consumer.in_transaction import InTransaction
 from pegel.consumer.loop_turns import LoopTurns
-from pegel.consumer.offsets import commit_offsets, fetch_offsets, next_offsets
+from pegel.consumer.offsets import commit_offsets, next_offsets
+from pegel.consumer.opening import Opening
 from pegel.consumer.positions import find_partitions
 from pegel.consumer.progress import BY_HAND, Progress, RewindPoint
 from pegel.consumer.standalone import StandaloneGroup
-from pegel.consumer.starts import StartPoints, find_start_points
+from pegel.consumer.starts import StartPoints
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.consumer.topics import Topics, TopicWatch
 from pegel.errors import (
@@ -39,6 +40,7 @@ from pegel.errors import (
     RequestTimeoutError,
 )
 from pegel.metrics import clients
+from pegel.runtime.caller import is_caller_failing
 from pegel.runtime.deprecation import deprecated_plumbing
 from pegel.runtime.parsing.times import to_milliseconds
 from pegel.runtime.plurals import span
@@ -61,6 +63,10 @@ _Take = Callable[[FetchBuffer], ConsumerBatch | None]
 Offsets = (
     Mapping[TopicPartition, int | CommittedOffset] | Mapping[tuple[str, int], int | CommittedOffset]
 )
+
+
+class _StillOpeningError(RequestTimeoutError):
+    """The call's time is up, but the look-ups go on."""
 
 
 @deprecated_plumbing("next_of_batch", "next_record", "read", "take_part")
@@ -97,6 +103,7 @@ class Consumer(Generic[K, V]):
         self._hooks, self._heartbeat_runner = hooks or RebalanceCallbacks(), heartbeat_runner
         self._deserializers, self._transaction_wait = deserializers, transaction_wait
         self._subscription = Subscription(options.partition_fetch_bytes)
+        self._opening = Opening(cluster, options)
         self._fetcher: Fetcher | None = None
         self._group: GroupSession | StandaloneGroup | None = None
         self._buffer: FetchBuffer | None = None
@@ -106,7 +113,6 @@ class Consumer(Generic[K, V]):
         self._closed = False
         self._departing = False
         self._stopped = False
-        self._has_failed = False  # an exception has ended the ``with`` block
         self._turns = LoopTurns(cluster.clock)
         self._committing: asyncio.TimerHandle | None = None  # while records are read singly
         self._reset_time = LATEST if options.offset_reset == "latest" else EARLIEST
@@ -121,8 +127,13 @@ class Consumer(Generic[K, V]):
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        self._has_failed = error is not None
         await self.close()
+
+    def _on_closing(self) -> None:
+        """Decide on the commits that are held back; call this in the task that asks to close."""
+        if self._group is not None and not self._closed:
+            self._on_processed(self._progress.finished())
+            self._group.offsets.on_closing(has_failed=is_caller_failing())
 
     async def start(self) -> None:
         """Look up the topics and join the group. Fetching starts when records are first awaited.
@@ -134,26 +145,20 @@ class Consumer(Generic[K, V]):
         """
         await self._started()
 
-    async def _start(self, timeout: float) -> None:
+    async def _start(self, timeout: float | None) -> None:
         metadata, options = self._cluster.metadata, self._options
-        ends = asyncio.get_running_loop().time() + timeout
-        assigned = await find_partitions(metadata, self._topics.names, self._partitions, timeout)
+        wait = self._cluster.options.request_timeout if timeout is None else timeout
+        ends = asyncio.get_running_loop().time() + wait
+        assigned = await find_partitions(metadata, self._topics.names, self._partitions, wait)
         if self._topics.patterns and not self._cluster.pool.greeted:
-            await metadata.refresh(timeout=timeout)  # to know which protocol the brokers offer
-        found: dict[TopicPartition, CommittedOffset] = {}
-        if options.group is not None and not self._topics and options.commit != "none":
-            coordinator = Coordinator(self._cluster, options.group, needs="read")
-            left = ends - asyncio.get_running_loop().time()
-            found = await fetch_offsets(coordinator, assigned, timeout=left)
-        starts = None
-        if options.offset_reset == "latest" and (self.has_group or not self._is_member):
-            starts = await find_start_points(
-                self._cluster,
-                self._topics,
-                [tp for tp in assigned if tp not in found],
-                isolation_level=options.isolation_level,
-                timeout=ends - asyncio.get_running_loop().time(),
-            )
+            await metadata.refresh(timeout=wait)  # to know which protocol the brokers offer
+        if self._closed:
+            return
+        left = None if timeout is None else ends - asyncio.get_running_loop().time()
+        origin = await self._opening.origin(self._topics, assigned, left)
+        if origin is None:
+            raise _StillOpeningError(f"the consumer did not find its start within {span(wait)}")
+        found, starts = origin
         watch = None
         if options.group is None and self._topics.patterns:
             watch = TopicWatch(self._cluster, self._topics, self._on_topics)
@@ -183,7 +188,7 @@ class Consumer(Generic[K, V]):
             if not self._is_member:
                 self._subscription.add(assigned, None)
                 states = list(self._subscription.states.values())
-                await self._group.offsets.start_at(states, found, timeout)
+                await self._group.offsets.start_at(states, found, wait)
         if any(state.reset_time == LATEST for state in self._subscription.states.values()):
             fetcher.wake()  # the longer the look-up waits, the more records it skips
 
@@ -264,20 +269,20 @@ class Consumer(Generic[K, V]):
         """
         if self._closed:
             return
+        self._on_closing()
         self._closed = True
         clients.retire(self._stats)
         if self._committing is not None:
             self._committing.cancel()
         fetcher = self._fetcher
         if fetcher is None:
+            await self._opening.close()
             return
         self._cluster.metadata.unlisten(self._on_metadata)
         if self._watch is not None:
             self._watch.end()
         fetcher.close()
         if self._group is not None:
-            self._on_processed(self._progress.finished())
-            self._group.offsets.on_closing(has_failed=self._has_failed)
             self._departing = True
             try:
                 await self._group.close(timeout)
@@ -314,6 +319,8 @@ class Consumer(Generic[K, V]):
             try:
                 async with asyncio.timeout_at(ends):
                     while not group.stable.is_set() and fetcher.error is None:
+                        if group.failure is not None:
+                            raise group.failure.with_traceback(None)
                         await group.stepped()
             except TimeoutError:
                 raise RequestTimeoutError(
@@ -446,6 +453,8 @@ class Consumer(Generic[K, V]):
         ends = None if timeout is None else asyncio.get_running_loop().time() + timeout
         try:
             fetcher, buffer = await self._started(timeout)
+        except _StillOpeningError:
+            return None
         except ConnectionFailedError:
             if timeout is not None and self._cluster.metadata.trouble is None:
                 return None  # no error so far, it just takes longer
@@ -701,8 +710,9 @@ class Consumer(Generic[K, V]):
         assert self._fetcher is not None
         state = self._state(partition)
         tp = state.topic_partition
-        if group is not None:
-            await group.offsets.find_positions([tp], self._cluster.options.request_timeout)
+        if group is not None and state.needs_start:  # one request serves all partitions
+            wait = self._cluster.options.request_timeout
+            await group.offsets.find_positions(self.assignment, wait)
         while state.reset_time is not None and self._subscription.states.get(tp) is state:
             generation = state.generation
             found = await self._offsets({tp: state.reset_time})
@@ -839,7 +849,7 @@ class Consumer(Generic[K, V]):
     async def _started(self, timeout: float | None = None) -> tuple[Fetcher, FetchBuffer]:
         self._cluster.pool.check_loop()
         if self._fetcher is None and not self._closed:
-            await self._start(self._cluster.options.request_timeout if timeout is None else timeout)
+            await self._start(timeout)
         if self._closed:
             raise ClosedError("the consumer is closed")
         assert self._fetcher is not None

@@ -23,7 +23,7 @@ from pegel.protocol.record_batch import CorruptBatchError, RecordColumns
 from pegel.runtime.clock import Clock
 from pegel.types import ConsumerBatch, TopicPartition
 
-# A loop over single records gets at least so many from one partition before the next one's turn.
+# A partition's turn has at least so many records, because each batch has a cost of its own.
 _SHORTEST_RUN = 10
 
 
@@ -85,7 +85,8 @@ class FetchBuffer:
 
     def next_share(self, records: int, served: Collection[TopicPartition]) -> ConsumerBatch | None:
         """The next partition's share of so many records, unless that partition is in ``served``."""
-        share = max(1, records // max(1, len(self._fetcher.ready) - len(served)))
+        waiting = max(1, len(self._fetcher.ready) - len(served))
+        share = min(records, max(_SHORTEST_RUN, records // waiting))
         return self._take(share, share, served)
 
     def _take(

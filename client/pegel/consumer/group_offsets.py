@@ -297,10 +297,30 @@ class GroupOffsets:
 
     def forget(self, partitions: Sequence[TopicPartition]) -> None:
         """Drop the commits that wait for these partitions, which get new owners."""
+        self._warn_of_repeats(partitions)
         if self._auto is not None:
             self._auto.forget(partitions)
         self._forget_waiting(partitions)
         self._given_up |= dict.fromkeys(partitions)
+
+    def _warn_of_repeats(self, partitions: Iterable[TopicPartition]) -> None:
+        """Name the records that the program has got, and that wait for a transaction."""
+        waiting = [
+            f"{tp} from offset {offset}"
+            for tp in partitions
+            if self._uses_transactions or self._hold.holds(tp)
+            if (offset := self._progress.uncommitted_from(tp)) is not None
+        ]
+        if waiting:
+            self._log.warning(
+                "group %r will read %s again, because no transaction has committed them; %s",
+                self._coordinator.name,
+                some(waiting),
+                "drop whatever was gathered from them"
+                if self._uses_transactions
+                else "if this consumer needs no transactions, give the transactional producer a "
+                "client of its own",
+            )
 
     def _forget_waiting(self, partitions: Iterable[TopicPartition]) -> None:
         for tp in partitions:
@@ -311,7 +331,8 @@ class GroupOffsets:
     def on_closing(self, *, has_failed: bool) -> None:
         """No transaction will come, but a program that has failed may have been preparing one."""
         if has_failed:
-            self._hold.discard()
+            self._warn_of_repeats(self._subscription.states)
+            self._hold.abandon()
         else:
             self._hold.release()
 

@@ -226,11 +226,17 @@ class Progress:
         self._marks.pop(state.topic_partition, None)
         return True
 
+    def uncommitted_from(self, tp: TopicPartition) -> int | None:
+        """The first offset that the next transaction would commit; ``None`` if there is none."""
+        mark = self._marks.get(tp)
+        return None if mark is None or self.position(mark.state) == mark.offset else mark.offset
+
     def on_revoked(self, partitions: Iterable[TopicPartition]) -> None:
         """Call this before the group takes these partitions away."""
         for tp in partitions:
-            mark = self._marks.pop(tp, None)
-            if mark is None or self.position(mark.state) == mark.offset:
+            first = self.uncommitted_from(tp)
+            self._marks.pop(tp, None)
+            if first is None:
                 continue
             # A loop that went on without a transaction has skipped its records. With explicit
             # calls, the program may be gathering records for its next transaction.

@@ -38,6 +38,12 @@ class StartPoints:
     ) -> None:
         self._topics, self._ends, self._view = topics, dict(ends), view
         self._topic_ids = {tp.topic: self._topic_id(tp.topic) for tp in ends}
+        self._partition_counts = {
+            name: len(view.topics[name].partitions)
+            for name in self._topic_ids
+            if name in view.topics
+        }
+        self._begun: set[str] = set()  # the topics in which the group had offsets
 
     def on_earlier_offsets(self, committed: Iterable[TopicPartition]) -> None:
         """The group had offsets for these partitions before this consumer joined it.
@@ -45,7 +51,7 @@ class StartPoints:
         So the group began earlier with their topics, and with the patterns that match them. It
         stored a start for each partition then, and a partition without one has been added since.
         """
-        names = {tp.topic for tp in committed}
+        names = self._begun = {tp.topic for tp in committed}
         begun = Topics(patterns=tuple(p for p in self._topics.patterns if any(map(p.match, names))))
         self._ends = {
             tp: end
@@ -56,10 +62,17 @@ class StartPoints:
     def start(self, tp: TopicPartition) -> int:
         """Return the first offset to read, or ``EARLIEST`` or ``LATEST`` to look that offset up."""
         if tp not in self._ends:
-            return EARLIEST if self._topics else LATEST
+            return EARLIEST if self._is_added(tp) else LATEST
         ids = {self._topic_ids[tp.topic], self._topic_id(tp.topic)} - {NULL_UUID}
         is_recreated = len(ids) > 1
         return EARLIEST if is_recreated else self._ends[tp]
+
+    def _is_added(self, tp: TopicPartition) -> bool:
+        """Whether a partition without a known end came after the consumer or its group began."""
+        if self._topics or tp.topic in self._begun:
+            return True
+        count = self._partition_counts.get(tp.topic)
+        return count is not None and tp.partition >= count
 
     def _topic_id(self, name: str) -> uuid.UUID:
         topic = self._view.topics.get(name)

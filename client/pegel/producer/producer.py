@@ -48,6 +48,7 @@ from pegel.producer.sender import Sender
 from pegel.producer.serializers import Serializers
 from pegel.producer.transaction import Transaction
 from pegel.producer.transactor import Transactor
+from pegel.runtime.caller import is_caller_failing
 from pegel.runtime.deprecation import deprecated, deprecated_plumbing
 from pegel.runtime.plurals import span
 from pegel.types import Headers, K, RecordMetadata, SendResult, V
@@ -104,6 +105,7 @@ class Producer(Generic[K, V]):
         self._loop_runs = self._loop.is_running
         self._appender = RecordAppender(cluster, self._sender, int(options.batch_bytes))
         self._closed = False
+        self._is_done = False  # closed, and not because of an exception
         unclosed.watch(self._sender)
 
     def __del__(self) -> None:
@@ -600,7 +602,7 @@ class Producer(Generic[K, V]):
         """
         if self._closed:
             return
-        self._closed = True
+        self._closed, self._is_done = True, not is_caller_failing()
         self._sender.reservations.end_all()
         try:
             async with asyncio.timeout(timeout):
@@ -658,7 +660,7 @@ class Producer(Generic[K, V]):
 
     def _consumer_wait(self) -> float:
         """Return the seconds for which a new consumer should expect to join a transaction here."""
-        if self._closed or self._options.transactional_id is None:
+        if self._is_done or self._options.transactional_id is None:
             return 0.0
         is_free = self._transactor is None or self._transactor.lacks_consumer
         return self._options.transaction_timeout if is_free else 0.0

@@ -1,4 +1,4 @@
-"""Identifies the thread or task that is calling the client.
+"""Identifies the thread or task that is calling the client, and whether that caller is failing.
 
 The synchronous client's event loop runs each call in a task of its own, so there the current task
 does not identify the caller.
@@ -15,6 +15,13 @@ from typing import Any, cast
 
 # The thread that called the synchronous client.
 calling_thread: ContextVar[threading.Thread | None] = ContextVar("calling_thread", default=None)
+# Whether that thread is handling an exception.
+caller_fails: ContextVar[bool] = ContextVar("caller_fails", default=False)
+
+
+def is_caller_failing() -> bool:
+    """Whether the call comes from clean-up code that runs because of an exception."""
+    return caller_fails.get() or sys.exception() is not None
 
 
 def calling_task() -> asyncio.Task[object] | None:

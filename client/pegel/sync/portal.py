@@ -7,6 +7,7 @@ import asyncio
 import atexit
 import logging
 import os
+import sys
 import threading
 import weakref
 from abc import ABC, abstractmethod
@@ -28,7 +29,7 @@ from pegel.cluster.network.pool import forked
 from pegel.consumer.hooks import Hook
 from pegel.errors import ClosedError, RequestTimeoutError
 from pegel.producer import unclosed
-from pegel.runtime.caller import calling_thread
+from pegel.runtime.caller import caller_fails, calling_thread
 from pegel.runtime.plurals import span
 from pegel.types import TopicPartition
 
@@ -168,6 +169,7 @@ class Portal(Caller):
             raise
         context = copy_context()
         context.run(calling_thread.set, threading.current_thread())
+        context.run(caller_fails.set, sys.exception() is not None)
         if not self.has_thread and threading.current_thread() is threading.main_thread():
             try:
                 return context.run(self._loop.run_until_complete, work)

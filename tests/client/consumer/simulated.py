@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import inspect
+import itertools
 from random import Random
 
 import pegel
@@ -19,6 +20,7 @@ class Site:
 
     def __init__(self, told):
         self.cluster, self.client, self._loop = told.cluster, told.client, told.loop
+        self._seeds = itertools.count()
 
     def new_client(self, bootstrap=None, **options):
         return pegel.AsyncClient(
@@ -26,7 +28,7 @@ class Site:
             options=pegel.ClientOptions(**options),
             network=self.cluster.network.for_process(self._loop, "client"),
             clock=self.cluster.clients["client"].clock,
-            rng=Random(0),
+            rng=Random(next(self._seeds)),
         )
 
     def member(self, **options):

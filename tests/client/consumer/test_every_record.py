@@ -185,3 +185,39 @@ async def test_a_seek_back_replaces_the_start_of_a_new_group(site):
         await consumer.wait_for_assignment()
         await consumer.seek_to_beginning()
     assert await site.offsets() == {0: 0, 1: 0, 2: 0}
+
+
+@simulated
+async def test_a_consumer_with_its_own_partitions_reads_added_ones_from_their_beginning(site):
+    chosen = [("orders", index) for index in range(5)]
+    async with site.client.consumer(partitions=chosen[:3], group="g") as consumer:
+        await site.client.admin.grow_topic("orders", 5)
+        await site.write(b"new", 3, 4)
+        consumer.assign(chosen[:4])
+        assert await read(consumer) == [b"new"]
+    async with site.client.consumer(partitions=chosen, group="g") as consumer:
+        assert await read(consumer) == [b"new"]
+
+
+@simulated
+async def test_programs_that_divide_the_partitions_read_no_old_records(site):
+    await site.write(b"old")
+    for index in range(3):
+        async with site.client.consumer(partitions=[("orders", index)], group="g") as consumer:
+            assert await read(consumer) == []
+
+
+@pytest.mark.parametrize("group", [None, "g"])
+@pytest.mark.parametrize("topic", ["orders", "^ord", None])
+@simulated
+async def test_calls_that_never_wait_are_enough_to_start(site, group, topic):
+    await site.write(b"old")
+    topics, partitions = ([topic], []) if topic else ([], [("orders", 0)])
+    async with site.new_client() as client:
+        consumer, values = client.consumer(*topics, partitions=partitions, group=group), []
+        for turn in range(40):
+            if turn == 20:
+                await site.write(b"new", 0)
+            values += [record.value for record in await consumer.next_batch(timeout=0) or ()]
+            await asyncio.sleep(0.1)
+    assert values == [b"new"]

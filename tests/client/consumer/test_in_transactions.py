@@ -77,3 +77,40 @@ async def test_a_transaction_fails_if_another_member_got_what_was_gathered(site)
                 await producer.commit_transaction()
             assert caught.value.retriable
             assert len(moved + await read(first)) == 3
+
+
+@pytest.mark.parametrize("closes", ["client's block", "client", "consumer", "producer first"])
+@simulated
+async def test_any_close_after_an_exception_keeps_what_was_gathered(site, closes):
+    with suppress(ZeroDivisionError):
+        async with site.new_client() as client:
+            producer = client.producer(transactional_id="x")
+            consumer = client.consumer("orders", group="g", offset_reset="earliest")
+            try:
+                await site.write(b"order")
+                assert len(await read(consumer, 3.0)) == 3
+                raise ZeroDivisionError
+            finally:
+                if closes == "producer first":
+                    await producer.close()
+                    await asyncio.sleep(2.0)
+                elif closes != "client's block":
+                    await (client if closes == "client" else consumer).close()
+    assert await site.offsets() == {}
+
+
+@pytest.mark.parametrize("has_transacted", [False, True])
+@simulated
+async def test_a_rebalance_names_the_records_that_wait_for_a_transaction(
+    site, caplog, has_transacted
+):
+    async with site.client.producer(transactional_id="x") as producer, site.member() as first:
+        if has_transacted:
+            await producer.begin_transaction(first)
+            await producer.commit_transaction()
+        await site.write(b"order")
+        await read(first)
+        async with site.member() as second:
+            (moved,) = await second.wait_for_assignment()
+    assert f"will read {moved} from offset 0 again" in caplog.text
+    assert ("a client of its own" in caplog.text) != has_transacted

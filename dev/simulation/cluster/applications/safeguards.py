@@ -36,7 +36,7 @@ ROWS = [
     Row(
         "a group reads an added partition from its beginning",
         "pegel.consumer.starts:StartPoints.start",
-        "EARLIEST if self._topics else LATEST",
+        "EARLIEST if self._is_added(tp) else LATEST",
         "LATEST",
         "test_every_record.py::test_added_partitions_are_read_from_their_beginning",
         6,

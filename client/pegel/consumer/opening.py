@@ -1,0 +1,81 @@
+"""Looks up where a consumer starts, before the consumer joins a group or fetches anything."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from pegel.cluster.cluster import Cluster
+from pegel.cluster.coordinator import Coordinator
+from pegel.config import ConsumerOptions
+from pegel.consumer.offsets import fetch_offsets
+from pegel.consumer.starts import StartPoints, find_start_points
+from pegel.consumer.topics import Topics
+from pegel.errors import ClosedError
+from pegel.runtime.timeouts import end_tasks
+from pegel.types import CommittedOffset, TopicPartition
+
+
+class Origin(NamedTuple):
+    """What the look-ups have found.
+
+    Attributes:
+        committed: the group's offsets of the partitions that the program has chosen.
+        starts: for ``offset_reset="latest"``.
+    """
+
+    committed: dict[TopicPartition, CommittedOffset]
+    starts: StartPoints | None
+
+
+class Opening:
+    """Runs the look-ups in a task, so that they go on between calls with a short timeout."""
+
+    def __init__(self, cluster: Cluster, options: ConsumerOptions) -> None:
+        self._cluster, self._options = cluster, options
+        self._task: asyncio.Task[Origin] | None = None
+
+    async def origin(
+        self, topics: Topics, partitions: Sequence[TopicPartition], timeout: float | None
+    ) -> Origin | None:
+        """Return the result, or ``None`` if the look-ups need more than ``timeout`` seconds.
+
+        Raises:
+            PegelError: a look-up has failed; the next call begins again.
+        """
+        task = self._task = self._task or asyncio.create_task(self._look_up(topics, partitions))
+        await asyncio.wait([task], timeout=timeout)
+        if not task.done():
+            return None
+        if task.cancelled():
+            raise ClosedError("the consumer is closed")
+        if self._task is task and task.exception() is not None:
+            self._task = None
+        return task.result()
+
+    async def close(self) -> None:
+        if self._task is not None:
+            await end_tasks([self._task])
+
+    async def _look_up(self, topics: Topics, partitions: Sequence[TopicPartition]) -> Origin:
+        cluster, options = self._cluster, self._options
+        timeout = cluster.options.request_timeout
+        committed: dict[TopicPartition, CommittedOffset] = {}
+        if options.group is not None and options.commit == "none":
+            if topics:  # such a member would go back to these starts with every rebalance
+                return Origin(committed, None)
+        elif options.group is not None and not topics:
+            coordinator = Coordinator(cluster, options.group, needs="read")
+            committed = await fetch_offsets(coordinator, partitions, timeout=timeout)
+        if options.offset_reset != "latest":
+            return Origin(committed, None)
+        starts = await find_start_points(
+            cluster,
+            topics,
+            [tp for tp in partitions if tp not in committed],
+            isolation_level=options.isolation_level,
+            timeout=timeout,
+        )
+        starts.on_earlier_offsets(committed)
+        return Origin(committed, starts)
