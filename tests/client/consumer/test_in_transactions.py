@@ -9,6 +9,7 @@ import pytest
 
 import pegel
 from tests.client.consumer.simulated import read, simulated
+from tests.client.sync.served import served
 
 STARTS = {0: 0, 1: 0, 2: 0}
 
@@ -114,3 +115,19 @@ async def test_a_rebalance_names_the_records_that_wait_for_a_transaction(
             (moved,) = await second.wait_for_assignment()
     assert f"will read {moved} from offset 0 again" in caplog.text
     assert ("a client of its own" in caplog.text) != has_transacted
+
+
+@pytest.mark.parametrize("fails", [False, True])
+def test_the_synchronous_client_notices_an_exception_when_it_is_closed(fails):
+    with served() as cluster:
+        cluster.add_topic("t", 1)
+        with suppress(ZeroDivisionError), pegel.Client(cluster.bootstrap) as client:
+            client.send("t", b"order")
+            _unused = client.producer(transactional_id="x")
+            consumer = client.consumer("t", group="g", offset_reset="earliest")
+            assert consumer.next_batch()
+            assert consumer.next_batch(timeout=0) is None
+            if fails:
+                raise ZeroDivisionError
+        with pegel.Client(cluster.bootstrap) as client:
+            assert len(client.admin.group_offsets("g")) == (0 if fails else 1)
