@@ -89,3 +89,24 @@ class CountingStore(DirectoryStore):
     def read(self, name: str, start: int = 0, size: int | None = None) -> bytes:
         self.reads.append(name)
         return super().read(name, start, size)
+
+
+class InterruptedStore(DirectoryStore):
+    """Raises InterruptedError after some changes."""
+
+    def __init__(self, place: Path, changes: int) -> None:
+        super().__init__(str(place))
+        self._changes = changes
+
+    def create(self, name, data) -> None:
+        self._count()
+        super().create(name, data)
+
+    def remove(self, name) -> None:
+        self._count()
+        super().remove(name)
+
+    def _count(self) -> None:
+        if not self._changes:
+            raise InterruptedError
+        self._changes -= 1

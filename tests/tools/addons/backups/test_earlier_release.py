@@ -12,7 +12,13 @@ import pytest
 from pegel_bench.chaos.releases import Release, missing
 from pegel_tools.addons.backups.prune import prune
 from pegel_tools.addons.backups.stores import DirectoryStore
-from tests.tools.addons.backups.cluster import back_up, new_cluster, records_of, restored
+from tests.tools.addons.backups.cluster import (
+    InterruptedStore,
+    back_up,
+    new_cluster,
+    records_of,
+    restored,
+)
 
 # The last release that neither rewrote data files nor checked for lost ones.
 COMMIT = "19eeb08b"
@@ -53,6 +59,8 @@ async def test_each_release_restores_and_continues_the_backups_of_the_other(tmp_
 
         await write(3)
         assert (await back_up(client, place)).again == {}
+        with pytest.raises(InterruptedError):  # the rewritten records are now in two files
+            prune(InterruptedStore(place, changes=5), 2**60, execute=True)
         assert prune(store, 2**60, execute=True)[1] > 30_000
         assert await restored(store) == await records_of(client)
         async with new_cluster() as other:

@@ -46,7 +46,7 @@ async def test_lost_and_damaged_files_are_copied_again(tmp_path: Path, harm, fil
         store = DirectoryStore(str(tmp_path))
         for path in (tmp_path / "data").glob(files):
             harm(path)
-        if harm is flip_a_bit:  # only reading shows that
+        if harm is flip_a_bit and files.endswith(".batches"):  # only reading them shows that
             assert not verify(store).is_last_sound
         assert (await back_up(client, tmp_path)).again == AGAIN
         assert (await back_up(client, tmp_path)).bytes_copied == 0
@@ -106,11 +106,28 @@ async def test_damage_that_a_restore_finds_is_copied_again(tmp_path: Path) -> No
         assert (await back_up(client, tmp_path)).again == AGAIN
 
 
-async def test_an_unchanged_store_is_only_listed(tmp_path: Path) -> None:
+async def test_a_backup_reads_each_description_once_and_no_stored_records(tmp_path: Path) -> None:
     async with new_cluster() as client:
         await two_backups(client, tmp_path)
         await client.send("t", b"march")
         store = CountingStore(tmp_path)
         last = store.names("moments")[-1]
         await create(client, store, timeout=TIMEOUT)
-    assert store.reads == [last]
+    assert sorted(store.reads) == ["data/000000001.json", "data/000000002.json", last]
+
+
+async def test_a_damaged_offset_fails_the_restore_instead_of_hiding_records(tmp_path: Path) -> None:
+    async with new_cluster() as client:
+        await two_backups(client, tmp_path)
+    path = tmp_path / "data/000000002.batches"
+    path.write_bytes(bytes(8) + path.read_bytes()[8:])
+    with pytest.raises(BackupError, match="the checksum of t-0 is wrong"):
+        await restored(DirectoryStore(str(tmp_path)))
+
+
+async def test_damage_to_the_name_of_an_optional_field_is_found(tmp_path: Path) -> None:
+    async with new_cluster() as client:
+        await two_backups(client, tmp_path)
+    path = max(tmp_path.glob("moments/*"))
+    path.write_text(path.read_text().replace('"marks"', '"larks"'))
+    assert not verify(DirectoryStore(str(tmp_path))).is_last_sound

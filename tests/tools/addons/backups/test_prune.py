@@ -8,10 +8,15 @@ from itertools import count
 from pathlib import Path
 from random import Random
 
+import pytest
+from click.testing import CliRunner
+
+from pegel_tools.addons.backups.command import backup
 from pegel_tools.addons.backups.prune import prune
 from pegel_tools.addons.backups.stores import DirectoryStore
 from pegel_tools.addons.backups.verify import verify
 from tests.tools.addons.backups.cluster import (
+    InterruptedStore,
     back_up,
     flip_a_bit,
     new_cluster,
@@ -56,27 +61,6 @@ async def test_only_the_records_of_kept_backups_stay(tmp_path: Path) -> None:
         assert await restored(store) == await records_of(client)
 
 
-class InterruptedStore(DirectoryStore):
-    """Raises InterruptedError after some changes."""
-
-    def __init__(self, place: Path, changes: int) -> None:
-        super().__init__(str(place))
-        self._changes = changes
-
-    def create(self, name, data) -> None:
-        self._count()
-        super().create(name, data)
-
-    def remove(self, name) -> None:
-        self._count()
-        super().remove(name)
-
-    def _count(self) -> None:
-        if not self._changes:
-            raise InterruptedError
-        self._changes -= 1
-
-
 async def test_pruning_may_be_interrupted_at_every_step(tmp_path: Path) -> None:
     async with new_cluster() as client:
         *_, (_, records) = await three_hours(client, tmp_path / "whole")
@@ -108,3 +92,30 @@ async def test_needed_records_without_a_description_stay(tmp_path: Path) -> None
     (tmp_path / "data/000000001.json").unlink()
     prune(DirectoryStore(str(tmp_path)), ALL, execute=True)
     assert (tmp_path / "data/000000001.batches").exists()
+
+
+@pytest.mark.parametrize("damaged", [4, 1])
+async def test_the_good_one_of_two_copies_stays(tmp_path: Path, damaged: int) -> None:
+    async with new_cluster() as client:
+        *_, (_, records) = await three_hours(client, tmp_path)
+    with pytest.raises(InterruptedError):
+        prune(InterruptedStore(tmp_path, changes=4), ALL, execute=True)
+    flip_a_bit(tmp_path / f"data/{damaged:09}.batches")
+    promised = prune(InterruptedStore(tmp_path, changes=0), ALL, execute=False)
+    store = DirectoryStore(str(tmp_path))
+    assert prune(store, ALL, execute=True) == promised
+    assert await restored(store) == records
+    assert verify(store).problems == []
+
+
+@pytest.mark.parametrize("lost", ["json", "batches"])
+async def test_the_last_backup_that_can_be_restored_stays(tmp_path: Path, lost: str) -> None:
+    async with new_cluster() as client:
+        _, (time, records), _ = await three_hours(client, tmp_path)
+        (tmp_path / f"data/000000003.{lost}").unlink()
+        done = CliRunner().invoke(backup, ["prune", str(tmp_path), "--before=0s", "--execute"])
+        assert (done.exit_code, "1 old backup must stay" in done.output) == (1, True), done.output
+        store = DirectoryStore(str(tmp_path))
+        assert await restored(store, until_ms=time) == records
+        await back_up(client, tmp_path)
+    assert prune(store, ALL, execute=True)[0] == 2

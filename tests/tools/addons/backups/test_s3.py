@@ -5,7 +5,9 @@ from __future__ import annotations
 import socket
 import struct
 import threading
+import time
 from collections.abc import Iterator
+from datetime import timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlsplit
 
@@ -21,6 +23,9 @@ from pegel_tools.addons.backups.writing import FILE_BYTES
 
 # These tests connect only to this machine, with these keys.
 KEYS = {"AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret"}
+MEGABYTE = 1 << 20
+# Seconds that stand for the 15 minutes for which a store may be silent.
+SILENCE = 1.0
 
 
 class Bucket(ThreadingHTTPServer):
@@ -46,8 +51,11 @@ class Requests(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         bucket = self.server
         bucket.signature = self.headers["Authorization"]
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         fault = bucket.faults.pop(0) if bucket.faults else ""
+        body = self._receive(pause=SILENCE / 8 if fault == "slow" else 0)
+        if fault == "silent":
+            self.rfile.read()  # until the client gives up
+            return
         if fault[:3].isdigit():
             status, content = int(fault[:3]), f"<Error><Code>{fault[4:]}</Code></Error>".encode()
         elif fault != "reset before":
@@ -64,6 +72,14 @@ class Requests(BaseHTTPRequestHandler):
         self.wfile.write(content[:1] if fault == "cut" else content)
 
     do_PUT = do_DELETE = do_GET
+
+    def _receive(self, pause: float) -> bytes:
+        """Read the body, with a pause in seconds before each megabyte."""
+        portions = []
+        for left in range(int(self.headers.get("Content-Length", 0)), 0, -MEGABYTE):
+            time.sleep(pause)
+            portions.append(self.rfile.read(min(left, MEGABYTE)))
+        return b"".join(portions)
 
     def _answer(self, body: bytes) -> tuple[int, bytes]:
         bucket, url = self.server, urlsplit(self.path)
@@ -225,3 +241,23 @@ def test_a_data_file_has_time_for_a_slow_link(bucket: Bucket, monkeypatch) -> No
     (options,) = timeouts
     assert options["timeout"].total_seconds() > 8 * FILE_BYTES / 10_000
     assert "read_timeout" not in options, "that would expire before the upload has ended"
+
+
+@pytest.fixture
+def impatient(bucket: Bucket, monkeypatch: pytest.MonkeyPatch) -> Store:
+    monkeypatch.setattr(s3_client, "_TIMEOUT", timedelta(seconds=SILENCE))
+    return bucket.open()
+
+
+@pytest.mark.long
+def test_a_slow_upload_outlasts_the_timeout(bucket: Bucket, impatient: Store) -> None:
+    bucket.faults = ["slow", "403 SecondAttempt"]
+    impatient.create("data/1", [bytes(FILE_BYTES)])
+    assert len(bucket.objects["data/1"][0]) == FILE_BYTES
+
+
+@pytest.mark.long
+def test_an_upload_without_an_answer_is_repeated(bucket: Bucket, impatient: Store) -> None:
+    bucket.faults = ["silent"]
+    impatient.create("data/1", [b"records"])
+    assert impatient.read("data/1") == b"records"

@@ -10,68 +10,14 @@ from pathlib import Path
 
 import pytest
 
-from dev.campaigns.mirror.events import read_topic
-from dev.campaigns.mirror.simulated import TOOLS_HOST, World
+from dev.campaigns.mirror.simulated import TOOLS_HOST
 from dev.support.processes import PATIENT
 from pegel import Client
 from pegel.testing import LocalCluster
-from pegel_tools.addons.backups.create import Created, create
-from pegel_tools.addons.backups.prune import prune
-from pegel_tools.addons.backups.restore import carry_out, check
+from pegel_tools.addons.backups.command import _report_created
+from pegel_tools.addons.backups.restore import check
 from pegel_tools.addons.backups.stores import DirectoryStore
-from pegel_tools.addons.backups.verify import verify
-from pegel_tools.addons.mirror.routes import Route
-
-
-class Site:
-    """A simulated cluster with t-0 on node 1 and t-1 on node 2, and another one for restores."""
-
-    def __init__(self, store: DirectoryStore) -> None:
-        self.world, self.store = World(1, Route("a", "b")), store
-        self.client, self.second = self.world.a.client, self.world.a.nodes[2]
-
-    async def start(self, **config: object) -> None:
-        await asyncio.gather(self.world.a.until_led(), self.world.b.until_led())
-        async with self.client() as client:
-            await client.create_topic("t", partitions=2, config=config)
-            await client.admin.alter_group_offsets("g", {("t", 0): 0})
-        await self.repair()
-        await self.move_to_second("t", 1)
-        await self.write(b"old", 0, 1)
-
-    async def move_to_second(self, topic: str, partition: int) -> None:
-        async with self.client() as client:
-            await client.admin.alter_reassignments({(topic, partition): [2]})
-        await asyncio.sleep(3)
-
-    async def fail(self) -> None:
-        self.second.kill()
-        await asyncio.sleep(3)
-
-    async def repair(self) -> None:
-        self.second.start()
-        await self.world.a.until_led(brokers=2)
-
-    async def write(self, value: bytes, *partitions: int) -> None:
-        async with self.client() as client:
-            for number in partitions:
-                await client.send("t", value, key=value[:9], partition=number)
-
-    async def back_up(self, **options) -> Created:
-        async with self.client(TOOLS_HOST) as client:
-            return await create(client, self.store, timeout=3, **options)
-
-    async def restored(self) -> list[list[bytes]]:
-        """The keys of each partition, from the last backup alone."""
-        prune(self.store, 2**60, execute=True)
-        assert verify(self.store).problems == []
-        async with self.world.b.client() as client:
-            checked = await check(client, self.store, timeout=10)
-            self.notes = " ".join(checked.plan.notes)
-            await carry_out(client, checked, timeout=10)
-            found = await read_topic(self.world.b, "t")
-            await client.delete_topic("t")
-        return [[record.key for record in found[number]] for number in (0, 1)]
+from tests.tools.addons.backups.simulated import Site
 
 
 @pytest.fixture
@@ -117,6 +63,31 @@ def test_a_topic_that_is_copied_again_keeps_its_unavailable_partition(site: Site
         assert (await site.back_up()).again == {}
         await site.repair()
         assert "too old" in (await site.back_up()).again["t"], "t-1 may have lost tombstones"
+
+    site.world.run(story())
+
+
+@pytest.mark.parametrize(("lost", "first", "last"), [(1, 1, 3), (2, 2, 3), (3, 0, 1), (4, 0, 2)])
+def test_an_unavailable_partition_keeps_its_longest_range_after_a_loss(
+    site: Site, lost: int, first: int, last: int, capsys
+) -> None:
+    keys = [b"old", b"a", b"b", b"c"]
+
+    async def story() -> None:
+        await site.start()
+        await site.back_up()
+        for key in keys[1:]:
+            await site.write(key, 0, 1)
+            await site.back_up()
+        site.store.remove(f"data/{lost:09}.batches")
+        await site.fail()
+        for _ in range(2):
+            _report_created(await site.back_up(), as_json=False)
+            assert f"only its offsets {first} to {last}" in capsys.readouterr().out
+        assert await site.restored() == [keys, keys[first : last + 1]]
+        await site.repair()
+        await site.back_up()
+        assert await site.restored() == [keys, keys]
 
     site.world.run(story())
 

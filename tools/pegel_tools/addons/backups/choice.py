@@ -159,6 +159,13 @@ class Coverage:
         extents = self._found.get(key, ())
         return start >= end or any(first <= start and end <= last for first, last in extents)
 
+    def within(self, key: tuple[str, int, int], start: int, end: int) -> list[Extent]:
+        """The unbroken ranges that exist between these offsets, in order."""
+        cut = (
+            Extent(max(first, start), min(last, end)) for first, last in self._found.get(key, ())
+        )
+        return [extent for extent in cut if extent.start < extent.end]
+
     def gaps(self, topics: Iterable[TopicBackup]) -> Iterator[str]:
         """A line for each partition of which records are missing."""
         for topic in topics:

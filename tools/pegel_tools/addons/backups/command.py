@@ -31,7 +31,7 @@ from pegel_tools.cli.value_types import PAST_TIME, RATE, Directory
 
 if TYPE_CHECKING:
     from pegel_tools.addons.backups.create import Created
-    from pegel_tools.addons.backups.format import Moment
+    from pegel_tools.addons.backups.format import Extent, Moment
     from pegel_tools.addons.backups.stores import Store
     from pegel_tools.copying.pace import Progress
 
@@ -175,9 +175,10 @@ def _report_created(done: Created, *, as_json: bool) -> None:
             f"{tp}: the backup ends before a transaction that is still open; `pegel transactions` "
             "shows it"
         )
+    extents = {topic.name: topic.partitions for topic in topics}
     for name, number, complete_ms in done.moment.behind:
         tp = TopicPartition(name, number)
-        kept = f"its records as of {time_text(complete_ms)}" if complete_ms else "nothing of it"
+        kept = _kept_text(extents[name][number], complete_ms)
         echo(f"{tp} could not be read ({done.unavailable[tp]}); the backup has {kept}")
     if done.groups_unavailable:
         echo(
@@ -189,6 +190,14 @@ def _report_created(done: Created, *, as_json: bool) -> None:
         f"backed up {what} as of {time_text(done.moment.taken_ms)}; "
         f"copied {size_text(done.bytes_copied)}"
     )
+
+
+def _kept_text(extent: Extent, complete_ms: int) -> str:
+    from pegel_tools.addons.backups.format import PARTLY_LOST_MS, time_text
+
+    if complete_ms == PARTLY_LOST_MS:
+        return f"only its offsets {extent.start} to {extent.end - 1}, because files were lost"
+    return f"its records as of {time_text(complete_ms)}" if complete_ms else "nothing of it"
 
 
 @backup.command("list")
@@ -438,6 +447,10 @@ def prune(place: str, before: int, execute: bool, as_json: bool) -> None:
     Records that later backups need are kept, and so is the last backup. A file that has both kinds
     of records is rewritten once more than a quarter of it is unneeded.
 
+    If files of all later backups are missing or known to be damaged, old backups stay, back to the
+    newest one that can be restored, and the command exits with 1. Run `pegel backup verify` first
+    to find damage within files.
+
     \b
     pegel backup prune /backup/pegel --before 30d             # shows what would be removed
     pegel backup prune /backup/pegel --before 30d --execute
@@ -448,12 +461,20 @@ def prune(place: str, before: int, execute: bool, as_json: bool) -> None:
     if execute:
         store.close()
         store = _open(place, create=True)
-    removed, size = _with(store, lambda: prune(store, before, execute=execute))
+    spared: list[str] = []
+    removed, size = _with(
+        store, lambda: prune(store, before, execute=execute, on_spared=spared.append)
+    )
     if as_json:
         print_json({"executed": execute, "moments": removed, "bytes": size})
-        return
-    text = f"{counted(removed, 'backup')} and {size_text(size)} of records"
-    echo(f"removed {text}" if execute else f"would remove {text}: add --execute to do it")
+    else:
+        text = f"{counted(removed, 'backup')} and {size_text(size)} of records"
+        echo(f"removed {text}" if execute else f"would remove {text}: add --execute to do it")
+    if spared:
+        fail(
+            f"{counted(len(spared), 'old backup')} must stay, because files of all later ones are "
+            "missing or damaged: run `pegel backup create`, and prune again"
+        )
 
 
 def _open(place: str, *, create: bool = False) -> Store:

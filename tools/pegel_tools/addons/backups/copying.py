@@ -9,7 +9,7 @@ from pegel.types import TopicPartition
 from pegel_tools.addons.backups.continuing import prove_copies
 from pegel_tools.addons.backups.copies import Copy, copies, why_again
 from pegel_tools.addons.backups.earlier import Earlier
-from pegel_tools.addons.backups.format import Extent, TopicBackup
+from pegel_tools.addons.backups.format import PARTLY_LOST_MS, Extent, TopicBackup
 from pegel_tools.addons.backups.snapshot import TopicNow
 from pegel_tools.copying.proof import Mark, Proof
 
@@ -20,7 +20,8 @@ class Copying:
     """What has to be read of each topic. ``extents`` lacks the partitions that are unavailable.
 
     An unavailable partition keeps the records of the last backup, so that pruning cannot remove
-    what may be their only copy.
+    what may be their only copy. If files were lost, it keeps the longest unbroken range of them: a
+    gap would look like compaction, and later backups would not fill it.
 
     Attributes:
         behind: for each unavailable partition, when its records were complete; 0 if never.
@@ -54,7 +55,7 @@ class Copying:
         self.missed: dict[TopicPartition, int] = {}
         self.marks: dict[TopicPartition, Mark] = {}
         self.behind: dict[TopicPartition, int] = {}
-        self.carried: dict[TopicPartition, TopicBackup] = {}
+        self.carried: dict[TopicPartition, Copy] = {}
         self.gone: set[str] = set()  # deleted meanwhile
 
     async def continue_earlier(self, client: AsyncClient) -> None:
@@ -111,26 +112,25 @@ class Copying:
 
     def _keep(self, tp: TopicPartition, *, is_continued: bool) -> None:
         """Give an unavailable partition the records that the store has."""
-        extent, last = self._last_extent(tp), self._last_topics.get(tp.topic)
-        if is_continued:
-            copy = self._earlier.copies[tp.topic]
-            extent = Extent(extent.start, copy.ends.get(tp.partition, extent.end))
-        elif (
-            last is not None
-            and extent.end
-            and self._earlier.coverage.has(
-                (tp.topic, last.copy, tp.partition), extent.start, extent.end
-            )
-        ):
-            copy = self._finished[tp.topic]
-            self.carried[tp] = last
-        else:
-            self._kept[tp], self.behind[tp] = _NOTHING, 0
+        self._kept[tp], self.behind[tp] = _NOTHING, 0
+        is_from_last = not is_continued and tp.topic in self._last_topics
+        copy = (self._finished if is_from_last else self._earlier.copies).get(tp.topic)
+        if copy is None or copy.topic_id != self.ids[tp.topic] or not copy.ends.get(tp.partition):
             return
-        self._kept[tp] = extent
-        self.behind[tp] = copy.behind.get(tp.partition, copy.complete_ms) if extent.end else 0
-        if (mark := copy.marks.get(tp.partition)) is not None:
-            self.marks[tp] = mark
+        whole = Extent(self._last_extent(tp).start, copy.ends[tp.partition])
+        key, coverage = (tp.topic, copy.began, tp.partition), self._earlier.coverage
+        if coverage.has(key, whole.start, whole.end):
+            self._kept[tp] = whole
+            self.behind[tp] = copy.behind.get(tp.partition, copy.complete_ms)
+        elif left := coverage.within(key, whole.start, whole.end):
+            self._kept[tp] = max(reversed(left), key=lambda extent: extent.end - extent.start)
+            self.behind[tp] = PARTLY_LOST_MS
+        else:
+            return
+        if not is_continued:
+            self.carried[tp] = copy
+        if self._kept[tp].end == whole.end and tp.partition in copy.marks:
+            self.marks[tp] = copy.marks[tp.partition]
 
     def _find_missed(self) -> None:
         for tp, extent in self._extents.items():

@@ -171,7 +171,7 @@ class _Backup:
         await self._copy(made, writer)
         await carry_over(made, earlier.inventory, writer)
         described = made.described()
-        inventory = await asyncio.to_thread(_require_files, earlier, writer.last_file, described)
+        await asyncio.to_thread(_require_files, earlier, writer.last_file, described)
         behind = {tp: ms for tp, ms in made.behind.items() if tp.topic not in made.gone}
         moment = Moment(
             cluster_id=self.cluster_id,
@@ -187,7 +187,6 @@ class _Backup:
             shared_state=values,
             group_settings=group_settings,
             marks=tuple((*tp, one) for tp, one in made.marks.items() if tp.topic not in made.gone),
-            inventory=inventory.fingerprint,
             behind=tuple((*tp, ms) for tp, ms in behind.items()),
             has_stale_groups=bool(groups.why_incomplete),
         )
@@ -250,10 +249,9 @@ def _without_unfinished(topics: list[TopicNow], known: set[str]) -> list[TopicNo
     return [topic for topic in topics if not topic.settings.is_being_restored]
 
 
-def _require_files(earlier: Earlier, last_file: int, topics: tuple[TopicBackup, ...]) -> Inventory:
+def _require_files(earlier: Earlier, last_file: int, topics: tuple[TopicBackup, ...]) -> None:
     """Check that no needed file has been lost while the backup was made. Blocks."""
     now = Inventory(earlier.inventory.store)
     if not now.has_only_gained(range(earlier.next_file, last_file + 1), since=earlier.inventory):
         for gap in Coverage(now.sound_files()).gaps(topics):
             raise BackupError(f"{gap}. Run the backup again: it copies what is missing")
-    return now

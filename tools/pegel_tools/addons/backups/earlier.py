@@ -45,18 +45,7 @@ def find_earlier(store: Store, cluster_id: str) -> Earlier:
         last,
         copies(last, newer),
         inventory,
-        _coverage(inventory, last),
+        Coverage(inventory.sound_files()),
         last_file=newer[-1].number if newer else last_file,
         next_file=max(number, last_file + 1),  # pruning may have removed the newest files
     )
-
-
-def _coverage(inventory: Inventory, last: Moment | None) -> Coverage:
-    """Reading a description takes a request, so they are read only if the files have changed."""
-    if last is None or last.inventory != inventory.fingerprint:
-        return Coverage(inventory.sound_files())
-    coverage = Coverage(())
-    for topic in last.topics:
-        for number, extent in enumerate(topic.partitions):
-            coverage.add((topic.name, topic.copy, number), extent.start, extent.end)
-    return coverage

@@ -23,6 +23,7 @@ import json
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
+from itertools import zip_longest
 from typing import Any
 
 from pegel.errors import PegelError
@@ -33,7 +34,10 @@ from pegel_tools.copying.proof import Mark
 # Format 2 added the settings that topics inherit.
 FORMAT, _OLDEST_FORMAT = 2, 1
 DATA, MOMENTS = "data", "moments"
-_ADDITIONS = ("marks", "inventory", "behind", "has_stale_groups", "complete_ms")
+_ADDITIONS = ("marks", "behind", "has_stale_groups", "complete_ms", "crcs")
+# The time at which a partition counts as complete if some of its stored records were lost. It is so
+# long ago that no backup of a compacted topic builds on the rest.
+PARTLY_LOST_MS = 1
 
 
 class BackupError(PegelError):
@@ -54,6 +58,9 @@ class Piece:
 
     ``copy`` tells apart what was read of topics with the same name: it is the time when reading the
     topic from its beginning began. The first batch may begin before ``start``.
+
+    ``crc``: CRC-32 of the piece, as a batch's own checksum does not cover its offset. Earlier
+    releases wrote none.
     """
 
     topic: str
@@ -64,6 +71,7 @@ class Piece:
     end: int
     position: int
     size: int
+    crc: int | None = None
 
     @property
     def key(self) -> tuple[str, int, int]:
@@ -173,10 +181,10 @@ class Moment:
     Everything acknowledged before ``began_ms`` is part of it, and nothing written after
     ``taken_ms``. ``last_file`` is the number of the newest data file that belongs to it.
     ``marks``: by topic and partition, what the next backup checks before it continues.
-    ``inventory``: the fingerprint of the data files, which had all its records then.
 
     Exceptions are the partitions that were unavailable. ``behind`` has each of them with the time
-    at which its records were complete, or 0. ``has_stale_groups``: a coordinator was unavailable.
+    at which its records were complete, ``PARTLY_LOST_MS``, or 0 if there are none.
+    ``has_stale_groups``: a coordinator was unavailable.
     """
 
     cluster_id: str
@@ -192,7 +200,6 @@ class Moment:
     shared_state: tuple[ValueBackup, ...] = ()
     group_settings: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     marks: tuple[tuple[str, int, Mark], ...] = ()
-    inventory: str = ""
     behind: tuple[tuple[str, int, int], ...] = ()
     has_stale_groups: bool = False
 
@@ -242,6 +249,7 @@ def number_of(path: str) -> int | None:
 def encode(what: DataFile | Moment) -> bytes:
     """A JSON document with a checksum of its content."""
     content = asdict(what)
+    content["crcs"] = [piece.pop("crc") for piece in content.get("pieces", ())]
     additions = {name: value for name in _ADDITIONS if (value := content.pop(name, None))}
     document = {"format": FORMAT, "sha256": _checksum(content), "content": content}
     for name, value in additions.items():
@@ -253,7 +261,8 @@ def decode_data_file(data: bytes, path: str) -> DataFile:
     """Raises BackupError."""
     content = _content(data, path)
     try:
-        pieces = tuple(Piece(**piece) for piece in content.pop("pieces"))
+        described = zip_longest(content.pop("pieces"), content.pop("crcs", ()))
+        pieces = tuple(Piece(**piece, crc=crc) for piece, crc in described)
         return DataFile(**content, pieces=pieces)
     except (AttributeError, KeyError, TypeError) as error:
         raise _unreadable(path, error) from None
@@ -293,11 +302,12 @@ def _content(data: bytes, path: str) -> dict[str, Any]:
         if version not in range(_OLDEST_FORMAT, FORMAT + 1):
             raise BackupError(
                 f"{path} has format {version}, and this release reads up to {FORMAT}: use the "
-                "release of Pegel that wrote it, or a later one"
+                "release of Pegel that wrote it, or a later one. If no later release has written "
+                "here, the file is damaged: move it away"
             )
         is_whole = document["sha256"] == _checksum(content)
         for name in _ADDITIONS:
-            if is_whole and name in document:
+            if is_whole and (name in document or f"{name}_sha256" in document):
                 is_whole = document[f"{name}_sha256"] == _checksum(document[name])
                 content[name] = document[name]
     except (ValueError, KeyError, TypeError) as error:

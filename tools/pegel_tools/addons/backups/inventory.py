@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 
 from pegel_tools.addons.backups.contents import each_data_file
@@ -10,7 +9,6 @@ from pegel_tools.addons.backups.format import (
     DATA,
     DataFile,
     batches_path,
-    checksum,
     damage_path,
     index_path,
 )
@@ -23,16 +21,16 @@ class Inventory:
     def __init__(self, store: Store) -> None:
         self.store = store
         self.sizes = store.sizes(DATA)
+        self.found_damaged: set[int] = set()  # by this process, which may not have noted them
 
-    @property
-    def fingerprint(self) -> str:
-        """Changes when a file is added, removed or truncated, or is noted as damaged."""
-        return checksum([json.dumps(self.sizes, sort_keys=True).encode()])
+    def has_full_size(self, file: DataFile) -> bool:
+        return self.sizes.get(batches_path(file.number)) == file.size
 
     def is_sound(self, file: DataFile) -> bool:
         """Whether the batches exist in their full size, and nobody has found them damaged."""
         return (
-            self.sizes.get(batches_path(file.number)) == file.size
+            self.has_full_size(file)
+            and file.number not in self.found_damaged
             and damage_path(file.number) not in self.sizes
         )
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
 from pegel.protocol.record_batch.compression import Buffer
@@ -60,25 +60,41 @@ def unneeded(kept: Iterable[Moment], files: Iterable[DataFile]) -> Iterator[Data
     return (file for file in files if not needs.pieces_of(file))
 
 
-def prune(store: Store, before_ms: int, *, execute: bool) -> tuple[int, int]:
-    """Remove moments taken before a time, but never the last one; returns their number, and bytes.
+def prune(
+    store: Store,
+    before_ms: int,
+    *,
+    execute: bool,
+    on_spared: Callable[[str], None] = lambda _: None,
+) -> tuple[int, int]:
+    """Remove moments taken before a time; returns their number, and the bytes freed. Blocks.
 
-    Moments are removed first, and a data file only after its needed pieces are in another, so an
-    interruption leaves nothing that cannot be restored. Blocks.
+    A moment is removed only if a later one has all its files. Moments are removed first, and a data
+    file only after its needed pieces are in another, so an interruption loses nothing that stays.
+
+    Args:
+        on_spared: gets the path of each old moment that stays because all later ones are damaged.
 
     Raises:
         BackupError: the description of a moment is damaged.
     """
+    found = moments(store)  # first: a backup that ends meanwhile has newer data files
+    inventory = Inventory(store)
+    sound = _sound_coverage(inventory)
     old: list[str] = []
 
     def kept() -> Iterator[Moment]:
-        for i, moment in enumerate(moments(store)):
+        has_restorable = False
+        for i, moment in enumerate(found):
             if i and moment.taken_ms < before_ms:
-                old.append(moment.path)
-            else:
-                yield moment
+                if has_restorable:
+                    old.append(moment.path)
+                    continue
+                on_spared(moment.path)
+            has_restorable = has_restorable or not any(sound.gaps(moment.topics))
+            yield moment
 
-    needs, inventory = _Needs(kept()), Inventory(store)
+    needs = _Needs(kept())
     useless, wasteful = _sort_out(needs, inventory)
     if execute:
         first_number = max(next_number(store), needs.last_file + 1)
@@ -86,27 +102,63 @@ def prune(store: Store, before_ms: int, *, execute: bool) -> tuple[int, int]:
             store.remove(path)
         for number in useless:  # before anything is written, as the disk may be full
             _remove(inventory, number)
+        for number in sorted(inventory.found_damaged.difference(useless)):
+            inventory.note_damage(number)
         wasteful = _rewrite(inventory, wasteful, first_number)
     freed = sum(inventory.sizes.get(batches_path(number), 0) for number in useless)
     return len(old), freed + sum(map(_waste, wasteful))
+
+
+def _sound_coverage(inventory: Inventory) -> Coverage:
+    """Find the offsets that sound files have, and read the files whose pieces exist twice.
+
+    An interrupted rewrite leaves pieces in two files. One of them is going to be removed, so the
+    right size is not enough evidence that the other is intact.
+    """
+    described, twice, sound = Coverage(()), Coverage(()), Coverage(())
+    for file in each_data_file(inventory.store):
+        for piece in file.pieces:
+            for extent in described.within(piece.key, piece.start, piece.end):
+                twice.add(piece.key, extent.start, extent.end)
+        described.add_file(file)
+    for file in inventory.sound_files():
+        try:
+            if any(twice.within(piece.key, piece.start, piece.end) for piece in file.pieces):
+                read_whole(inventory.store, file)
+        except DamagedFileError:
+            inventory.found_damaged.add(file.number)
+        else:
+            sound.add_file(file)
+    return sound
+
+
+def _best_first(inventory: Inventory) -> Iterator[DataFile]:
+    """The sound files from the newest to the oldest, and then the damaged ones."""
+    damaged = []
+    for file in each_data_file(inventory.store, newest_first=True):
+        if inventory.is_sound(file):
+            yield file
+        else:
+            damaged.append(file)
+    yield from damaged
 
 
 def _sort_out(needs: _Needs, inventory: Inventory) -> tuple[list[int], list[DataFile]]:
     """The numbers of the files to remove, and the files to rewrite, with their needed pieces."""
     useless, wasteful = [], []
     undescribed = {number for path in inventory.sizes if (number := number_of(path))}
-    newer = Coverage(())  # an interrupted rewrite leaves pieces in two files
-    for file in each_data_file(inventory.store, newest_first=True):
+    staying = Coverage(())
+    for file in _best_first(inventory):
         undescribed.discard(file.number)
-        pieces = [p for p in needs.pieces_of(file) if not newer.has(p.key, p.start, p.end)]
+        pieces = [p for p in needs.pieces_of(file) if not staying.has(p.key, p.start, p.end)]
         if not pieces:
             useless.append(file.number)
         elif inventory.is_sound(file):
             needed = replace(file, pieces=tuple(pieces))
-            newer.add_file(needed)
+            staying.add_file(needed)
             if _waste(needed) > _WASTE * file.size:
                 wasteful.append(needed)
-    if needs.are_met_by(newer):  # otherwise, somebody may still repair a description
+    if needs.are_met_by(staying):  # otherwise, somebody may still repair a description
         useless += sorted(number for number in undescribed if number <= needs.last_file)
     return useless, wasteful[::-1]
 

@@ -7,7 +7,15 @@ from itertools import chain
 from typing import NamedTuple
 
 from pegel_tools.addons.backups.batches import Cut, cut_at
-from pegel_tools.addons.backups.choice import ChosenPartition, ChosenTopic, Part, Pieces, choose
+from pegel_tools.addons.backups.choice import (
+    Choice,
+    ChosenPartition,
+    ChosenTopic,
+    Coverage,
+    Part,
+    Pieces,
+    choose,
+)
 from pegel_tools.addons.backups.contents import data_files, moments
 from pegel_tools.addons.backups.format import BackupError, Moment, TopicBackup, time_text
 from pegel_tools.addons.backups.inventory import Inventory
@@ -36,8 +44,15 @@ def find_topics(
     choice = choose(moments(store), until_ms)
     if until_ms is None and not only:
         _require_records(store, choice.moment)
-    wanted = [chosen for chosen in choice.topics if not only or chosen.topic.name in only]
-    stored = _partitions(store, wanted, until_ms)
+    files, inventory = data_files(store), Inventory(store)
+    wanted = _wanted(choice, only)
+    sound = filter(inventory.is_sound, files)
+    if _is_time_of(choice.moment, until_ms) and not _has_all(Coverage(sound), wanted):
+        # The next backup could add less than a second, so its damage must not block this one.
+        wanted = _wanted(choose([choice.moment], until_ms), only)
+    # Of two files with the same piece, the first is used. A damaged file may still have good ones.
+    files.sort(key=lambda one: (not inventory.is_sound(one), not inventory.has_full_size(one)))
+    stored = _partitions(store, Pieces(files), wanted, until_ms)
     found = []
     for chosen in wanted:
         partitions = [stored[chosen.topic.name, n] for n in range(len(chosen.partitions))]
@@ -48,11 +63,26 @@ def find_topics(
     return choice.moment, found
 
 
+def _wanted(choice: Choice, only: Collection[str]) -> list[ChosenTopic]:
+    return [chosen for chosen in choice.topics if not only or chosen.topic.name in only]
+
+
+def _is_time_of(moment: Moment, until_ms: int | None) -> bool:
+    """Whether a time names this moment; `pegel backup list` rounds up to a whole second."""
+    return until_ms is not None and 0 <= until_ms - moment.taken_ms <= -moment.taken_ms % 1000
+
+
+def _has_all(coverage: Coverage, topics: list[ChosenTopic]) -> bool:
+    return all(
+        coverage.has((chosen.topic.name, chosen.topic.copy, number), one.start, one.end)
+        for chosen in topics
+        for number, one in enumerate(chosen.partitions)
+    )
+
+
 def _partitions(
-    store: Store, topics: list[ChosenTopic], until_ms: int | None
+    store: Store, pieces: Pieces, topics: list[ChosenTopic], until_ms: int | None
 ) -> dict[_Key, StoredPartition]:
-    # Of two files with the same piece, the first is used. A damaged file may still have good ones.
-    pieces = Pieces(sorted(data_files(store), key=Inventory(store).is_sound, reverse=True))
     chosen, parts = {}, {}
     for topic in topics:
         for number, one in enumerate(topic.partitions):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import zlib
 from collections.abc import Iterable, Iterator
 
 from pegel.batches import Batch
@@ -40,6 +41,7 @@ def batches_of(
 def _batches_in(store: Store, part: Part, content: bytes | None) -> Iterator[Batch]:
     """``content``: the bytes of the piece, if they have been read already."""
     path, piece, done, size = batches_path(part.file), part.piece, 0, _SLICE_BYTES
+    crc = 0
     while done < piece.size:
         if content is None:
             data = store.read(path, piece.position + done, min(size, piece.size - done))
@@ -57,6 +59,9 @@ def _batches_in(store: Store, part: Part, content: bytes | None) -> Iterator[Bat
             raise DamagedFileError(path, "it ends in the middle of a record batch")
         size = _SLICE_BYTES if used else 2 * size  # one batch is larger than that
         done += used
+        crc = zlib.crc32(memoryview(data)[:used], crc)
+    if piece.crc is not None and piece.crc != crc:
+        raise DamagedFileError(path, f"the checksum of {piece.topic}-{piece.partition} is wrong")
 
 
 class StoredPartition:

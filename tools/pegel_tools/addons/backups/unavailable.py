@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping
+from dataclasses import replace
 
 from pegel.client import AsyncClient
 from pegel.cluster.list_offsets import LATEST, list_offsets
@@ -54,7 +55,11 @@ async def carry_over(made: Copying, inventory: Inventory, writer: DataWriter) ->
 
     pieces = await asyncio.to_thread(lambda: Pieces(inventory.sound_files()))
     writer.complete_ms = min(made.behind[tp] for tp in made.carried)
-    for tp, topic in made.carried.items():
+    topics = {topic.name: topic for topic in made.described()}
+    for tp, copy in made.carried.items():
+        if tp.topic in made.gone:
+            continue
+        topic = replace(topics[tp.topic], copy=copy.began)
         extent = topic.partitions[tp.partition]
         start = extent.start
         for part in pieces.between(topic, tp.partition, start, extent.end):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import zlib
 from dataclasses import replace
 
 from pegel.protocol.record_batch.compression import Buffer
@@ -80,7 +81,10 @@ def write_data_file(
     # In the order of a restore, which reads neighbours with one request.
     for piece, batches in sorted(contents, key=lambda one: (one[0].key, one[0].start)):
         size = sum(map(len, batches))
-        pieces.append(replace(piece, position=position, size=size))
+        crc = 0
+        for buffer in batches:
+            crc = zlib.crc32(buffer, crc)
+        pieces.append(replace(piece, position=position, size=size, crc=crc))
         buffers += batches
         position += size
     file = DataFile(number, position, checksum(buffers), tuple(pieces), complete_ms)
