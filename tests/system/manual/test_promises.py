@@ -64,7 +64,7 @@ def test_a_stopped_loop_commits_its_last_record() -> None:
             **{
                 "localhost:9092,localhost:9093": cluster.bootstrap,
                 "logging.basicConfig(level=logging.INFO)": "",
-                '"orders", group="shipping"': '"sales", group="archive"',
+                '"baskets", group="shipping"': '"sales", group="archive"',
                 '"processed", record.value': "record.offset == 2 and os.kill(os.getpid(), 15)",
             },
         )

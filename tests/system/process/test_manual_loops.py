@@ -74,7 +74,7 @@ def writing(client):
 
     def write():
         while not stop.wait(0.03):
-            for topic in "sales", "purchases":
+            for topic in "baskets", "purchases":
                 client.send(topic, b"%d" % len(written), partition=len(written) % 6)
             written.append(len(written))
 
@@ -91,7 +91,7 @@ def test_every_record_is_processed_and_exactly_once_with_transactions(tmp_path):
     with ExitStack() as stack:
         cluster = stack.enter_context(LocalCluster(brokers=3))
         client = stack.enter_context(pegel.Client(cluster.bootstrap))
-        for topic in "sales", "purchases", *RESULTS.values():
+        for topic in "baskets", "purchases", *RESULTS.values():
             client.create_topic(topic, partitions=6)
         services = [Service(group, client, tmp_path, stack) for group in LOOPS]
 
