@@ -11,6 +11,7 @@ from pegel.protocol.messages.sasl_authenticate import (
 from pegel.protocol.messages.sasl_handshake import SaslHandshakeRequest, SaslHandshakeResponse
 from pegel_broker.handlers.context import Answer, Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.security.sasl.session import token_of
 
 
 @handles(ApiKey.SASL_HANDSHAKE)
@@ -31,4 +32,4 @@ def sasl_authenticate(request: Request) -> Answer:
             error_code=ErrorCode.ILLEGAL_SASL_STATE,
             error_message="this listener does not use authentication",
         )
-    return request.session.authenticate(bytes(message.auth_bytes))
+    return request.session.authenticate(token_of(message.auth_bytes))

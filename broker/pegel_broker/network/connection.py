@@ -39,7 +39,7 @@ from pegel_broker.network.receiving import ReceivingMemory
 from pegel_broker.replication.purgatory import PromptFuture
 from pegel_broker.security.errors import CloseConnectionError
 from pegel_broker.security.sasl.sasl import BROKER_MECHANISM, AuthenticationFailedError
-from pegel_broker.security.sasl.session import SaslServer, SaslSession
+from pegel_broker.security.sasl.session import SaslServer, SaslSession, token_of
 
 _log = logging.getLogger("pegel.broker")
 
@@ -229,7 +229,7 @@ class ClientConnection(FrameProtocol):
     def on_frame(self, frame: memoryview) -> None:
         try:
             if self.session is not None and self.session.raw:
-                self._take_raw_token(bytes(frame))
+                self._take_raw_token(token_of(frame))
             else:
                 self._handle(frame)
         except (ProtocolError, CloseConnectionError) as error:

@@ -1,8 +1,8 @@
 """Write ten times a small disk through one node with default settings and a memory limit.
 
 Meanwhile, slow producers hold incomplete requests, and other clients send requests that are
-refused. The node has to stay up, never call its disk full, and keep the newest records. Needs root
-on Linux.
+refused. For refused logins and rights, the node has a second listener with SASL, and an authorizer.
+The node has to stay up, never call its disk full, and keep the newest records. Needs root on Linux.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from collections import Counter
 from pathlib import Path
 
 import pegel
-from dev.campaigns.small_site import refusals
+from dev.campaigns.small_site import access, refusals
 from dev.campaigns.small_site.host import memory_cap, peak_memory, small_disk
 from dev.support.command import count
 from pegel.protocol.errors import ErrorCode
@@ -37,8 +37,9 @@ def _value(offset: int) -> bytes:
 class Clients:
     """``counts`` says what the clients have done, and ``failures`` what went wrong."""
 
-    def __init__(self, port: int, retained_bytes: int, total_bytes: int) -> None:
+    def __init__(self, port: int, sasl_port: int, retained_bytes: int, total_bytes: int) -> None:
         self._port = port
+        self._sasl_port = sasl_port
         self._retained_bytes = retained_bytes
         self._total_bytes = total_bytes
         self._written = 0
@@ -56,9 +57,13 @@ class Clients:
                 await client.create_topic(name, partitions=1, config=config)
             await client.send(refusals.PLAIN, b"waits for the leader")
             await refusals.send(self._port, refusals.first_request())
+            await access.prepare(client)
+            await access.use_up_quota(self._sasl_port)
             async with asyncio.TaskGroup() as tasks:
                 for name, refusal in refusals.refusals(bomb_bytes=150 * MB).items():
-                    tasks.create_task(self._be_refused(name, refusal))
+                    tasks.create_task(self._be_refused(self._port, name, refusal))
+                for name, refusal in access.refusals().items():
+                    tasks.create_task(self._be_refused(self._sasl_port, name, refusal))
                 tasks.create_task(self._be_slow())
                 tasks.create_task(self._write(client))
             await self._read(client)
@@ -72,9 +77,9 @@ class Clients:
                 print(f"{self._written * RECORD_BYTES // MB:,} MB are written", flush=True)
         self.counts["MB written"] = self._written * RECORD_BYTES // MB
 
-    async def _be_refused(self, name: str, refusal: refusals.Refusal) -> None:
+    async def _be_refused(self, port: int, name: str, refusal: refusals.Refusal) -> None:
         while self._is_writing:
-            error = await refusals.send(self._port, refusal.frame)
+            error = await refusal.send(port)
             if error == refusal.error:
                 self.counts[f"refused: {name}"] += 1
             elif error is ErrorCode.REQUEST_TIMED_OUT:
@@ -111,13 +116,15 @@ class Clients:
 def run(home: Path, disk_bytes: int, memory_bytes: int, times: int) -> set[str]:
     """Returns what went wrong."""
     ports, log = Ports(), home / "node.log"
-    port, controller_port = ports.find(2)
-    clients = Clients(port, disk_bytes // 4, times * disk_bytes)
+    port, sasl_port, controller_port = ports.find(3)
+    clients = Clients(port, sasl_port, disk_bytes // 4, times * disk_bytes)
     with small_disk(home, disk_bytes) as disk, memory_cap(memory_bytes) as capped:
         command = [
             *(*capped, sys.executable, "-m", "pegel", "server", "--json", "--until-eof"),
             *("--node-id", "1", "--data-dir", str(disk / "data"), "--log-file", str(log)),
-            *("--listen", f"127.0.0.1:{port}", "--controllers", f"1@127.0.0.1:{controller_port}"),
+            *("--listen", f"PLAINTEXT://127.0.0.1:{port},SASL_PLAINTEXT://127.0.0.1:{sasl_port}"),
+            *("--controllers", f"1@127.0.0.1:{controller_port}"),
+            *(f"--set={name}={value}" for name, value in access.SETTINGS.items()),
         ]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as node:
             assert node.stdout is not None

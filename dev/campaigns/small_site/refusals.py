@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import struct
 import time
+from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
 from pegel.protocol.codec import decode_response, encode_request
@@ -17,6 +18,7 @@ from pegel.protocol.messages.produce import (
 )
 from pegel.protocol.record_batch.compression import Codec
 from pegel.protocol.record_batch.encode import encode_batch
+from pegel.protocol.schema import Message
 
 VERSION = 11
 SIZE = 900_000
@@ -29,11 +31,28 @@ TOPICS: dict[str, dict[str, Any]] = {
 }
 
 
+def _produce_error(body: memoryview) -> int:
+    """A throttled producer gets no error code, but counts as refused here."""
+    response = decode_response(ProduceResponse, VERSION, body)
+    if response.throttle_time_ms:
+        return ErrorCode.THROTTLING_QUOTA_EXCEEDED
+    return response.responses[0].partition_responses[0].error_code
+
+
 class Refusal(NamedTuple):
     """``error`` is None if the node closes the connection instead of responding."""
 
     frame: bytes
     error: ErrorCode | None
+    login: Sequence[bytes] = ()
+    error_of: Callable[[memoryview], int] = _produce_error
+
+    async def send(self, port: int) -> ErrorCode | None:
+        return await send(port, self.frame, login=self.login, error_of=self.error_of)
+
+
+def frame_of(message: Message, version: int) -> bytes:
+    return b"".join(encode_request(message, version, 1, "small-site"))
 
 
 def batch(size: int = SIZE, count: int = 1, **fields: Any) -> bytearray:
@@ -45,7 +64,7 @@ def request(records: bytearray, topic: str = PLAIN, acks: int = -1, **fields: An
     data = [PartitionProduceData(index=0, records=memoryview(records))]
     topics = [TopicProduceData(name=topic, partition_data=data)]
     message = ProduceRequest(acks=acks, timeout_ms=120_000, topic_data=topics, **fields)
-    return b"".join(encode_request(message, VERSION, 1, "small-site"))
+    return frame_of(message, VERSION)
 
 
 def first_request() -> bytes:
@@ -90,21 +109,32 @@ def refusals(bomb_bytes: int) -> dict[str, Refusal]:
     return {name: Refusal(*one) for name, one in found.items()}
 
 
-async def send(port: int, frame: bytes, *, pause: float = 0.0) -> ErrorCode | None:
+async def send(
+    port: int,
+    frame: bytes,
+    *,
+    pause: float = 0.0,
+    login: Sequence[bytes] = (),
+    error_of: Callable[[memoryview], int] = _produce_error,
+) -> ErrorCode | None:
     """Return the response's error, or None if the node closes the connection.
 
-    The last byte is sent ``pause`` seconds after the others.
+    The requests in ``login`` go first. The last byte is sent ``pause`` seconds after the others.
     """
     reader, writer = await asyncio.open_connection("127.0.0.1", port)
+
+    async def response() -> memoryview:
+        return memoryview(await reader.readexactly(int.from_bytes(await reader.readexactly(4))))
+
     try:
+        for step in login:
+            writer.write(step)
+            await response()
         writer.write(memoryview(frame)[:-1])
         await asyncio.sleep(pause)
         writer.write(frame[-1:])
-        size = int.from_bytes(await reader.readexactly(4))
-        body = memoryview(await reader.readexactly(size))
+        return ErrorCode(error_of(await response()))
     except (ConnectionError, asyncio.IncompleteReadError):
         return None
     finally:
         writer.transport.abort()
-    response = decode_response(ProduceResponse, VERSION, body)
-    return ErrorCode(response.responses[0].partition_responses[0].error_code)

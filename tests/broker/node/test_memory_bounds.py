@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import gc
 import tracemalloc
 from pathlib import Path
@@ -9,10 +10,13 @@ from unittest.mock import Mock
 
 import pytest
 
-from dev.campaigns.small_site import refusals
-from dev.support.node import running_node
+import pegel
+from dev.campaigns.small_site import access, refusals
+from dev.support.node import free_port, running_node
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.config.memory_limit import budgets_within, memory_limit
+from pegel_broker.config.node_config import ListenerConfig
 from pegel_broker.network.receiving import ReceivingMemory
 
 
@@ -20,28 +24,57 @@ async def test_refused_requests_are_freed_without_the_garbage_collector(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     caplog.set_level("ERROR", "pegel.broker")  # captured warnings would keep their exceptions
+    sasl_port = free_port()
     async with running_node(
-        max_decompressed_batch_bytes=2_000_000, broker_session_timeout_ms=600_000
+        further=(ListenerConfig("SASL_PLAINTEXT", "SASL_PLAINTEXT", ("127.0.0.1", sasl_port)),),
+        **access.SETTINGS,
+        max_decompressed_batch_bytes=2_000_000,
+        broker_session_timeout_ms=600_000,
     ) as node:
         for topic, config in refusals.TOPICS.items():
             await node.create(topic, **config)
         assert node.node.addresses.client is not None
         port = node.node.addresses.client[1]
         assert await refusals.send(port, refusals.first_request()) is ErrorCode.NONE
-        requests, errors, kept = refusals.refusals(bomb_bytes=3_000_000), {}, {}
+        async with pegel.AsyncClient(f"127.0.0.1:{port}") as client:
+            await access.prepare(client)
+        await access.use_up_quota(sasl_port)
+        with_sasl = access.refusals()
+        await with_sasl["malformed SCRAM"].send(sasl_port)  # imports a library
+        requests, errors, kept = refusals.refusals(bomb_bytes=3_000_000) | with_sasl, {}, {}
         gc.disable()
         tracemalloc.start()
         try:
             for name, refusal in requests.items():
                 tracemalloc.clear_traces()
-                errors[name] = await refusals.send(port, refusal.frame)
+                errors[name] = await refusal.send(sasl_port if name in with_sasl else port)
                 await refusals.send(port, refusals.first_request())
                 kept[name], _ = tracemalloc.get_traced_memory()
         finally:
             tracemalloc.stop()
             gc.enable()
     assert errors == {name: refusal.error for name, refusal in requests.items()}
+    del kept["over the byte quota"]  # That batch is stored, and the disk is in memory.
     assert not {name: size for name, size in kept.items() if size > refusals.SIZE // 2}
+
+
+async def test_a_long_token_is_not_kept_while_its_refusal_is_delayed(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    async with running_node(
+        users="guest:secret", connection_failed_authentication_delay_ms=20_000
+    ) as node:
+        assert node.node.addresses.client is not None
+        refusal = access.refusals()["password too long"]
+        tracemalloc.start()
+        sending = asyncio.create_task(refusal.send(node.node.addresses.client[1]))
+        try:
+            await until(lambda: "authentication_failed" in caplog.text, pause=0)
+            kept, _ = tracemalloc.get_traced_memory()
+        finally:
+            tracemalloc.stop()
+            sending.cancel()
+    assert kept < len(refusal.frame)
 
 
 @pytest.mark.parametrize(

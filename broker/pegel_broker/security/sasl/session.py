@@ -57,6 +57,11 @@ _BY_METADATA = (BROKER_MECHANISM, PLAIN, *(mechanism.sasl_name for mechanism in 
 _BEFORE_LOGIN = {ApiKey.API_VERSIONS, ApiKey.SASL_HANDSHAKE, ApiKey.SASL_AUTHENTICATE}
 
 
+def token_of(received: bytes | memoryview) -> bytes:
+    """Copy a token, but no more than shows that it is too long: its refusal is delayed."""
+    return bytes(received[: MAX_MESSAGE_BYTES + 1])
+
+
 @dataclass(slots=True)
 class LoginCounters:
     """Totals since the start, for metrics."""
