@@ -18,7 +18,8 @@ from pegel_controller.rpc.node_messages import ClusterTime
 
 # Smaller jumps and differences are ignored, so data may expire this much too early.
 TOLERANCE_MS = 60_000
-# A broker that has not learned the cluster's time for this long has only its own clock to go by.
+# A broker that has not learned the cluster's time for this long goes on with what it last heard,
+# or with its own clock if it has heard of no other.
 ALONE_AFTER_MS = 30_000
 # A single node cannot tell its downtime from a jump. A longer downtime than this counts as a jump.
 DOWNTIME_MAX_MS = 86_400_000
@@ -43,10 +44,7 @@ class ClusterClock:
 
     Args:
         hold_ms: returns for how long a doubtful time is not used to delete anything.
-        saved: the result of ``to_save`` in the previous run of a single node.
-
-    Attributes:
-        is_only_clock: whether the cluster has no other clock to compare with.
+        saved: the result of ``to_save`` in the previous run.
     """
 
     def __init__(
@@ -56,9 +54,12 @@ class ClusterClock:
         self.monotonic = own.monotonic
         self._hold_ms = hold_ms
         self._saved = saved
-        self.is_only_clock = False
+        # The earliest and latest plausible origin, as last heard; None without other clocks.
+        self._heard: tuple[int, int] | None = None
+        # Whether most clocks have agreed at some time since this broker started.
+        self._is_confirmed = False
         self._heard_at_ms = self._monotonic_ms()
-        # The most likely time. It moves only when most clocks contradict it.
+        # The most likely time. Once confirmed, it moves only when most clocks contradict it.
         self._agreed = own.wall_ms() - self._heard_at_ms
         self._earliest = self._agreed  # differs if the clocks are split evenly
         # The agreed time without its recent jumps ahead; None until the first comparison.
@@ -83,7 +84,7 @@ class ClusterClock:
         now_ms = self._monotonic_ms()
         if now_ms - self._heard_at_ms > ALONE_AFTER_MS:
             own = self._own.wall_ms() - now_ms
-            self._compare(now_ms, own, own)
+            self._compare(now_ms, *(self._heard or (own, own)))
         if self._steady is None:
             return 0
         trusted_ms, wall_ms = self._agreed + now_ms - self.held_back_ms(), self.wall_ms()
@@ -94,7 +95,10 @@ class ClusterClock:
         if self._steady is None:
             return 0
         trusted, since_ms = self._steady, self._split_since_ms
-        if since_ms is not None and self._monotonic_ms() - since_ms < self._hold_ms():
+        # Waiting does not show which half of the clocks is right. Only an earlier majority does.
+        if since_ms is not None and (
+            not self._is_confirmed or self._monotonic_ms() - since_ms < self._hold_ms()
+        ):
             trusted = min(trusted, self._earliest)
         return self._agreed - trusted
 
@@ -105,18 +109,25 @@ class ClusterClock:
     def on_cluster_time(self, time: ClusterTime) -> None:
         """Compare with the time that the active controller has just reported."""
         self._heard_at_ms = now_ms = self._monotonic_ms()
-        self.is_only_clock = time.clocks == 1
-        saved, self._saved = self._saved, None
-        if self.is_only_clock and saved is not None:
-            is_settled = time.earliest_ms - saved.doubted_ms >= self._hold_ms()
-            last_ms = saved.doubted_ms if is_settled else saved.trusted_ms
-            if time.earliest_ms - last_ms > DOWNTIME_MAX_MS:
-                self._steady = last_ms - now_ms
-        self._compare(now_ms, time.earliest_ms - now_ms, time.latest_ms - now_ms)
+        origins = time.earliest_ms - now_ms, time.latest_ms - now_ms
+        self._heard = origins if time.clocks > 1 else None
+        self._compare(now_ms, *origins)
+        if time.clocks > 1 and time.latest_ms - time.earliest_ms <= TOLERANCE_MS:
+            self._is_confirmed = True
+
+    def _compare_with_last_run(self, now_ms: int, origin: int, saved: SavedTime) -> None:
+        is_settled = origin + now_ms - saved.doubted_ms >= self._hold_ms()
+        last = (saved.doubted_ms if is_settled else saved.trusted_ms) - now_ms
+        if origin - last > DOWNTIME_MAX_MS:
+            self._steady = last
 
     def _compare(self, now_ms: int, earliest: int, latest: int) -> None:
+        saved, self._saved = self._saved, None
+        if self._heard is None and saved is not None:
+            self._compare_with_last_run(now_ms, earliest, saved)
         self._earliest = earliest
-        self._agreed = agreed = min(max(self._agreed, earliest), latest)
+        agreed = min(max(self._agreed, earliest), latest) if self._is_confirmed else latest
+        self._agreed = agreed
         if agreed - earliest <= TOLERANCE_MS:
             self._split_since_ms = None
         elif self._split_since_ms is None:

@@ -1,7 +1,7 @@
-"""A file with the time up to which a single node has let data expire.
+"""A file with the time up to which a broker has let data expire.
 
-With this file, the node notices that its clock has jumped ahead while it was off. Nodes of larger
-clusters compare their clocks with each other instead.
+With this file, a broker that has no other clock to compare with notices that its own has jumped
+ahead while it was off.
 """
 
 from __future__ import annotations

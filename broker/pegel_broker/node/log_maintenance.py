@@ -75,7 +75,7 @@ class LogMaintenance:
 
     def _save_time(self) -> None:
         time = self._clock.to_save()
-        if self._clock.is_only_clock and self._last_time.is_outdated(time):
+        if time.trusted_ms and self._last_time.is_outdated(time):
             self._logs.directories[0].run("background", partial(self._last_time.save, time))
 
     async def _limit_sizes(self, caught_up: asyncio.Event) -> None:

@@ -78,8 +78,8 @@ BROKER_CONFIGS = table([
               "another one. By default, the first active controller generates an id.",
               listed=False),
     ConfigKey("clock.doubt.ms", _T.LONG, "3600000",
-              "For how long data expires by the earlier time after the clocks have jumped ahead, "
-              "or while no majority of them agrees. 0 accepts the later time at once.",
+              "For how long data expires by the earlier time after the clocks have jumped ahead. "
+              "0 accepts the later time at once.",
               dynamic=True, minimum=0),
     ConfigKey("connection.failed.authentication.delay.ms", _T.INT, "100",
               "Delay before a client is told that its authentication failed.", minimum=0),

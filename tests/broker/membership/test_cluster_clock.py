@@ -55,8 +55,33 @@ def test_a_jump_does_no_harm_between_two_heartbeats(ahead: int) -> None:
     assert host.clock.expiry_ms() == host.now <= host.clock.wall_ms()
 
 
-def test_of_two_clocks_the_earlier_counts_for_a_limited_time() -> None:
+@pytest.mark.parametrize(("own", "other"), [(YEAR, 0), (0, YEAR), (-YEAR, 0), (0, -YEAR)])
+def test_after_a_start_the_earlier_of_two_clocks_deletes(own: int, other: int) -> None:
+    host = Host(own)
+    assert host.beat(other) == host.beat(other, after=100 * HOUR) == min(own, other)
+    assert host.clock.wall_ms() == host.now + max(own, other)
+    assert host.clock.held_back_ms() == YEAR
+    assert host.beat(other, 0) == host.clock.held_back_ms() == 0
+
+
+@pytest.mark.parametrize("others", [(0,), (0, 0)])
+def test_a_clock_stays_overruled_without_a_controller(others: tuple[int, ...]) -> None:
+    host = Host(YEAR)
+    host.beat(*others)
+    for _ in range(3):
+        host.now += HOUR
+        assert host.clock.expiry_ms() == host.now
+
+
+def test_a_broker_whose_peers_are_down_notices_a_jump_across_a_restart() -> None:
+    host = Host(YEAR, SavedTime(START, START))
+    host.now += 60_000
+    assert host.clock.expiry_ms() == START
+
+
+def test_a_clock_that_falls_behind_counts_for_a_limited_time() -> None:
     host = Host()
+    host.beat(0)
     assert host.beat(-YEAR) == -YEAR
     assert host.clock.wall_ms() == host.now
     assert host.beat(-YEAR, after=HOUR) == 0

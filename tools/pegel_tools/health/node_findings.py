@@ -58,17 +58,17 @@ def set_aside_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
 
 
 def held_expiry_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
-    """Brokers that doubt the time, and will delete by that time unless it is corrected."""
+    """Brokers that doubt the time, and let data expire by an earlier one."""
     found = []
     for node in nodes:
         if seconds := node.expiry_held_back_ms / 1000:
             text = (
-                f"broker {node.node_id} holds deletions back: its clock is {span(seconds)} ahead "
-                "of its earlier time, or of another node's"
+                f"broker {node.node_id} holds deletions by age back by {span(seconds)}: the "
+                "clocks have jumped ahead, or no majority of them agrees"
             )
             command = (
-                "check the clocks (timedatectl): after clock.doubt.ms, an hour by default, data "
-                "expires by the later time"
+                "check the clocks (timedatectl): if most of them show the later time, data expires "
+                "by that time after clock.doubt.ms, an hour by default"
             )
             health = Health.DEGRADED if seconds >= _LARGE_JUMP_SECONDS else Health.HEALTHY
             about = {"broker": node.node_id, "seconds": seconds}
