@@ -230,7 +230,8 @@ Retention:
 Offsets beyond a lost end:
   group: otherwise
   text: >-
-    After an unclean election, committed offsets beyond the log's end are moved back to that end. Kafka keeps them.
+    After an unclean election, committed offsets beyond the log's end are moved back to that end, and their groups'
+    members have to join again. Lost transaction markers are written again. Kafka does neither.
   where: {}
 
 Large patterns:

@@ -81,6 +81,7 @@ class CoordinatorManager:
         node_id: int = -1,
         group_kinds: Sequence[GroupKind] = (),
         expiry_ms: Callable[[], int] | None = None,
+        has_lost_power: Callable[[], bool] = lambda: False,
     ) -> None:
         self._clock = world.clock
         self._expiry_ms = expiry_ms
@@ -127,7 +128,13 @@ class CoordinatorManager:
         self.markers = MarkerSender(peers, lambda: self.image, self.transactions)
         self.corrections = Corrections(world.clock)
         self.offset_check: OffsetCheck = OffsetCheck(
-            world.clock, lambda: self.image, self.groups, peers, self.corrections
+            world.clock,
+            lambda: self.image,
+            groups=self.groups,
+            partition_of=self.group_partition,
+            peers=peers,
+            corrections=self.corrections,
+            has_lost_power=has_lost_power,
         )
         self.orphans = OrphanCheck(replicas, peers, self.corrections)
 
@@ -306,7 +313,7 @@ class CoordinatorManager:
 
     async def close(self) -> None:
         """Stop all coordinators. Pending requests are told to look for another coordinator."""
-        await self.offset_check.task.close()
+        await self.offset_check.close()
         await self.orphans.task.close()
         for runtime in self.runtimes:
             await runtime.close()

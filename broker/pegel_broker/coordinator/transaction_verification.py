@@ -98,7 +98,7 @@ class TransactionVerification:
             asyncio.get_running_loop().call_soon(self._send)
 
         def answered(error: ErrorCode) -> None:
-            if not error and self._coordinators.orphans.abort_older(replica, producer_id, epoch):
+            if not error and self._coordinators.orphans.end_older(replica, producer_id, epoch):
                 error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS  # The producer will try again.
             if not error:
                 verification.grant(epoch)

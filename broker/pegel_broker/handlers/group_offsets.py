@@ -42,6 +42,7 @@ from pegel_broker.coordinator.group.consumer.offsets import may_fetch
 from pegel_broker.coordinator.group.offsets import NO_EXPIRY, CommittedOffset
 from pegel_broker.coordinator.group.records import OffsetCommitValue
 from pegel_broker.coordinator.group.shard import GroupShard, OffsetToCommit
+from pegel_broker.coordinator.lost_ends.offsets import OffsetCheck
 from pegel_broker.coordinator.runtime.runtime import coordinator_error
 from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.group_membership import group_response
@@ -74,6 +75,8 @@ def offset_commit(request: Request) -> Answer:
         by_partition = {(o.topic, o.partition): e for o, e in zip(offsets, errors, strict=True)}
         return _committed(message, unknown | by_partition)
 
+    if error := broker.coordinators.offset_check.admit(message.group_id, offsets):
+        return respond(error)
     return group_response(
         broker,
         message.group_id,
@@ -116,10 +119,7 @@ def known_offsets(
                 commit_timestamp=now_ms,
                 expire_timestamp=expires,
                 topic_id=state.topic_id,
-                # The client may have heard of a new leader before this broker has.
-                log_epoch=max(
-                    state.partitions[p.partition_index].leader_epoch, p.committed_leader_epoch
-                ),
+                log_epoch=state.partitions[p.partition_index].leader_epoch,
             )
             offsets.append(OffsetToCommit(topic.name, p.partition_index, value))
     return offsets, unknown
@@ -220,7 +220,11 @@ def _fetched(
                 ],
             )
             for topic, partitions in _offsets(
-                shard, message.group_id, wanted, message.require_stable
+                shard,
+                message.group_id,
+                wanted,
+                message.require_stable,
+                broker.coordinators.offset_check,
             )
         ]
     )
@@ -277,7 +281,9 @@ def _fetch_group(
                     for partition, found, unstable in partitions
                 ],
             )
-            for topic, partitions in _offsets(shard, group_id, wanted, require_stable)
+            for topic, partitions in _offsets(
+                shard, group_id, wanted, require_stable, broker.coordinators.offset_check
+            )
         ],
     )
 
@@ -321,6 +327,7 @@ def _offsets(
     group_id: str,
     wanted: list[tuple[str, list[int]]] | None,
     require_stable: bool,
+    check: OffsetCheck | None = None,
 ) -> Iterable[tuple[str, list[tuple[int, CommittedOffset, ErrorCode]]]]:
     """Committed offsets by topic; -1 if there is none. ``wanted`` None: all of them.
 
@@ -337,7 +344,8 @@ def _offsets(
     def one(topic: str, partition: int) -> tuple[int, CommittedOffset, ErrorCode]:
         if require_stable and shard.is_open(group_id, topic, partition):
             return partition, _NOTHING, ErrorCode.UNSTABLE_OFFSET_COMMIT
-        return partition, shard.offset(group_id, topic, partition) or _NOTHING, _STABLE
+        found = shard.offset(group_id, topic, partition) or _NOTHING
+        return partition, check.with_epoch(topic, partition, found) if check else found, _STABLE
 
     return [(topic, [one(topic, p) for p in partitions]) for topic, partitions in wanted]
 

@@ -70,8 +70,11 @@ def write_txn_markers(request: Request) -> Answer:
 def _write(
     broker: Broker, topic: str, partition: int, marker: EndMarker, transaction_version: int
 ) -> PartitionProduceResult | DelayedProduce:
-    if broker.replicas.replica(topic, partition) is None:  # like Kafka, for one on another broker
+    replica = broker.replicas.replica(topic, partition)
+    if replica is None:  # like Kafka, for one on another broker
         return PartitionProduceResult(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    if broker.coordinators.orphans.must_wait(replica, marker):
+        return PartitionProduceResult(ErrorCode.REQUEST_TIMED_OUT)
     return broker.replicas.end_transaction(
         topic, partition, marker, transaction_version=transaction_version, timeout_ms=TIMEOUT_MS
     )

@@ -62,6 +62,7 @@ async def _commit(
     broker = request.broker
     errors: Sequence[ErrorCode]
     error = await _enter(broker, message, request.version)
+    error = error or broker.coordinators.offset_check.admit(message.group_id, offsets)
     if not error:
         found = ask_group(
             broker,

@@ -188,6 +188,7 @@ class BrokerPart:
             node_id=config.node_id,
             group_kinds=[addon.group_kind for addon in addons if addon.group_kind],
             expiry_ms=self._storage.clock.expiry_ms,
+            has_lost_power=self._storage.has_lost_power,
         )
         return Broker(
             world=world,

@@ -52,6 +52,10 @@ class StoragePart:
     async def close(self, *, broker_epoch: int) -> None:
         await self.logs.close(broker_epoch=broker_epoch)
 
+    def has_lost_power(self) -> bool:
+        """Whether the previous run may have ended with the loss of what was not synced."""
+        return self._page_cache_lost and not self.logs.was_clean
+
     def _doubt_ms(self) -> int:
         value = self._context.value_now("clock.doubt.ms", "")
         assert isinstance(value, int)

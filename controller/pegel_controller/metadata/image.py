@@ -65,7 +65,8 @@ class PartitionState(Wire):
     because no other rack was available.
 
     `unclean_epochs`: the latest leader epochs whose leader came from outside ISR and ELR, and so
-    may have given the offsets of committed records to new ones.
+    may have given the offsets of committed records to new ones. `unclean_times_ms`: when each of
+    these leaders was elected. An election has no time (-1) while it is only proposed.
     """
 
     replicas: tuple[int, ...]
@@ -83,6 +84,12 @@ class PartitionState(Wire):
     stand_ins: tuple[int, ...] = ()
     is_last_known_empty: bool = False
     unclean_epochs: tuple[int, ...] = ()
+    unclean_times_ms: tuple[int, ...] = field(default=(), compare=False)
+
+    def last_epoch_before_loss_since(self, wall_ms: int) -> int | None:
+        """Like ``last_epoch_before_loss``, for records that the log had at this time."""
+        elections = zip(self.unclean_epochs, self.unclean_times_ms, strict=False)
+        return next((epoch - 1 for epoch, at_ms in elections if at_ms > wall_ms), None)
 
     def last_epoch_before_loss(self, epoch: int) -> int | None:
         """Return the epoch at whose end the log may have lost records that it had in ``epoch``.
@@ -116,12 +123,15 @@ class PartitionState(Wire):
         return len(self.original) or len(self.replicas)
 
 
-def changed_partition(old: PartitionState, r: PartitionChangeRecord) -> PartitionState:
-    """The partition after this change."""
+def changed_partition(
+    old: PartitionState, r: PartitionChangeRecord, at_ms: int = -1
+) -> PartitionState:
+    """The partition after this change, whose entry has the time ``at_ms``."""
     moves = bool(r.replicas)
-    unclean_epochs = old.unclean_epochs
+    unclean_epochs, unclean_times_ms = old.unclean_epochs, old.unclean_times_ms
     if r.leader_recovery_state and r.leader not in (NO_LEADER, *old.isr, *old.elr):
         unclean_epochs = (*unclean_epochs, r.leader_epoch)[-UNCLEAN_EPOCHS_MAX:]
+        unclean_times_ms = (*unclean_times_ms, at_ms)[-UNCLEAN_EPOCHS_MAX:]
     return PartitionState(
         replicas=r.replicas or old.replicas,
         isr=r.isr,
@@ -138,6 +148,7 @@ def changed_partition(old: PartitionState, r: PartitionChangeRecord) -> Partitio
         stand_ins=r.stand_ins if moves else old.stand_ins,
         is_last_known_empty=r.is_last_known_empty,
         unclean_epochs=unclean_epochs,
+        unclean_times_ms=unclean_times_ms,
     )
 
 
@@ -249,6 +260,7 @@ class _Builder:
     """Copies each map on its first change, and a topic's partitions once per entry."""
 
     __slots__ = (
+        "_at_ms",
         "_base",
         "_brokers",
         "_cluster_id",
@@ -268,6 +280,7 @@ class _Builder:
 
     def __init__(self, base: MetadataImage) -> None:
         self._base = base
+        self._at_ms = -1
         self._brokers: dict[int, BrokerState] | None = None
         self._configs: dict[ConfigKeyPair, Mapping[str, str]] | None = None
         self._copied: dict[ConfigKeyPair, dict[str, str]] = {}  # already copied
@@ -317,7 +330,7 @@ class _Builder:
             case ClusterIdRecord(cluster_id):
                 self._cluster_id = cluster_id
             case EntryTimeRecord():
-                pass
+                self._at_ms = record.at_ms
             case FeatureRecord(name, level):
                 if self._features is None:
                     self._features = dict(self._base.features)
@@ -339,7 +352,7 @@ class _Builder:
 
     def _change_partition(self, r: PartitionChangeRecord) -> None:
         partitions = self._partitions(r.topic_id)
-        partitions[r.partition] = changed_partition(partitions[r.partition], r)
+        partitions[r.partition] = changed_partition(partitions[r.partition], r, self._at_ms)
 
     def _change_config(self, r: ConfigRecord) -> None:
         configs, resource = self._config_map(), (r.resource_type, r.resource_name)

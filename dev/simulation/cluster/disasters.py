@@ -245,6 +245,11 @@ DISASTERS: dict[str, tuple[int, Callable[[DisasterSite], None]]] = {
     "power-orphan": (3, partial(power_cuts.coordinator_forgets_transaction, is_back_at_once=False)),
     "power-repeat": (3, partial(power_cuts.coordinator_forgets_transaction, is_back_at_once=True)),
     "power-synced": (3, power_cuts.only_the_topic_is_synced),
+    "power-markers": (3, partial(power_cuts.markers_are_lost, version=2)),
+    "power-old-markers": (3, partial(power_cuts.markers_are_lost, version=1)),
+    "power-late": (5, power_cuts.sole_replica_returns_late),
+    "split-ahead": (3, partial(wrong_clocks.clocks_are_split, sign=1)),
+    "split-behind": (3, partial(wrong_clocks.clocks_are_split, sign=-1)),
 }
 
 

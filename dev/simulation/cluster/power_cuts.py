@@ -19,7 +19,10 @@ from dev.simulation.cluster.site_clients import (
     read,
     start_with,
 )
+from pegel import TopicPartition
 from pegel.admin.types import ConfigResourceType
+from pegel.protocol.partitioning import partition_for
+from pegel_broker.coordinator.lost_ends.retrying import RetriedCheck
 
 _TRANSACTIONS = "__transaction_state"
 
@@ -39,8 +42,8 @@ def _is_segment(path: str, topic: str) -> bool:
     return path.startswith(f"{LOGS}/{topic}-") and path.endswith(".log")
 
 
-def cut_power(site: DisasterSite, *, loses: str) -> None:
-    """The topic ``loses`` keeps only what was synced. The nodes return in any order."""
+def cut_power(site: DisasterSite, *, loses: str, late: int | None = None) -> None:
+    """The topic ``loses`` keeps only what was synced. All nodes but ``late`` return."""
     write_back(site, except_for=loses)
     for machine in site.nodes.values():
         for file in machine.disk.files.values():
@@ -49,7 +52,8 @@ def cut_power(site: DisasterSite, *, loses: str) -> None:
         machine.power_off()
     for n in site.random.sample(sorted(site.nodes), len(site.nodes)):
         site.wait(site.random.random())
-        site.switch_on(n)
+        if n != late:
+            site.switch_on(n)
 
 
 def _start(site: DisasterSite) -> None:
@@ -154,14 +158,73 @@ def coordinator_forgets_transaction(site: DisasterSite, *, is_back_at_once: bool
 
 
 def _delay_orphan_checks(site: DisasterSite) -> None:
-    """Let the producer win its race with the brokers' background check, which never runs."""
+    """Let the producer win its race with the brokers' background check, which begins late."""
     waiting = dict(site.nodes)
     while waiting:
         site.cluster.scheduler.run_until(site.cluster.now + 0.001)
         for n, machine in list(waiting.items()):
             if machine.loop and machine.node and machine.node.broker:
-                machine.loop.start(machine.node.broker.coordinators.orphans.task.close())
+                _delay(machine.node.broker.coordinators.orphans.task)
                 del waiting[n]
+
+
+def _delay(task: RetriedCheck) -> None:
+    check = task._check
+
+    async def late() -> bool:
+        await asyncio.sleep(3.0)
+        return await check()
+
+    task._check = late
+
+
+def markers_are_lost(site: DisasterSite, *, version: int) -> None:
+    """The topic keeps the records of three transactions, and loses their markers and successors."""
+    _start(site)
+    site.do(site.client.admin.update_feature("transaction.version", version, downgrade=version < 2))
+    site.wait(0.5)
+    idle, busy, unlucky = (Teller(site, name, 600.0) for name in ("idle", "busy", "unlucky"))
+    for teller, value in ((idle, b"paid"), (busy, b"paid too"), (unlucky, b"aborted")):
+        teller.write(value, commits=False)
+    site.wait(0.1)
+    write_back(site)
+    idle.commit()
+    busy.commit()
+    unlucky.abort()
+    unlucky.write(b"lost", commits=True)
+    busy.write(b"lost", commits=False)
+    if version < 2:  # An open transaction with the same epoch would take the orphan with it.
+        busy.abort()
+    site.wait(0.5)
+    busy.die()
+    cut_power(site, loses=TOPIC)
+    _delay_orphan_checks(site)
+    site.until_healthy()
+    Teller(site, "busy", 600.0).write(b"new", commits=True)
+    site.wait(15.0)
+    wanted = [*site.acknowledged, b"paid", b"paid too", b"new"]
+    expect(site, "a transaction has changed its outcome", read(site), wanted)
+
+
+def sole_replica_returns_late(site: DisasterSite) -> None:
+    """The coordinator is back while the dead broker is still listed as leader, and long after."""
+    site.start({0: [1]})
+    commit(site, "billing", 0)
+    partitions = site.cluster.image().topics_by_name["__consumer_offsets"].partitions
+    late = min(site.nodes.keys() - partitions[partition_for("billing", len(partitions))].replicas)
+    site.do(site.client.admin.create_topic("sole", assignment={0: [late]}))
+    place = TopicPartition("sole", 0)
+    site.do(site.client.send("sole", b"kept"))
+    write_back(site)
+    site.do(site.client.send("sole", b"lost"))
+    site.do(site.client.admin.alter_group_offsets("billing", {place: 2}))
+    cut_power(site, loses="sole", late=late)
+    loop, client, _ = site.cluster.client("billing")
+    asking = loop.start(client.admin.group_offsets("billing", [place], timeout=120.0))
+    site.wait(40.0)
+    site.switch_on(late)
+    site.until("the response", asking.done)
+    expect(site, "a group skips new records", asking.result()[place].offset, 1)
 
 
 def only_the_topic_is_synced(site: DisasterSite) -> None:

@@ -570,6 +570,10 @@ BY_TESTS = {
     "a transaction that its coordinator has forgotten is aborted": f"{_DISASTER}[power-orphan]",
     "a forgotten transaction is not committed with the next one": f"{_DISASTER}[power-repeat]",
     "a transaction that its coordinator knows is not aborted": f"{_DISASTER}[power-synced]",
+    "of evenly split clocks, the earlier ones delete": f"{_DISASTER}[split-ahead]",
+    "a commit whose marker is lost stays a commit": f"{_DISASTER}[power-markers]",
+    "a later marker does not end an orphan": f"{_DISASTER}[power-markers]",
+    "after a power cut, offsets wait for their partitions' leaders": f"{_DISASTER}[power-late]",
     "transactions are synced if a topic is": f"{_DISASTER}[power-synced]",
     "files of a topic that the metadata never contained are not deleted": (
         "tests/broker/replication/test_strays.py::"

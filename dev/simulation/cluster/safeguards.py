@@ -127,7 +127,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a single node notices a jump of its clock across a restart",
-        "pegel_broker.membership.cluster_clock:ClusterClock.on_cluster_time",
+        "pegel_broker.membership.cluster_clock:ClusterClock._compare",
         "and saved is not None",
         "and False",
     ),
@@ -158,25 +158,49 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a transaction that its coordinator has forgotten is aborted",
         "pegel_broker.coordinator.lost_ends.transactions:OrphanCheck._check_all",
-        "self._abort(suspect)",
+        "await self._end_as_decided(suspect, state.transactional_id)",
         "pass",
     ),
     (
         "a forgotten transaction is not committed with the next one",
-        "pegel_broker.coordinator.lost_ends.transactions:OrphanCheck.abort_older",
-        "if producer is None or",
+        "pegel_broker.coordinator.lost_ends.transactions:OrphanCheck.end_older",
+        "if orphan is None or",
         "if True or",
     ),
     (
         "a transaction that its coordinator knows is not aborted",
         "pegel_broker.coordinator.lost_ends.transactions:OrphanCheck._check_all",
-        " and not _includes(state, *suspect.replica.key)",
+        " and not _will_mark(state, suspect.transaction)",
         "",
     ),
     (
         "transactions are synced if a topic is",
         "pegel_broker.replication.partition.metadata_cache:MetadataCache.topic_config",
         "self._syncs_transactions()",
+        "False",
+    ),
+    (
+        "of evenly split clocks, the earlier ones delete",
+        "pegel_broker.membership.cluster_clock:ClusterClock.held_back_ms",
+        "not self._is_confirmed or ",
+        "",
+    ),
+    (
+        "a commit whose marker is lost stays a commit",
+        "pegel_broker.coordinator.lost_ends.transactions:OrphanCheck._end_as_decided",
+        "commits=commits",
+        "commits=False",
+    ),
+    (
+        "a later marker does not end an orphan",
+        "pegel_broker.handlers.markers:_write",
+        "broker.coordinators.orphans.must_wait(replica, marker)",
+        "False",
+    ),
+    (
+        "after a power cut, offsets wait for their partitions' leaders",
+        "pegel_broker.coordinator.lost_ends.offsets:OffsetCheck.on_loaded",
+        "self._has_lost_power()",
         "False",
     ),
     # -- acknowledgements

@@ -72,6 +72,9 @@ class Teller:
     def commit(self) -> None:
         self._cluster.complete(self._loop, self._producer.commit_transaction(), 30.0)
 
+    def abort(self) -> None:
+        self._cluster.complete(self._loop, self._producer.abort_transaction(), 30.0)
+
     def die(self) -> None:
         self._cluster.clients[self._name].end_process()
 

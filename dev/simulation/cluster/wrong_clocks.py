@@ -95,6 +95,41 @@ def _until_empty(site: DisasterSite) -> None:
     )
 
 
+def clocks_are_split(site: DisasterSite, *, sign: int) -> None:
+    """One broker is down, and the leader starts with a wrong clock. Neither clock can win."""
+    start_with(site, _SETTINGS | {"clock.doubt.ms": "1000"})
+    commit(site, "idle", 1)
+    wrong, _, down = site.partition.replicas
+    config = {"retention.bytes": 250, "segment.bytes": 250}
+    site.do(
+        site.client.admin.create_topic(
+            TABLE, assignment={0: site.partition.replicas}, config=config
+        )
+    )
+    site.switch_off(down)
+    site.wait(12.0)
+    site.switch_off(wrong)
+    site.nodes[wrong].clock.wall_offset_ms = sign * _years_ms(site)
+    site.wait(1.0)
+    site.switch_on(wrong)
+    site.wait(3.0)
+    site.until("the leader's return", lambda: site.partition.leader == wrong)
+    commit(site, "busy", 1)
+    _compact(site)
+    site.wait(3.0)
+    _check_replicas(site)
+    expect(site, "retention by size waits for the clocks", len(read(site, TABLE)), 2)
+    if not any(node.expiry_held_back_ms for node in site.reports()):
+        site.cluster.fail("health does not say that deletions wait")
+    site.switch_on(down)
+    site.until_healthy()
+    site.wait(3.0)
+    _check_replicas(site)
+    for group in ("idle", "busy"):
+        expect(site, "a young offset has expired", committed(site, group), 1)
+    _check_that_retention_works(site)
+
+
 def all_clocks_jump(site: DisasterSite, *, while_off: bool) -> None:
     """Nobody knows better. Deletions wait and health says so, but only for a limited time."""
     start_with(site, _SETTINGS | {"clock.doubt.ms": str(int(DOUBT * 1000))})

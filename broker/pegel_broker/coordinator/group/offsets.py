@@ -12,7 +12,8 @@ from typing import NamedTuple
 from pegel.protocol.wire import uuid_of
 
 NO_EXPIRY = -1
-# A packed row has the fields of a ``CommittedOffset``, in the same order. The metadata is left out.
+# A packed row has the fields of a ``CommittedOffset``, in the same order. The metadata and
+# ``stale_up_to`` are left out.
 _ROW = struct.Struct("=qiqq16sqi")
 
 
@@ -27,6 +28,8 @@ class CommittedOffset(NamedTuple):
 
     ``log_epoch`` is the partition's leader epoch at the time of the commit, or -1 if an earlier
     release has stored the offset. Unlike ``leader_epoch``, it does not depend on the client.
+
+    ``stale_up_to`` is -1 unless the group was moved back to this offset; see ``lost_ends.commits``.
     """
 
     offset: int
@@ -37,6 +40,7 @@ class CommittedOffset(NamedTuple):
     topic_id: uuid.UUID
     reached_timestamp: int = -1
     log_epoch: int = -1
+    stale_up_to: int = -1
 
 
 class _TopicOffsets:
@@ -47,14 +51,13 @@ class _TopicOffsets:
     broker to visit each of them.
     """
 
-    __slots__ = ("_metadata", "_rows", "partitions")
+    __slots__ = ("_rare", "_rows", "partitions")
 
     def __init__(self) -> None:
         self.partitions = array("i")
         self._rows = bytearray()
-        # The metadata string of each partition. Empty strings, which most clients send, are left
-        # out.
-        self._metadata: dict[int, str] = {}
+        # The metadata string and ``stale_up_to`` of the few partitions that have either.
+        self._rare: dict[int, tuple[str, int]] = {}
 
     def __iter__(self) -> Iterator[tuple[int, CommittedOffset]]:
         for row, partition in enumerate(self.partitions):
@@ -69,7 +72,7 @@ class _TopicOffsets:
         offset, epoch, committed, expires, topic_id, reached, log_epoch = _ROW.unpack_from(
             self._rows, row * _ROW.size
         )
-        metadata = self._metadata.get(partition, "")
+        metadata, stale_up_to = self._rare.get(partition, ("", -1))
         return CommittedOffset(
             offset=offset,
             leader_epoch=epoch,
@@ -79,6 +82,7 @@ class _TopicOffsets:
             topic_id=uuid_of(topic_id),
             reached_timestamp=reached,
             log_epoch=log_epoch,
+            stale_up_to=stale_up_to,
         )
 
     def get(self, partition: int) -> CommittedOffset | None:
@@ -87,7 +91,7 @@ class _TopicOffsets:
 
     def put(self, partition: int, new: CommittedOffset) -> bool:
         """Store the offset; return whether the partition had none before."""
-        offset, epoch, metadata, committed, expires, topic_id, reached, log_epoch = new
+        offset, epoch, metadata, committed, expires, topic_id, reached, log_epoch, stale_up_to = new
         row, is_there = self._find(partition)
         start = end = row * _ROW.size
         if is_there:
@@ -100,10 +104,10 @@ class _TopicOffsets:
         self._rows[start:end] = _ROW.pack(
             offset, epoch, committed, expires, topic_id.bytes, reached, log_epoch
         )
-        if metadata:
-            self._metadata[partition] = metadata
+        if metadata or stale_up_to >= 0:
+            self._rare[partition] = metadata, stale_up_to
         else:
-            self._metadata.pop(partition, None)
+            self._rare.pop(partition, None)
         return not is_there
 
     def remove(self, partition: int) -> bool:
@@ -112,7 +116,7 @@ class _TopicOffsets:
         if is_there:
             del self.partitions[row]
             del self._rows[row * _ROW.size : (row + 1) * _ROW.size]
-            self._metadata.pop(partition, None)
+            self._rare.pop(partition, None)
         return is_there
 
 

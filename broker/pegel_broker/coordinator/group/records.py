@@ -4,8 +4,8 @@ A key starts with an int16 type: 0 and 1 mean an offset commit, 2 the metadata o
 Types from 3 on belong to newer kinds of groups (KIP-848).
 
 Pegel adds two things to the format, in places where Kafka does not look. An offset has the tagged
-field ``log_epoch``. And an offset with its own expiration time needs version 1 of the value, which
-has no tagged fields, so the topic id and ``log_epoch`` follow its last field.
+fields ``log_epoch`` and ``stale_up_to``. And an offset with its own expiration time needs version 1
+of the value, which has no tagged fields, so the topic id and ``log_epoch`` follow its last field.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ NEWEST_READABLE_VERSION = 4
 FLEXIBLE_FROM = 4
 _WITH_EPOCH_FROM = 3
 _TOPIC_ID_TAG, _ID_BYTES = 0, 16
-_LOG_EPOCH_TAG = 10_000  # far above the tags that Kafka assigns
+_LOG_EPOCH_TAG, _STALE_TAG = 10_000, 10_001  # far above the tags that Kafka assigns
 _INT16, _INT64 = struct.Struct(">h"), struct.Struct(">q")
 _VERSION_AND_OFFSET = struct.Struct(">hq")
 
@@ -67,6 +67,7 @@ class OffsetCommitValue(Struct):
     expire_timestamp: int = int64("1", NO_EXPIRY)
     topic_id: uuid.UUID = uuid_("4+", tag=0)
     log_epoch: int = int32("4+", -1, tag=_LOG_EPOCH_TAG)
+    stale_up_to: int = int64("4+", -1, tag=_STALE_TAG)
 
 
 class GroupMetadataKey(Struct):
@@ -117,6 +118,7 @@ def offset_record(
     key = OffsetCommitKey(group=group, topic=topic, partition=partition)
     encoded = offset = None
     if value is not None:
+        expires = value.expire_timestamp != NO_EXPIRY
         offset = CommittedOffset(
             offset=value.offset,
             leader_epoch=value.leader_epoch,
@@ -126,8 +128,8 @@ def offset_record(
             topic_id=value.topic_id,
             reached_timestamp=value.commit_timestamp,
             log_epoch=value.log_epoch,
+            stale_up_to=-1 if expires else value.stale_up_to,
         )
-        expires = value.expire_timestamp != NO_EXPIRY
         # The only record version that can store an expiration time cannot store a leader epoch.
         # Nothing is lost, because requests with a retention time have no leader epoch either.
         assert not expires or value.leader_epoch == -1
@@ -205,7 +207,7 @@ def _read_offset(data: bytes) -> CommittedOffset:
     A broker reads every committed offset when it starts, and the generic decoder would take most of
     that time. A test checks that this function and the generic decoder agree.
     """
-    epoch, expires, topic_id, log_epoch = -1, NO_EXPIRY, NULL_UUID, -1
+    epoch, expires, topic_id, log_epoch, stale_up_to = -1, NO_EXPIRY, NULL_UUID, -1, -1
     try:
         version, offset = _VERSION_AND_OFFSET.unpack_from(data)
         if not 0 <= version <= NEWEST_READABLE_VERSION:
@@ -226,7 +228,7 @@ def _read_offset(data: bytes) -> CommittedOffset:
         (committed,) = _INT64.unpack_from(data, at + length)
         at += length + _INT64.size
         if version >= FLEXIBLE_FROM:
-            topic_id, log_epoch = _tagged_fields(memoryview(data), at)
+            topic_id, log_epoch, stale_up_to = _tagged_fields(memoryview(data), at)
         elif version == OFFSET_COMMIT_WITH_EXPIRY_VERSION:
             (expires,) = _INT64.unpack_from(data, at)
             added = data[at + _INT64.size :]
@@ -237,16 +239,16 @@ def _read_offset(data: bytes) -> CommittedOffset:
     except (struct.error, IndexError, ValueError) as error:
         raise RecordError(f"OffsetCommitValue: {error}") from None
     return CommittedOffset(
-        offset, epoch, metadata, committed, expires, topic_id, committed, log_epoch
+        offset, epoch, metadata, committed, expires, topic_id, committed, log_epoch, stale_up_to
     )
 
 
-def _tagged_fields(data: memoryview, at: int) -> tuple[uuid.UUID, int]:
-    """Return the topic id and log epoch from the tagged fields that start at position ``at``.
+def _tagged_fields(data: memoryview, at: int) -> tuple[uuid.UUID, int, int]:
+    """Return the topic id, log epoch and ``stale_up_to`` from the tagged fields at ``at``.
 
     Raises IndexError, ValueError or struct.error.
     """
-    topic_id, log_epoch = NULL_UUID, -1
+    topic_id, log_epoch, stale_up_to = NULL_UUID, -1, -1
     count, at = read_unsigned_varint(data, at)
     for _ in range(count):
         tag, at = read_unsigned_varint(data, at)
@@ -257,8 +259,10 @@ def _tagged_fields(data: memoryview, at: int) -> tuple[uuid.UUID, int]:
             topic_id = uuid_of(bytes(data[at : at + size]))
         elif tag == _LOG_EPOCH_TAG:
             (log_epoch,) = _INT32.unpack(data[at : at + size])
+        elif tag == _STALE_TAG:
+            (stale_up_to,) = _INT64.unpack(data[at : at + size])
         at += size
-    return topic_id, log_epoch
+    return topic_id, log_epoch, stale_up_to
 
 
 def _value(value: Struct, version: int) -> bytes:

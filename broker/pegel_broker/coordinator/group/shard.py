@@ -636,23 +636,19 @@ class GroupShard:
             effects.reply(handle, tuple(errors))
         return effects
 
-    def replace_offset(
-        self, group_id: str, old: CommittedOffset, new: OffsetToCommit, handle: Handle
-    ) -> Effects:
-        """Commit ``new`` in the place of ``old``; respond with a tuple of one ErrorCode.
+    def may_replace_offset(self, group_id: str, old: CommittedOffset, new: OffsetToCommit) -> bool:
+        """Whether no client's commit has replaced ``old``, or is about to."""
+        return (
+            self.offset(group_id, new.topic, new.partition) == old
+            and not self.is_open(group_id, new.topic, new.partition)
+            and not self._cleanup.is_committing(offset_record(group_id, *new))
+        )
 
-        This is refused if a client's commit has replaced ``old``, or is about to.
-        """
+    def replace_offset(self, group_id: str, new: OffsetToCommit, handle: Handle) -> Effects:
+        """Commit for the coordinator itself; respond with a tuple of one ErrorCode."""
         effects, record = Effects(), offset_record(group_id, *new)
-        if (
-            self.offset(group_id, new.topic, new.partition) != old
-            or self.is_open(group_id, new.topic, new.partition)
-            or self._cleanup.is_committing(record)
-        ):
-            effects.reply(handle, (ErrorCode.UNSTABLE_OFFSET_COMMIT,))
-        else:
-            self._cleanup.on_commit_begun([record])
-            effects.write([record], _Answer(handle, (ErrorCode.NONE,)))
+        self._cleanup.on_commit_begun([record])
+        effects.write([record], _Answer(handle, (ErrorCode.NONE,)))
         return effects
 
     def offset(self, group_id: str, topic: str, partition: int) -> CommittedOffset | None:

@@ -5,60 +5,57 @@ nothing, because it may have grown since. Instead, each offset is stored with it
 epoch. An offset from before an unclean election is *unchecked*, and no client gets it. The
 coordinator asks the leader where the log ended at that election, and commits the offset again: no
 higher than that end, and with the current epoch.
+
+Running consumers have positions of their own. The coordinator removes them from their group, so
+that their commits are refused and they fetch the corrected offsets when they join again.
 """
 
 from __future__ import annotations
 
 import asyncio
-import logging
 from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
-from pegel.errors import PegelError
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.offset_for_leader_epoch import (
-    OffsetForLeaderEpochRequest,
-    OffsetForLeaderEpochResponse,
-    OffsetForLeaderPartition,
-    OffsetForLeaderTopic,
-)
+from pegel.protocol.messages.leave_group import MemberIdentity
 from pegel.runtime import Clock
 from pegel_broker.coordinator.group.offsets import CommittedOffset
 from pegel_broker.coordinator.group.records import OffsetCommitValue
 from pegel_broker.coordinator.group.shard import GroupShard, OffsetToCommit
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
+from pegel_broker.coordinator.lost_ends.commits import ANY_POSITION, keep_correction
 from pegel_broker.coordinator.lost_ends.corrections import Corrections
+from pegel_broker.coordinator.lost_ends.leaders import Question, RollCall, ask_leaders
 from pegel_broker.coordinator.lost_ends.retrying import RetriedCheck
 from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime
 from pegel_controller.metadata import MetadataImage, PartitionState
 
-_log = logging.getLogger("pegel.broker")
-
-TIMEOUT = 5.0
 # Seconds for which a new coordinator keeps consumers waiting for a partition that is being
 # recovered. The wait is limited, because those consumers read none of their partitions meanwhile.
 RECOVERY_WAIT = 30.0
 
 
-class _Question(NamedTuple):
-    """Asks a partition's leader where ``epoch`` ends."""
-
-    leader: int
-    leader_epoch: int
-    topic: str
-    partition: int
-    epoch: int
-
-
 class _Unchecked(NamedTuple):
     group_id: str
     offset: CommittedOffset
-    question: _Question
+    question: Question
 
 
 def _epoch_to_check(state: PartitionState, offset: CommittedOffset) -> int | None:
-    return None if offset.log_epoch < 0 else state.last_epoch_before_loss(offset.log_epoch)
+    if offset.log_epoch < 0:  # An earlier release has stored this offset.
+        return state.last_epoch_before_loss_since(offset.commit_timestamp)
+    return state.last_epoch_before_loss(offset.log_epoch)
+
+
+def _question(
+    image: MetadataImage, topic: str, partition: int, offset: CommittedOffset
+) -> Question | None:
+    """Return what to ask about an offset; None if it is checked, or there is no leader to ask."""
+    state = image.partition(topic, partition)
+    if state is None or state.leader < 0 or (epoch := _epoch_to_check(state, offset)) is None:
+        return None
+    return Question(state.leader, state.leader_epoch, topic, partition, epoch)
 
 
 class OffsetCheck:
@@ -69,24 +66,35 @@ class OffsetCheck:
         clock: Clock,
         image: Callable[[], MetadataImage],
         groups: CoordinatorRuntime[GroupShard],
+        partition_of: Callable[[str], int],
         peers: InterBrokerClient,
         corrections: Corrections,
+        has_lost_power: Callable[[], bool],
     ) -> None:
         self._clock = clock
         self._image = image
         self._groups = groups
+        self._partition_of = partition_of
         self._peers = peers
         self._corrections = corrections
+        self._has_lost_power = has_lost_power
+        self._roll_call = RollCall(image, peers)
         self._loaded_at = clock.monotonic()
         # The leaders' answers in the latest round. An offset that they confirm is given out before
         # it is committed again, because an open transaction can hold that commit up for minutes.
-        self._ends: dict[_Question, int] = {}
+        self._ends: dict[Question, int] = {}
         self.task = RetriedCheck("check offsets", self._check_all)
 
     def on_loaded(self) -> None:
         """Note that this broker has become the coordinator of further groups."""
         self._loaded_at = self._clock.monotonic()
+        if self._has_lost_power():
+            self._roll_call.begin()
         self.task.wake()
+
+    async def close(self) -> None:
+        await self.task.close()
+        await self._roll_call.task.close()
 
     def must_wait(
         self, shard: GroupShard, group_id: str, wanted: Iterable[tuple[str, Sequence[int]]] | None
@@ -96,28 +104,74 @@ class OffsetCheck:
         ``wanted`` has the partitions by topic. Tools pass None for all partitions; they do not wait
         for an election.
         """
-        awaits_leaders = self._clock.monotonic() < self._loaded_at + RECOVERY_WAIT
         if wanted is None:
-            awaits_leaders = False
-            wanted = [(topic, [partition]) for topic, partition, _ in shard.all_offsets(group_id)]
-        image = self._image()
+            return any(self._is_being_checked(*one) for one in shard.all_offsets(group_id))
+        recovering = []
         for topic, partitions in wanted:
             for partition in partitions:
-                state = image.partition(topic, partition)
-                if state is None or not (state.unclean_epochs or state.last_known_elr):
-                    continue
-                if (offset := shard.offset(group_id, topic, partition)) is None:
-                    continue
-                epoch = _epoch_to_check(state, offset)
-                if state.leader >= 0 and epoch is not None:
-                    asked = _Question(state.leader, state.leader_epoch, topic, partition, epoch)
-                    if asked not in self._ends or offset.offset > self._ends[asked]:
-                        self.task.wake()
-                        return True
-                is_unchecked = epoch is not None
-                if state.leader < 0 and awaits_leaders and (is_unchecked or state.last_known_elr):
+                offset = shard.offset(group_id, topic, partition)
+                if offset is not None and self._is_being_checked(topic, partition, offset):
                     return True
-        return False
+                recovering.append(
+                    offset is not None and self._is_recovering(topic, partition, offset)
+                )
+        if not any(recovering):
+            return False
+        self._roll_call.task.wake()
+        # A consumer that is no member cannot be made to ask again later. It loses nothing by
+        # waiting if it has nothing else to read.
+        if all(recovering) and not shard.groups[group_id].members:
+            return True
+        return self._clock.monotonic() < self._loaded_at + RECOVERY_WAIT
+
+    def with_epoch(self, topic: str, partition: int, offset: CommittedOffset) -> CommittedOffset:
+        """Give an offset a leader epoch while its partition has no leader to vouch for it.
+
+        Clients then check the offset with the next leader themselves (KIP-320).
+        """
+        state = self._image().partition(topic, partition)
+        if state is None or state.leader >= 0 or offset.leader_epoch >= 0:
+            return offset
+        return offset._replace(leader_epoch=offset.log_epoch)
+
+    def admit(self, group_id: str, offsets: Sequence[OffsetToCommit]) -> ErrorCode:
+        """Keep a client's commit from undoing corrections; this may lower ``offsets``.
+
+        Returns an error if the client has to try again, because its commit would replace an offset
+        that is being checked.
+        """
+        image = self._image()
+        for topic, partition, new in offsets:
+            state = image.partition(topic, partition)
+            if state is None or not state.unclean_epochs:
+                continue
+            number = self._partition_of(group_id)
+            if error := self._groups.check(number):
+                return error
+            stored = self._groups.machine(number).offset(group_id, topic, partition)
+            if stored is None:
+                continue
+            if self._is_being_checked(topic, partition, stored):
+                return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+            keep_correction(state, stored, new)
+        return ErrorCode.NONE
+
+    def _is_being_checked(self, topic: str, partition: int, offset: CommittedOffset) -> bool:
+        """Whether the offset awaits its leader's answer or its correction; if so, hurry those."""
+        asked = _question(self._image(), topic, partition, offset)
+        if asked is None or (asked in self._ends and offset.offset <= self._ends[asked]):
+            return False
+        self.task.wake()
+        return True
+
+    def _is_recovering(self, topic: str, partition: int, offset: CommittedOffset) -> bool:
+        """Whether the partition may have lost its end, and no leader can tell yet."""
+        if (topic, partition) in self._roll_call.missing:
+            return True
+        state = self._image().partition(topic, partition)
+        if state is None or state.leader >= 0:
+            return False
+        return bool(state.last_known_elr) or _epoch_to_check(state, offset) is not None
 
     async def _check_all(self) -> bool:
         """Check each unchecked offset whose partition has a leader; return True if none is left."""
@@ -127,12 +181,15 @@ class OffsetCheck:
             if any(state.unclean_epochs for state in topic.partitions)
         }
         is_done = True
-        ends: dict[_Question, int] = {}
-        silent: set[int] = set()
+        ends: dict[Question, int] = {}
+        asked: set[Question] = set()
         for number in self._groups.partitions() if topics else ():
             found = await self._find_unchecked(number, topics)
             is_done = is_done and not found
-            await self._ask({one.question for one in found} - ends.keys(), ends, silent)
+            questions = {one.question for one in found} - asked
+            asked |= questions
+            answers = await ask_leaders(self._peers, questions)
+            ends |= {question: end for question, end in answers.items() if end >= 0}
             known = [one for one in found if one.question in ends]
             for first in range(0, len(known), steps.GROUPS_PER_STEP):
                 some = known[first : first + steps.GROUPS_PER_STEP]
@@ -152,42 +209,12 @@ class OffsetCheck:
             for topic in sorted(topics.intersection(group.offsets.topics)):
                 for partition, offset in group.offsets.of_topic(topic):
                     checks += 1
-                    state = self._image().partition(topic, partition)
-                    if state is None or state.leader < 0:
-                        continue
-                    if (epoch := _epoch_to_check(state, offset)) is not None:
-                        asked = _Question(state.leader, state.leader_epoch, topic, partition, epoch)
+                    if asked := _question(self._image(), topic, partition, offset):
                         found.append(_Unchecked(group_id, offset, asked))
             if checks >= steps.CHECKS_PER_STEP:
                 checks = 0
                 await asyncio.sleep(0)
         return found
-
-    async def _ask(
-        self, questions: set[_Question], ends: dict[_Question, int], silent: set[int]
-    ) -> None:
-        """Add the leaders' answers to ``ends``, and the leaders that give none to ``silent``."""
-        for question in sorted(questions):
-            if question.leader in silent:
-                continue
-            asked = OffsetForLeaderPartition(
-                partition=question.partition,
-                current_leader_epoch=question.leader_epoch,
-                leader_epoch=question.epoch,
-            )
-            request = OffsetForLeaderEpochRequest(
-                topics=[OffsetForLeaderTopic(topic=question.topic, partitions=[asked])]
-            )
-            try:
-                response = await self._peers.ask(question.leader, request, TIMEOUT)
-            except PegelError as error:
-                _log.info("cannot check offsets with broker %d: %s", question.leader, error)
-                silent.add(question.leader)
-                continue
-            assert isinstance(response, OffsetForLeaderEpochResponse)
-            answer = response.topics[0].partitions[0]
-            if not answer.error_code and answer.end_offset >= 0:
-                ends[question] = answer.end_offset
 
     async def _commit(self, number: int, unchecked: _Unchecked, end: int) -> None:
         group_id, old, question = unchecked
@@ -200,13 +227,28 @@ class OffsetCheck:
             expire_timestamp=old.expire_timestamp,
             topic_id=old.topic_id,
             log_epoch=question.leader_epoch,
+            stale_up_to=ANY_POSITION if is_lost else -1,
         )
         new = OffsetToCommit(question.topic, question.partition, value)
+        if self._groups.check(number):
+            return
+        if not self._groups.machine(number).may_replace_offset(group_id, old, new):
+            return
+        # A member may have read further than it has committed. One that commits leader epochs
+        # notices by itself if those records are lost.
+        if is_lost or old.leader_epoch < 0:
+            self._remove_members(number, group_id)
         answer: asyncio.Future[tuple[ErrorCode]] = self._groups.loop.create_future()
-        if self._groups.call(number, lambda s, _now: s.replace_offset(group_id, old, new, answer)):
+        if self._groups.call(number, lambda s, _now: s.replace_offset(group_id, new, answer)):
             return
         if await answer == (ErrorCode.NONE,) and is_lost:
             self._corrections.add(
                 f"{question.topic}-{question.partition}",
                 f"group {group_id} was moved back from offset {old.offset} to {end}",
             )
+
+    def _remove_members(self, number: int, group_id: str) -> None:
+        members = self._groups.machine(number).groups[group_id].members
+        if leaving := [MemberIdentity(member_id=member_id) for member_id in members]:
+            ignored = self._groups.loop.create_future()
+            self._groups.call(number, lambda s, now: s.leave(now, group_id, leaving, ignored))

@@ -1,8 +1,9 @@
-"""Aborts transactions that are open in a partition, but not at their coordinator.
+"""Ends transactions that are open in a partition, but not at their coordinator.
 
 A power cut leaves such *orphans* if it takes the coordinator's note of a transaction, or the
-partition's marker. An orphan blocks ``read_committed`` consumers, until the next commit of its
-producer commits the orphan too.
+partition's marker. An orphan blocks ``read_committed`` consumers, until its producer's next marker
+ends the orphan too, rightly or not. Instead, an orphan is committed if the coordinator's log has
+that decision, and aborted otherwise.
 """
 
 from __future__ import annotations
@@ -23,8 +24,12 @@ from pegel.protocol.messages.list_transactions import (
 from pegel.protocol.record_batch.control import EndMarker
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.lost_ends.corrections import Corrections
+from pegel_broker.coordinator.lost_ends.outcomes import TransactionHistory, Unmarked
 from pegel_broker.coordinator.lost_ends.retrying import RetriedCheck
 from pegel_broker.coordinator.runtime.kinds import TRANSACTIONS
+from pegel_broker.coordinator.runtime.record_codec import RecordError
+from pegel_broker.coordinator.transaction.states import BY_NAME, PREPARED
+from pegel_broker.log.errors import LogError
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
@@ -39,8 +44,18 @@ class _Open(NamedTuple):
 
     replica: LocalReplica
     leader_epoch: int
-    producer_id: int
     first_offset: int
+    last_offset: int
+    transaction: Unmarked
+
+
+def _open_of(replica: LocalReplica, producer_id: int) -> _Open | None:
+    producer, role = replica.log.producers.store.get(producer_id), replica.core.state
+    if producer is None or producer.transaction_first_offset < 0 or not isinstance(role, Leader):
+        return None
+    transaction = Unmarked(replica.key, producer_id, producer.epoch, producer.last_timestamp)
+    last_offset = producer.batches[-1].last_offset if producer.batches else -1
+    return _Open(replica, role.epoch, producer.transaction_first_offset, last_offset, transaction)
 
 
 class OrphanCheck:
@@ -58,29 +73,38 @@ class OrphanCheck:
         self._corrections = corrections
         self.task = RetriedCheck("check transactions", self._check_all)
 
-    def abort_older(self, replica: LocalReplica, producer_id: int, epoch: int) -> bool:
-        """Abort the producer's open transaction of an earlier epoch; return whether it had one.
+    def end_older(self, replica: LocalReplica, producer_id: int, epoch: int) -> bool:
+        """Have the producer's open transaction of an earlier epoch ended; return if it has one.
 
         Call this when the coordinator has confirmed a transaction in ``epoch``. A coordinator
         begins a transaction only after it has ended all earlier ones that it knows of.
         """
-        producer = replica.log.producers.store.get(producer_id)
-        if producer is None or producer.transaction_first_offset < 0 or producer.epoch >= epoch:
+        orphan = _open_of(replica, producer_id)
+        if orphan is None or orphan.transaction.epoch >= epoch:
             return False
-        leader_epoch = replica.core.state.epoch
-        self._abort(_Open(replica, leader_epoch, producer_id, producer.transaction_first_offset))
+        if self._may_have_lost_marker(orphan):
+            self.task.wake()
+        else:
+            self._end(orphan, commits=False)
         return True
 
-    def _abort(self, orphan: _Open) -> None:
-        """Write the marker, unless the transaction or the leadership has ended meanwhile."""
-        replica, leader_epoch, producer_id, first_offset = orphan
+    def must_wait(self, replica: LocalReplica, marker: EndMarker) -> bool:
+        """Whether this marker belongs to a later transaction, and would end an orphan as well."""
+        orphan = _open_of(replica, marker.producer_id)
+        if orphan is None or marker.producer_epoch <= orphan.transaction.epoch + 1:
+            return False
+        if must_wait := self._may_have_lost_marker(orphan):
+            self.task.wake()
+        return must_wait
+
+    def _end(self, orphan: _Open, *, commits: bool) -> None:
+        """Write the marker, unless the transaction or the leadership has changed meanwhile."""
+        replica, producer_id = orphan.replica, orphan.transaction.producer_id
         log = replica.log
         producer = log.producers.store.get(producer_id)
-        if producer is None or producer.transaction_first_offset != first_offset:
+        if producer is None or log.deleted or _open_of(replica, producer_id) != orphan:
             return
-        if log.deleted or replica.core.state.epoch != leader_epoch:
-            return
-        marker = EndMarker(producer_id, producer.epoch, False, max(producer.coordinator_epoch, 0))
+        marker = EndMarker(producer_id, producer.epoch, commits, max(producer.coordinator_epoch, 0))
         end = log.log_end_offset
         self._replicas.end_transaction(
             *replica.key, marker, transaction_version=0, timeout_ms=int(TIMEOUT * 1000)
@@ -88,33 +112,41 @@ class OrphanCheck:
         if log.log_end_offset > end:
             self._corrections.add(
                 replica.name,
-                f"the transaction of producer {producer_id} at offset {first_offset} was aborted",
+                f"the transaction of producer {producer_id} at offset {orphan.first_offset} was "
+                + ("committed again" if commits else "aborted"),
             )
 
     async def _check_all(self) -> bool:
-        """Abort the orphans; return True if no transaction is left that may be one."""
+        """End the orphans; return True if no transaction is left that may be one."""
         suspects = [one for each in self._replicas.all_replicas() for one in self._suspects(each)]
         if not suspects:
             return not self._replicas.pending_replicas
-        known = await self._describe(sorted({one.producer_id for one in suspects}))
+        known = await self._describe(sorted({one.transaction.producer_id for one in suspects}))
         for suspect in suspects:
-            state = known.get(suspect.producer_id)
-            if state is not None and not _includes(state, *suspect.replica.key):
-                self._abort(suspect)
+            state = known.get(suspect.transaction.producer_id)
+            if state is not None and not _will_mark(state, suspect.transaction):
+                await self._end_as_decided(suspect, state.transactional_id)
         return False
 
+    async def _end_as_decided(self, orphan: _Open, transactional_id: str) -> None:
+        history = TransactionHistory(self._replicas, self._peers, transactional_id)
+        try:
+            commits = await history.was_committed(orphan.transaction)
+        except (PegelError, LogError, RecordError) as error:
+            _log.info("cannot look up a transaction of %r: %s", transactional_id, error)
+        else:
+            self._end(orphan, commits=commits)
+
     def _suspects(self, replica: LocalReplica) -> list[_Open]:
-        log, role = replica.log, replica.core.state
-        if not log.producers.unstable or not isinstance(role, Leader):
-            return []
-        state = self._replicas.image.partition(*replica.key)
+        unmarked = replica.log.producers.unstable.without_marker()
+        found = (_open_of(replica, producer_id) for _, producer_id in unmarked)
+        return [one for one in found if one is not None and self._may_have_lost_marker(one)]
+
+    def _may_have_lost_marker(self, one: _Open) -> bool:
+        state = self._replicas.image.partition(*one.replica.key)
         if state is None or not state.unclean_epochs:
-            return []
-        return [
-            _Open(replica, role.epoch, producer_id, first_offset)
-            for first_offset, producer_id in log.producers.unstable.without_marker()
-            if log.epoch_for_offset(first_offset) < state.unclean_epochs[-1]
-        ]
+            return False
+        return one.replica.log.epoch_for_offset(one.first_offset) < state.unclean_epochs[-1]
 
     async def _describe(self, producer_ids: list[int]) -> dict[int, TransactionState]:
         """Return what the coordinators that respond know about these producers."""
@@ -139,6 +171,10 @@ class OrphanCheck:
         return found
 
 
-def _includes(state: TransactionState, topic: str, partition: int) -> bool:
-    """Whether the coordinator is going to write a marker to this partition."""
-    return any(one.topic == topic and partition in one.partitions for one in state.topics)
+def _will_mark(state: TransactionState, transaction: Unmarked) -> bool:
+    """Whether the coordinator is going to write this transaction's marker."""
+    is_decided = BY_NAME[state.transaction_state] in PREPARED  # which may raise the epoch
+    topic, partition = transaction.partition
+    return 0 <= state.producer_epoch - transaction.epoch <= int(is_decided) and any(
+        one.topic == topic and partition in one.partitions for one in state.topics
+    )

@@ -104,6 +104,7 @@ def test_records_are_read_back() -> None:
         TOPIC_ID,
         VALUE.commit_timestamp,
         -1,
+        -1,
     )
     group = read_record(group_record("g", GROUP_VALUE))
     assert isinstance(group, GroupRecord)
