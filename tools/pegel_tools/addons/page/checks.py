@@ -153,13 +153,14 @@ class Checks:
     ) -> None:
         """Responses on a connection come in order, so requests that are timed have their own.
 
-        ``deciding`` is for those to the active controller, ``probing`` for those to disks.
+        ``deciding`` is for those to the active controller, ``probing`` for those that a broker
+        answers without a controller.
         """
         looks = [
             self._watch_controllers(deciding),
             self._watch_settings(checking),
             self._again(partial(self._disks, probing), INTERVAL, needs_controller=False),
-            self._again(partial(self._writable, checking), INTERVAL, needs_controller=False),
+            self._again(partial(self._writable, probing), INTERVAL, needs_controller=False),
             self._again(partial(self._nodes, checking), INTERVAL),
             self._again(partial(self._transactions, checking), _TRANSACTIONS_INTERVAL),
         ]
