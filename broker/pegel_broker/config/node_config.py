@@ -100,8 +100,8 @@ class NodeConfig:
     logs_in: bool | None = None
     # The brokers that are started together with this node, if whoever starts it knows them.
     starts_with: frozenset[int] | None = None
-    # Seconds for which an empty sole voter listens before it forms a cluster. The nodes of an
-    # existing one call a controller that is down at least four times a second.
+    # Seconds for which a sole voter listens before it leads. The nodes of an existing cluster
+    # call a controller that is down at least four times a second.
     forming_wait: float = 0.35
     # Settings without effect, each with the name for the same thing that applies in its place.
     outranked: Mapping[str, str] = field(default_factory=dict, compare=False)

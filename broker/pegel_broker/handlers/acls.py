@@ -31,8 +31,8 @@ from pegel.protocol.messages.describe_acls import (
 from pegel.runtime.log_events import Event
 from pegel.security.acl.rules import Filter, Rule, problem_of_filter
 from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.topics import ask
 from pegel_controller.metadata.rights import kept, key_of, rule_of
 from pegel_controller.rpc.rights_messages import (
     AlterRightsRequest,
@@ -189,7 +189,7 @@ def _failed(message: DeleteAclsRequest, code: ErrorCode, text: str) -> DeleteAcl
 
 
 async def _alter(request: Request, asked: AlterRightsRequest) -> AlterRightsResponse | ErrorCode:
-    return await ask(request.broker, "alter_rights", asked, _ALTER_TIMEOUT_MS, AlterRightsResponse)
+    return await ask(request, "alter_rights", asked, _ALTER_TIMEOUT_MS, AlterRightsResponse)
 
 
 def _tell(request: Request, event: str, changed: Sequence[RuleFields]) -> None:

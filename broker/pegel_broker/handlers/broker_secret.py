@@ -14,7 +14,8 @@ import logging
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.log_events import Event
-from pegel_broker.handlers.context import Broker
+from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.forwarding import without_holding_up
 from pegel_controller.metadata.records import SecretRenewal
 from pegel_controller.rpc.credential_messages import AlterCredentialsRequest
 from pegel_controller.rpc.framing import RpcError
@@ -27,8 +28,9 @@ OVERLAP_MS = 60_000
 STEP_TIMEOUT = 30.0
 
 
-async def renew_secret(broker: Broker) -> tuple[int, str]:
-    """An error code and a description, or 0."""
+async def renew_secret(request: Request) -> tuple[int, str]:
+    """Rotate the inter-broker secret; return the error code and message."""
+    broker = request.broker
     image = broker.image
     old = image.inter_broker_secret
     if not old:
@@ -43,11 +45,12 @@ async def renew_secret(broker: Broker) -> tuple[int, str]:
     for replaces, secret, other in ((old, old, new), (old, new, old), (new, new, b"")):
         until = int(broker.world.clock.wall_ms()) + OVERLAP_MS if other else 0
         renewal = SecretRenewal(other, until, first)
-        request = AlterCredentialsRequest(
+        asked = AlterCredentialsRequest(
             inter_broker_secret=secret, replaces=replaces, renewal=renewal
         )
         try:
-            await broker.controllers.call("alter_credentials", request, STEP_TIMEOUT)
+            call = broker.controllers.call("alter_credentials", asked, STEP_TIMEOUT)
+            await without_holding_up(request, call)
         except RpcError as error:
             return ErrorCode.REQUEST_TIMED_OUT, f"not replaced, try again: {error}"
         known = broker.image

@@ -21,8 +21,8 @@ from pegel.protocol.messages.describe_configs import (
 )
 from pegel_broker.handlers import loggers
 from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.topics import ask
 from pegel_controller.config import (
     BROKER_CONFIGS,
     ConfigEntry,
@@ -153,7 +153,7 @@ def _entry(
 
 
 async def _alter(
-    broker: Broker,
+    request: Request,
     wanted: Sequence[m.ConfigResource],
     response: Callable[..., T],
     *,
@@ -173,9 +173,9 @@ async def _alter(
     ]
     there = tuple(r for r, own in zip(wanted, here, strict=True) if not own)
     asked = m.AlterConfigsRequest(there, validate_only, replace)
-    from_controller = iter(await _ask_controller(broker, asked))
+    from_controller = iter(await _ask_controller(request, asked))
     results = [
-        _alter_levels(broker, r, validate_only) if own else next(from_controller)
+        _alter_levels(request.broker, r, validate_only) if own else next(from_controller)
         for r, own in zip(wanted, here, strict=True)
     ]
     if not validate_only:
@@ -192,11 +192,11 @@ async def _alter(
 
 
 async def _ask_controller(
-    broker: Broker, asked: m.AlterConfigsRequest
+    request: Request, asked: m.AlterConfigsRequest
 ) -> Sequence[m.ConfigResourceResult]:
     if not asked.resources:
         return ()
-    answer = await ask(broker, "alter_configs", asked, ALTER_TIMEOUT_MS, m.AlterConfigsResponse)
+    answer = await ask(request, "alter_configs", asked, ALTER_TIMEOUT_MS, m.AlterConfigsResponse)
     if isinstance(answer, ErrorCode):
         return [
             m.ConfigResourceResult(r.resource_type, r.resource_name, answer, answer.message)
@@ -245,7 +245,7 @@ async def incremental_alter_configs(
     ]
     return incremental.IncrementalAlterConfigsResponse(
         responses=await _alter(
-            request.broker,
+            request,
             resources,
             incremental.AlterConfigsResourceResponse,
             validate_only=message.validate_only,
@@ -269,7 +269,7 @@ async def alter_configs(request: Request) -> full.AlterConfigsResponse:
     ]
     return full.AlterConfigsResponse(
         responses=await _alter(
-            request.broker,
+            request,
             resources,
             full.AlterConfigsResourceResponse,
             validate_only=message.validate_only,

@@ -56,6 +56,8 @@ class Controllers(Protocol):
 
     async def finds_leader(self, within: float) -> bool: ...
 
+    def searching_for(self) -> float: ...
+
     def controllers(self) -> dict[int, tuple[tuple[str, int], bool]]: ...
 
 
@@ -194,6 +196,8 @@ class Request(NamedTuple):
     listener: str = ""  # the name of the listener it came through
     # Closes the connection, for a handler that has returned and can no longer raise the error.
     close: Callable[[Exception], None] | None = None
+    # Whether responses to other requests of the connection are ready, and wait for their turn.
+    holds_up_responses: Callable[[], bool] = bool
 
     @property
     def address(self) -> str:

@@ -10,6 +10,7 @@ from pegel.protocol.messages.describe_events import (
     DescribeEventsResponse,
 )
 from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.forwarding import without_holding_up
 from pegel_broker.handlers.registry import handles
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.framing import RpcError
@@ -25,7 +26,8 @@ async def describe_events(request: Request) -> DescribeEventsResponse:
     wait_ms = min(max(message.max_wait_ms, 0), WAIT_MS_MAX)
     asked = m.EventsRequest(message.after, message.topic, message.partition, message.limit, wait_ms)
     try:
-        found = await broker.controllers.call("events", asked, wait_ms / 1000 + FORWARD_TIMEOUT)
+        call = broker.controllers.call("events", asked, wait_ms / 1000 + FORWARD_TIMEOUT)
+        found = await without_holding_up(request, call)
     except RpcError as error:
         return DescribeEventsResponse(
             error_code=ErrorCode.REQUEST_TIMED_OUT,

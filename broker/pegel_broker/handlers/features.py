@@ -20,8 +20,8 @@ from pegel.protocol.messages.update_features import (
     UpdateFeaturesResponse,
 )
 from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.topics import ask
 from pegel_controller.metadata.features import SUPPORTED, Levels, level_of
 from pegel_controller.rpc import feature_messages as m
 
@@ -85,7 +85,7 @@ async def update_features(request: Request) -> UpdateFeaturesResponse:
             message.timeout_ms,
         )
         answer = await ask(
-            request.broker, "update_features", asked, message.timeout_ms, m.UpdateFeaturesResponse
+            request, "update_features", asked, message.timeout_ms, m.UpdateFeaturesResponse
         )
         if isinstance(answer, ErrorCode):
             return UpdateFeaturesResponse(error_code=answer, error_message=answer.message)

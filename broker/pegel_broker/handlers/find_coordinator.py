@@ -46,13 +46,14 @@ def find_coordinator(request: Request) -> Answer:
 async def _create_then_respond(
     request: Request, message: FindCoordinatorRequest, kind: CoordinatorKind
 ) -> Message:
-    if await request.broker.knows_controller():
-        await ensure_topic(request.broker, kind.topic)
+    await ensure_topic(request.broker, kind.topic)
     return _respond(request, message, kind)
 
 
 async def ensure_topic(broker: Broker, name: str) -> None:
-    """Create an internal topic; concurrent callers share one request."""
+    """Create an internal topic if there is a controller; concurrent callers share one request."""
+    if not await broker.knows_controller():
+        return
     creating = broker.creating.get(name)
     if creating is None:
         creating = broker.creating[name] = asyncio.ensure_future(_create(broker, name))

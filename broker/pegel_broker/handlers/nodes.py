@@ -10,6 +10,7 @@ from pegel.protocol.messages.describe_nodes import (
     DescribeNodesResponse,
 )
 from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.forwarding import without_holding_up
 from pegel_broker.handlers.registry import handles
 from pegel_controller.rpc.framing import RpcError, RpcRefusedError
 from pegel_controller.rpc.node_messages import NodesRequest, NodesResponse
@@ -22,7 +23,8 @@ async def describe_nodes(request: Request) -> DescribeNodesResponse:
     """During an upgrade, the active controller may not support this request yet."""
     assert isinstance(request.message, DescribeNodesRequest)
     try:
-        found = await request.broker.controllers.call("nodes", NodesRequest(), TIMEOUT)
+        call = request.broker.controllers.call("nodes", NodesRequest(), TIMEOUT)
+        found = await without_holding_up(request, call)
     except RpcRefusedError as error:
         return DescribeNodesResponse(error_code=error.code, error_message=error.message)
     except RpcError as error:

@@ -29,8 +29,8 @@ from pegel.protocol.messages.unregister_controller import (
     UnregisterControllerResponse,
 )
 from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.forwarding import ELECTION_SECONDS, ask
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.topics import ask
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.quorum_messages import (
     AddVoterRequest,
@@ -43,8 +43,6 @@ LISTENER = "CONTROLLER"
 # Together with the search for a leader, less than the 10 s that `pegel cluster quorum` waits.
 DESCRIBE_TIMEOUT_MS = 5_000
 REMOVE_TIMEOUT_MS = 30_000
-# Longer than an election takes. Afterwards, clients are told at once that there is no leader.
-ELECTION_SECONDS = 2.5
 _NO_ID = uuid.UUID(int=0)
 
 
@@ -59,7 +57,7 @@ async def describe_quorum(request: Request) -> DescribeQuorumResponse:
     assert isinstance(message, DescribeQuorumRequest)
     if not await request.broker.controllers.finds_leader(ELECTION_SECONDS):
         return _leaderless(request.broker)
-    status = await _status(request.broker)
+    status = await _status(request)
     if isinstance(status, ErrorCode):
         if not await request.broker.controllers.finds_leader(0):  # it is gone meanwhile
             return _leaderless(request.broker)
@@ -91,9 +89,9 @@ async def describe_quorum(request: Request) -> DescribeQuorumResponse:
     )
 
 
-async def _status(broker: Broker) -> m.StatusResponse | ErrorCode:
+async def _status(request: Request) -> m.StatusResponse | ErrorCode:
     return await ask(
-        broker, "status", m.StatusRequest(), DESCRIBE_TIMEOUT_MS, m.StatusResponse, retry_sent=True
+        request, "status", m.StatusRequest(), DESCRIBE_TIMEOUT_MS, m.StatusResponse, retry_sent=True
     )
 
 
@@ -175,7 +173,7 @@ async def add_raft_voter(request: Request) -> AddRaftVoterResponse:
         message.timeout_ms,
         directory=_wanted(message.voter_directory_id),
     )
-    answer = await ask(request.broker, "add_voter", asked, message.timeout_ms, ChangeVoterResponse)
+    answer = await ask(request, "add_voter", asked, message.timeout_ms, ChangeVoterResponse)
     if isinstance(answer, ErrorCode):
         return AddRaftVoterResponse(error_code=answer, error_message=answer.message)
     return AddRaftVoterResponse(error_code=answer.error, error_message=answer.message or None)
@@ -192,7 +190,7 @@ async def remove_raft_voter(request: Request) -> RemoveRaftVoterResponse:
         directory=_wanted(message.voter_directory_id),
     )
     answer = await ask(
-        request.broker,
+        request,
         "remove_voter",
         asked,
         REMOVE_TIMEOUT_MS,
@@ -215,7 +213,7 @@ async def unregister_controller(request: Request) -> UnregisterControllerRespons
     """
     message = request.message
     assert isinstance(message, UnregisterControllerRequest)
-    status = await _status(request.broker)
+    status = await _status(request)
     if isinstance(status, ErrorCode):
         return UnregisterControllerResponse(error_code=status, error_message=status.message)
     if any(voter.node_id == message.controller_id for voter in status.voters):

@@ -28,8 +28,8 @@ from pegel.protocol.messages.describe_throttled import (
 )
 from pegel.security.acl.hosts import canonical
 from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.topics import ask
 from pegel_controller.metadata.quotas import ENTITY_TYPES, IP, Entity, quotas
 from pegel_controller.rpc.quota_messages import (
     AlterQuotasRequest,
@@ -125,9 +125,7 @@ async def alter_quotas(request: Request) -> AlterClientQuotasResponse:
     if not alterations:
         return AlterClientQuotasResponse()
     asked = AlterQuotasRequest(alterations, message.validate_only)
-    answer = await ask(
-        request.broker, "alter_quotas", asked, _ALTER_TIMEOUT_MS, AlterQuotasResponse
-    )
+    answer = await ask(request, "alter_quotas", asked, _ALTER_TIMEOUT_MS, AlterQuotasResponse)
     if isinstance(answer, ErrorCode):
         old = answer == ErrorCode.UNSUPPORTED_VERSION
         why = _OLD_CONTROLLER if old else answer.message

@@ -23,8 +23,8 @@ from pegel.protocol.messages.unregister_broker import (
     UnregisterBrokerResponse,
 )
 from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.topics import ask
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.reassignment_messages import (
     AlterReassignmentsRequest,
@@ -49,7 +49,7 @@ async def alter_reassignments(request: Request) -> AlterPartitionReassignmentsRe
     )
     asked = AlterReassignmentsRequest(wanted, allow, message.timeout_ms)
     answer = await ask(
-        request.broker, "alter_reassignments", asked, message.timeout_ms, AlterReassignmentsResponse
+        request, "alter_reassignments", asked, message.timeout_ms, AlterReassignmentsResponse
     )
     if isinstance(answer, ErrorCode):
         return AlterPartitionReassignmentsResponse(
@@ -107,7 +107,7 @@ async def unregister_broker(request: Request) -> UnregisterBrokerResponse:
     message = request.message
     assert isinstance(message, UnregisterBrokerRequest)
     answer = await ask(
-        request.broker,
+        request,
         "unregister_broker",
         m.UnregisterBrokerRequest(message.broker_id),
         UNREGISTER_TIMEOUT_MS,

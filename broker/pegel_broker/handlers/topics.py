@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import logging
-from typing import TypeVar
 from uuid import UUID
 
 from pegel.protocol.api_keys import ApiKey
@@ -33,50 +31,16 @@ from pegel.protocol.messages.elect_leaders import (
     ReplicaElectionResult,
 )
 from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.quota_client import quota_client
 from pegel_broker.handlers.registry import handles
 from pegel_controller.config import describe_topic_config
-from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
-from pegel_controller.rpc.framing import RpcError, RpcRefusedError
 
-W = TypeVar("W", bound=Wire)
 _NO_ID = UUID(int=0)
 PREFERRED = 0  # election type
-# Additional seconds for the network and the controller, beyond the client's time-out.
-_MARGIN = 1.0
-MAX_WAIT = 60.0
 # After this many, other tasks get a turn, as each response includes all configs.
 CREATED_PER_TURN = 20
-
-_log = logging.getLogger("pegel.broker")
-
-
-async def ask(
-    broker: Broker,
-    method: str,
-    request: Wire,
-    timeout_ms: int,
-    expected: type[W],
-    *,
-    retry_sent: bool = False,
-) -> W | ErrorCode:
-    """The active controller's response, or an error for all items if there is none.
-
-    If the controller changes or does not respond, asks the next one for the outcome of the request,
-    until the client's time-out (``ControllerChannel.call``). ``retry_sent``: the request can be
-    repeated safely, even with a controller of an older release, which does not remember it.
-    """
-    timeout = min(max(timeout_ms, 0) / 1000, MAX_WAIT) + _MARGIN
-    try:
-        response = await broker.controllers.call(method, request, timeout, retry_sent=retry_sent)
-    except RpcRefusedError as error:
-        return ErrorCode(error.code)
-    except RpcError as error:
-        _log.info("the outcome of %s is not known: %s", method, error)
-        return ErrorCode.REQUEST_TIMED_OUT
-    assert isinstance(response, expected)
-    return response
 
 
 def _creatable(topic: CreatableTopic) -> m.CreatableTopic:
@@ -99,7 +63,7 @@ async def create_topics(request: Request) -> CreateTopicsResponse:
         message.timeout_ms,
         quota_client=quota_client(request, strict=request.version >= 6),
     )
-    answer = await ask(broker, "create_topics", asked, message.timeout_ms, m.CreateTopicsResponse)
+    answer = await ask(request, "create_topics", asked, message.timeout_ms, m.CreateTopicsResponse)
     if isinstance(answer, ErrorCode):
         return CreateTopicsResponse(
             topics=[
@@ -142,9 +106,7 @@ async def delete_topics(request: Request) -> DeleteTopicsResponse:
         wanted = tuple(m.DeletableTopic(name) for name in message.topic_names)
     by = quota_client(request, strict=request.version >= 5)
     asked = m.DeleteTopicsRequest(wanted, message.timeout_ms, quota_client=by)
-    answer = await ask(
-        request.broker, "delete_topics", asked, message.timeout_ms, m.DeleteTopicsResponse
-    )
+    answer = await ask(request, "delete_topics", asked, message.timeout_ms, m.DeleteTopicsResponse)
     if isinstance(answer, ErrorCode):
         return DeleteTopicsResponse(
             responses=[
@@ -197,7 +159,7 @@ async def create_partitions(request: Request) -> CreatePartitionsResponse:
         quota_client=quota_client(request, strict=request.version >= 3),
     )
     answer = await ask(
-        request.broker, "create_partitions", asked, message.timeout_ms, m.CreatePartitionsResponse
+        request, "create_partitions", asked, message.timeout_ms, m.CreatePartitionsResponse
     )
     if isinstance(answer, ErrorCode):
         return CreatePartitionsResponse(
@@ -228,7 +190,7 @@ async def elect_leaders(request: Request) -> ElectLeadersResponse:
         partitions = tuple((t.topic, p) for t in message.topic_partitions for p in t.partitions)
     asked = m.ElectLeadersRequest(message.election_type, partitions, message.timeout_ms)
     answer = await ask(
-        request.broker,
+        request,
         "elect_leaders",
         asked,
         message.timeout_ms,

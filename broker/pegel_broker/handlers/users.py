@@ -33,8 +33,8 @@ from pegel.security.scram import MAX_SALT_BYTES, Mechanism, derive_keys
 from pegel_broker.config.principal import BROKER_USER
 from pegel_broker.handlers.broker_secret import renew_secret
 from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.topics import ask
 from pegel_controller.control.credentials import MAX_CHANGES, TOO_MANY_CHANGES
 from pegel_controller.rpc.credential_messages import (
     AlterCredentialsRequest,
@@ -90,21 +90,21 @@ async def alter_users(request: Request) -> AlterUserScramCredentialsResponse:
         named |= dict.fromkeys([u.name for u in message.upsertions])
         return _answer([(user, ErrorCode.INVALID_REQUEST, TOO_MANY_CHANGES) for user in named])
     if [d.name for d in message.deletions] == [BROKER_USER] and not message.upsertions:
-        return _answer([(BROKER_USER, *await renew_secret(request.broker))])
+        return _answer([(BROKER_USER, *await renew_secret(request))])
     changes = [CredentialChange(d.name, d.mechanism) for d in message.deletions]
     changes += [_change(u) for u in message.upsertions]
     if not changes:
         return AlterUserScramCredentialsResponse()
-    return _answer(await _change_all(request.broker, changes))
+    return _answer(await _change_all(request, changes))
 
 
 async def _change_all(
-    broker: Broker, changes: Sequence[CredentialChange]
+    request: Request, changes: Sequence[CredentialChange]
 ) -> list[tuple[str, int, str]]:
     """Each user with the error code and message of the active controller."""
     asked = AlterCredentialsRequest(tuple(changes))
     answer = await ask(
-        broker, "alter_credentials", asked, _ALTER_TIMEOUT_MS, AlterCredentialsResponse
+        request, "alter_credentials", asked, _ALTER_TIMEOUT_MS, AlterCredentialsResponse
     )
     if isinstance(answer, ErrorCode):
         users = dict.fromkeys(change.user for change in changes)
@@ -173,7 +173,7 @@ async def restore_credentials(request: Request) -> RestoreCredentialsResponse:
         )
         for one in message.credentials
     ]
-    results = await _change_all(request.broker, changes) if changes else []
+    results = await _change_all(request, changes) if changes else []
     return RestoreCredentialsResponse(
         results=[
             RestoredUser(user=user, error_code=code, error_message=text or None)

@@ -108,6 +108,9 @@ class BrokerSession:
         self._fetched = self.image
         self._history_end: int | None = None
         self._wants_shutdown = False
+        # Until this time, the controller may put off the shutdown so that followers can catch up.
+        self._may_wait_until = float("-inf")
+        self._awaits_successors = False
         # It has asked to be fenced and does not know yet whether it is: until then it must not
         # accept a lease.
         self._has_asked_for_fence = False
@@ -190,10 +193,20 @@ class BrokerSession:
         self._woken = True
         self._wakeup.notify_all()
 
-    async def shut_down(self, timeout: float) -> bool:
-        """Ask the controller to move every leader away. Returns whether it did so in time."""
+    async def shut_down(self, timeout: float, successor_timeout: float = 0.0) -> bool:
+        """Ask the controller to move every leader away. Returns whether it did so in time.
+
+        If followers lack acknowledged records, they get ``successor_timeout`` seconds more.
+        """
         self._wants_shutdown = True
+        self._may_wait_until = self._world.clock.monotonic() + successor_timeout
         self.wake()
+        if await self._may_leave_within(timeout):
+            return True
+        is_needed = self._awaits_successors or bool(self._status.shortfalls())
+        return is_needed and await self._may_leave_within(successor_timeout)
+
+    async def _may_leave_within(self, timeout: float) -> bool:
         try:
             async with asyncio.timeout(timeout):
                 await self._may_leave.wait()
@@ -268,7 +281,13 @@ class BrokerSession:
             precautions=self._status.precautions(),
             is_punctual=not self._pauses.ended_within(sent_at, PUNCTUAL_FOR),
             shortfalls=self._status.shortfalls() if wants_fence or self._wants_shutdown else (),
+            may_wait=sent_at < self._may_wait_until,
         )
+        if self._awaits_successors and not request.may_wait:
+            _log.warning(
+                "no follower has caught up with this stopping broker: the newest records that were "
+                "written with acks=1 may be lost"
+            )
         self._expect_response()
         try:
             response = await self._channel.call("heartbeat", request, self._heartbeat_timeout)
@@ -301,6 +320,7 @@ class BrokerSession:
             return 0.0
         if response.has_rival:
             self._listener.on_rival()
+        self._awaits_successors = response.awaits_successors
         if response.should_shut_down:
             self._may_leave.set()
         if response.caught_up and not self.caught_up.is_set():

@@ -198,6 +198,8 @@ class ClientConnection(FrameProtocol):
         if self._muted is not None:
             self._muted.cancel()
         self._broker.on_disconnected(self.peer)
+        if exc is not None and not self.is_patient:  # only followers are impatient
+            self._broker.replicas.on_follower_reset()
 
     def on_oversized(self, size: int) -> None:
         known = self.session is None or self.session.user is not None
@@ -283,6 +285,7 @@ class ClientConnection(FrameProtocol):
             principal=self.principal if session is None else session.principal,
             listener=self.listener,
             close=self._close_for,
+            holds_up_responses=self._has_ready_response,
         )
         accounting = self._accounting
         stats, allowed_wait = accounting.of(header.api_key, message)
@@ -323,6 +326,9 @@ class ClientConnection(FrameProtocol):
         ):
             self._resume_at = in_flight // 2
             self._hold()
+
+    def _has_ready_response(self) -> bool:
+        return any(slot.message is not None for slot in self._slots)
 
     def _meet_broker(self, message: Message) -> SaslSession | None:
         """The client claims to be a broker: from now on it has to authenticate."""

@@ -16,7 +16,6 @@ from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel.runtime.log_events import Event
 from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.plurals import counted
 from pegel.runtime.ticks import TICK
 from pegel_broker.config.node_config import LOOPBACK_HOSTS, ListenerConfig, NodeConfigError
 from pegel_broker.coordinator.feature_levels import supported_features
@@ -169,7 +168,7 @@ class BrokerPart:
             ),
             new_append_check=next((a.append_check for a in addons if a.append_check), None),
             ask_broker=self._ask_broker,
-            on_slow_broker=self.wake_session,
+            send_heartbeat=self.wake_session,
         )
 
     def _new_broker(self, world: World) -> Broker:
@@ -377,14 +376,7 @@ class BrokerPart:
         self.replicas.authority.retire()
         if controlled and not self.session.fenced:
             await self.replicas.succession.acknowledge_all(HAND_OVER_TIMEOUT)
-            if at_risk := await self.replicas.succession.wait_for_successors(SUCCESSOR_TIMEOUT):
-                _log.warning(
-                    "no follower has caught up in %s, such as %s: the newest records that were "
-                    "written with acks=1 may be lost",
-                    counted(len(at_risk), "partition"),
-                    at_risk[0],
-                )
-            moved = await self.session.shut_down(CONTROLLED_SHUTDOWN_TIMEOUT)
+            moved = await self.session.shut_down(CONTROLLED_SHUTDOWN_TIMEOUT, SUCCESSOR_TIMEOUT)
             _log.info(
                 "leadership handed over" if moved else "the controller did not answer in time"
             )

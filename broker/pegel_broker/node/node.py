@@ -178,6 +178,7 @@ class Node:
             merge_controllers(self._configured_controllers, directory.controllers),
             lambda: cluster_id,
             on_connected=self._on_controller_found,
+            on_broken=self._on_controller_disconnected,
             on_refused_hello=self._on_refused,
             secrets=secrets,
             log_id=lambda: directory.log_id or (controller.log_id() if controller else ""),
@@ -235,6 +236,10 @@ class Node:
     def _on_controller_found(self) -> None:
         if broker := self.part(BrokerPart):
             broker.wake_session()
+
+    def _on_controller_disconnected(self) -> None:
+        if self.replicas is not None:
+            self.replicas.authority.on_controller_disconnected()
 
     def _may_follow(self, recovery: str, recovery_time: str) -> bool:
         """Stop if the broker has acted on metadata that a recovery of the quorum has given up.

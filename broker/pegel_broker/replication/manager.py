@@ -77,7 +77,7 @@ class ReplicaManager:
         on_offline: called each time the log of a replica fails.
         new_append_check: creates the check that an add-on applies to clients' batches.
         ask_broker: sends a request to another broker.
-        on_slow_broker: called when a broker is found to be slow.
+        send_heartbeat: makes the broker send its next heartbeat now.
     """
 
     def __init__(
@@ -93,7 +93,7 @@ class ReplicaManager:
         new_append_check: Callable[[MetadataCache], AppendCheck[Any]] | None = None,
         *,
         ask_broker: AskBroker = ask_nobody,
-        on_slow_broker: Callable[[], None] = lambda: None,
+        send_heartbeat: Callable[[], None] = lambda: None,
     ) -> None:
         clock = self.clock = world.clock
         self.node_id = node_id
@@ -113,7 +113,7 @@ class ReplicaManager:
             pending_replicas = PendingReplicas()
         self.pending_replicas = pending_replicas
         links = FollowerLinks(min(options.silence_max, options.lag_time_max), options.lag_time_max)
-        self._on_slow_broker = on_slow_broker
+        self._send_heartbeat = send_heartbeat
         self._pace = ReplicaPace(
             clock=clock,
             metadata=metadata,
@@ -144,7 +144,7 @@ class ReplicaManager:
         self.authority = Authority(
             clock=clock, lease=lease, without_lease=self._without_lease, partitions=partitions
         )
-        self.succession = Succession(clock, metadata, partitions)
+        self.succession = Succession(clock, partitions)
         retried_batches = self.retried_batches = RetriedBatches()
         self.append_check = new_append_check(metadata) if new_append_check else None
         appender = self._appender = Appender(
@@ -262,7 +262,7 @@ class ReplicaManager:
 
     def _on_found_slow(self) -> None:
         self._isr.on_slow_follower()
-        self._on_slow_broker()
+        self._send_heartbeat()
 
     # -- metadata
 
@@ -356,6 +356,13 @@ class ReplicaManager:
         if is_known:
             self._isr.on_room(follower, has_room=max_bytes != NO_ROOM_BYTES)
         return is_known
+
+    def on_follower_reset(self) -> None:
+        """Test the connection to the controller, because a follower's connection was reset.
+
+        A firewall that rejects packets resets a connection only when something is sent on it.
+        """
+        self._send_heartbeat()
 
     def fetch(
         self, plan: FetchPlan, respond: Callable[[list[PartitionFetchResult]], T]

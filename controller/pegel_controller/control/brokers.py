@@ -12,6 +12,7 @@ from pegel_controller.control.heartbeat_gaps import SILENCE_MAX, HeartbeatGaps
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.control.partitions import DETAIL_LENGTH_MAX
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
+from pegel_controller.control.shutdowns import Shutdowns
 from pegel_controller.control.successors import Handicaps, Replica
 from pegel_controller.metadata.image import BrokerState, MetadataImage
 from pegel_controller.metadata.records import (
@@ -87,6 +88,7 @@ class BrokerControl:
         self.options = options
         self.deferred_changes = DeferredChanges()
         self.crash_loops = CrashLoops()
+        self.shutdowns = Shutdowns()
         self.sessions: dict[int, Session] = {}
         self._gaps: dict[int, HeartbeatGaps] = {}
         # The brokers whose latest heartbeat reported some broker as slow. The set is usually empty,
@@ -105,6 +107,7 @@ class BrokerControl:
         """
         image = proposed.image
         self._gaps.clear()
+        self.shutdowns.take_over(image)
         self.deferred_changes.take_over(proposed)
         self.sessions = {
             node_id: Session(
@@ -224,9 +227,14 @@ class BrokerControl:
         caught_up = request.applied_index >= session.serve_from_index
         broker = proposed.image.brokers[broker_id]
         records: list[Record] = []
-        done = False
+        done = is_put_off = False
         if request.wants_shutdown:
-            records, done = self._shut_down(now, proposed, broker_id, request.shortfalls)
+            may_wait = request.may_wait and broker.eligible
+            is_put_off = may_wait and self.shutdowns.could_lose_records(
+                proposed, committed, request
+            )
+            if not is_put_off:
+                records, done = self._shut_down(now, proposed, broker_id, request.shortfalls)
         elif request.wants_fence and not broker.fenced:
             if request.applied_index >= session.unfenced_index:
                 records = self.fence(
@@ -247,7 +255,9 @@ class BrokerControl:
         # Grant no lease once the broker's fencing is proposed, because another broker may be about
         # to take over the fenced broker's partitions.
         lease_ms = 0 if fenced else int(self.options.lease * 1000)
-        return records, HeartbeatResponse(0, "", caught_up, fenced, done, lease_ms)
+        return records, HeartbeatResponse(
+            0, "", caught_up, fenced, done, lease_ms, awaits_successors=is_put_off
+        )
 
     def _shut_down(
         self, now: float, proposed: ProposedState, broker_id: int, shortfalls: Iterable[Shortfall]

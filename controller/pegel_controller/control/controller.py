@@ -176,7 +176,9 @@ class Controller:
         self.history.append(before, records, index, is_secret)
         self.committed = before.apply(records, index)
         for record in records:
-            if not isinstance(record, r.PartitionChangeRecord | r.PartitionRecord):
+            if isinstance(record, r.PartitionChangeRecord):
+                self.brokers.shutdowns.on_committed(before, record, index)
+            elif not isinstance(record, r.PartitionRecord):
                 self.brokers.replayed(record, index)
 
     def restore(self, image: MetadataImage, history: History) -> None:

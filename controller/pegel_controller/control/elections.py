@@ -211,7 +211,7 @@ def _elect_one(
     if change is None or change.leader == -1:
         code = ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
         return None, code, "Eligible topic partition leaders are not available."
-    return recoveries.with_unused_epoch(old, change), ErrorCode.NONE, None
+    return recoveries.with_unused_epoch(proposed, change), ErrorCode.NONE, None
 
 
 def adopt_minimum(
@@ -285,7 +285,7 @@ def elect_where_allowed(
                     ranking=recoveries.ranking(proposed, (topic_id, number)),
                 )
                 if change is not None:
-                    changes.append(recoveries.with_unused_epoch(old, change))
+                    changes.append(recoveries.with_unused_epoch(proposed, change))
     proposed.apply(changes)
     return changes
 

@@ -11,6 +11,10 @@ highest log end offset. Raft elects in the same way (§5.4.1). The rule works be
 an epoch started with everything committed before that epoch, and logs that end in the same epoch
 are prefixes of that leader's log.
 
+Unlike in Raft, a leader commits records of earlier epochs without writing one of its own. So the
+newest epoch may belong to a replaced leader whose records nobody has copied. The high watermarks
+reveal such a log, and it is passed over (``_is_stale``).
+
 The controller waits for:
 
 - the *first* replica of the last known ELR, indefinitely: it was the last to have everything;
@@ -29,7 +33,7 @@ epoch. No log changes during that epoch, because the partition has no leader. A 
 controller asks again and restarts the timeout.
 """
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 
 from pegel.monitoring.reasons import Reason
@@ -37,18 +41,16 @@ from pegel_controller.control.partitions import DETAIL_LENGTH_MAX, next_partitio
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.metadata.image import NO_LEADER, PartitionState
 from pegel_controller.metadata.quorum_recovery import (
+    EPOCH_STEP,
     awaits_first_leader,
     epoch_after_recovery,
+    first_epoch,
 )
 from pegel_controller.metadata.records import PartitionChangeRecord, Record
-from pegel_controller.rpc.recovery_messages import ReportLogEndsRequest, Wanted
+from pegel_controller.rpc.recovery_messages import LogEnd, ReportLogEndsRequest, Wanted
 
 # One heartbeat response asks for at most this many log ends. Later responses ask for the rest.
 ENDS_PER_HEARTBEAT_MAX = 1_000
-
-# A log end is a pair: the leader epoch of the log's final record, and the log end offset. The log
-# with the greatest pair is the best one.
-End = tuple[int, int]
 
 # The topics and the brokers of a metadata image.
 _Seen = tuple[object, object]
@@ -61,7 +63,7 @@ class _Round:
     leader_epoch: int
     # This maps each replica to a pair: the broker epoch at the time of the replica's report, and
     # the reported log end.
-    ends: dict[int, tuple[int, End]] = field(default_factory=dict)
+    ends: dict[int, tuple[int, LogEnd]] = field(default_factory=dict)
     # The election waits for the replica that is listed first in the last known ELR. This is the
     # time at which that replica became able to lead, or None while it cannot lead.
     since: float | None = None
@@ -141,9 +143,8 @@ class Recoveries:
                 continue  # the partition has a leader by now, or was deleted
             state = proposed.partition(key)
             if end.leader_epoch == state.leader_epoch and request.broker_id in state.replicas:
-                answer = (request.broker_epoch, (end.last_epoch, end.end_offset))
                 round_ = self._round(key, state)
-                round_.ends[request.broker_id] = answer
+                round_.ends[request.broker_id] = request.broker_epoch, end
                 round_.latest_epoch = max(round_.latest_epoch, end.last_epoch, end.latest_epoch)
                 reported[key] = None
         return self._decide(now, proposed, list(reported))
@@ -161,7 +162,7 @@ class Recoveries:
             del self._rounds[key]
         return self._decide(now, proposed, list(proposed.leaderless))
 
-    def ends(self, proposed: ProposedState, key: PartitionKey) -> dict[int, End]:
+    def ends(self, proposed: ProposedState, key: PartitionKey) -> dict[int, LogEnd]:
         """Return the reported log ends of the replicas that can lead now.
 
         Reports from before a broker's latest registration are ignored.
@@ -183,24 +184,27 @@ class Recoveries:
         state, ends = proposed.partition(key), self.ends(proposed, key)
 
         def rank(replica: int) -> tuple[int, ...]:
-            if replica in ends:
-                epoch, offset = ends[replica]
-                return 0, -epoch, -offset
+            if (end := ends.get(replica)) is not None:
+                return 0, _is_stale(state, end, ends.values()), -end.last_epoch, -end.end_offset
             return 1, replica not in state.last_known_elr[:1], replica in state.adding
 
         return tuple(sorted(state.replicas, key=rank))
 
     def with_unused_epoch(
-        self, old: PartitionState, election: PartitionChangeRecord
+        self, proposed: ProposedState, election: PartitionChangeRecord
     ) -> PartitionChangeRecord:
         """Return ``election`` with a leader epoch beyond those in the reported logs.
 
         Logs are ahead of the metadata if the quorum was recovered twice from the same copy.
         """
-        round_ = self._rounds.get((election.topic_id, election.partition))
-        if round_ is None or not awaits_first_leader(old) or round_.latest_epoch < old.leader_epoch:
+        key = election.topic_id, election.partition
+        old, round_ = proposed.partition(key), self._rounds.get(key)
+        if election.leader == NO_LEADER or not awaits_first_leader(old):
             return election
-        return replace(election, leader_epoch=epoch_after_recovery(round_.latest_epoch))
+        epoch = old.leader_epoch
+        if round_ is not None and round_.latest_epoch >= epoch:
+            epoch = epoch_after_recovery(round_.latest_epoch)
+        return replace(election, leader_epoch=first_epoch(proposed.image, epoch))
 
     def _round(self, key: PartitionKey, state: PartitionState) -> _Round:
         round_ = self._rounds.get(key)
@@ -238,7 +242,7 @@ class Recoveries:
         late = [r for r in state.replicas if r not in ends and _may_have_an_end(proposed, key, r)]
         if late and now < round_.since + self.timeout:
             return None
-        if late and state.is_last_known_empty and not any(offset for _, offset in ends.values()):
+        if late and state.is_last_known_empty and not any(e.end_offset for e in ends.values()):
             return None
         ranking = self.ranking(proposed, key)
         if first not in ends and not state.is_last_known_empty:
@@ -258,7 +262,19 @@ class Recoveries:
             reason=Reason.QUORUM_RECOVERED if is_recovered else Reason.LOG_ENDS_COMPARED,
         )
         assert change is not None
-        return replace(self.with_unused_epoch(state, change), detail=_describe_ends(state, ends))
+        return replace(self.with_unused_epoch(proposed, change), detail=_describe_ends(state, ends))
+
+
+def _is_stale(state: PartitionState, end: LogEnd, ends: Collection[LogEnd]) -> bool:
+    """Whether this log's last epoch was never committed, and older records were in its place.
+
+    After an unclean election or a recovery, it is the older records that were given up.
+    """
+    epoch, start = end.last_epoch, end.last_epoch_start
+    committed = [other.last_epoch for other in ends if 0 <= start < other.high_watermark]
+    newest = max(committed, default=epoch)
+    is_same_history = newest // EPOCH_STEP == epoch // EPOCH_STEP
+    return newest < epoch and is_same_history and state.last_epoch_before_loss(newest) is None
 
 
 def _seen(proposed: ProposedState) -> _Seen:
@@ -283,11 +299,12 @@ def _may_have_an_end(proposed: ProposedState, key: PartitionKey, replica: int) -
     return broker is not None and (broker.fenced or key not in broker.offline_replicas)
 
 
-def _describe_ends(state: PartitionState, ends: Mapping[int, End]) -> str:
+def _describe_ends(state: PartitionState, ends: Mapping[int, LogEnd]) -> str:
     """A summary of the log ends that were compared, for operators."""
     parts = []
     for replica in state.replicas:
-        epoch, offset = ends.get(replica, (-1, -1))
+        end = ends.get(replica)
+        epoch, offset = (-1, -1) if end is None else (end.last_epoch, end.end_offset)
         where = "is not known" if offset < 0 else f"ends at {offset}"
         parts.append(f"broker {replica} {where}" + (f" in epoch {epoch}" if epoch >= 0 else ""))
     return ", ".join(parts)[:DETAIL_LENGTH_MAX]

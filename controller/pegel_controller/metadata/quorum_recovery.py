@@ -7,7 +7,8 @@ was written before a recovery, when the metadata may not know who has it.
 
 The recovered ISRs may be outdated too, so a recovery leaves every partition without a leader. The
 controller then compares the replicas' logs (``control/recovery.py``). That comparison also reveals
-epochs of an earlier recovery which the survivor does not know of.
+epochs of an earlier recovery which the survivor does not know of. A broker that is away may have
+such epochs too, so the first leader's epoch also depends on the time (``first_epoch``).
 
 Only records that every release knows are used.
 """
@@ -27,6 +28,9 @@ from pegel_controller.metadata.records import (
 )
 
 EPOCH_STEP = 1_000_000
+# The first leader after a recovery skips one epoch for each second of the wall clock, modulo this
+# number. Epochs have only 31 bits, so they cannot contain the whole time.
+SKIPPED_EPOCHS_MAX = 400_000
 PRODUCER_ID_STEP = 1_000_000_000
 # Producer ids also jump by this much for each millisecond of the wall clock, so that two recoveries
 # from one copy continue with different ids. No cluster hands out ids at that rate.
@@ -85,6 +89,13 @@ def epoch_after_recovery(epoch: int) -> int:
     return ((epoch + EPOCH_STEP // 2) // EPOCH_STEP + 1) * EPOCH_STEP
 
 
+def first_epoch(image: MetadataImage, epoch: int) -> int:
+    """Return the epoch at which the last recovery's leaders begin, in the step of ``epoch``."""
+    wall_ms = recovery_time_of(image)
+    skipped = int(wall_ms) // 1000 % SKIPPED_EPOCHS_MAX if wall_ms.isdecimal() else 0
+    return epoch - epoch % EPOCH_STEP + 1 + skipped
+
+
 def awaits_first_leader(state: PartitionState) -> bool:
     """Whether a recovery has taken the partition's leader, and no other has been elected since."""
     is_recovery_epoch = state.leader_epoch > 0 and state.leader_epoch % EPOCH_STEP == 0
@@ -113,6 +124,8 @@ def is_later(theirs: str, ours: str) -> bool:
     return _parse(theirs)[0] > _parse(ours)[0]
 
 
-def predates_recovery(batch_epoch: int, leader_epoch: int) -> bool:
+def predates_recovery(image: MetadataImage, batch_epoch: int, leader_epoch: int) -> bool:
     """Whether the quorum was recovered between a batch and its partition's ``leader_epoch``."""
+    if EPOCH_STEP < batch_epoch < first_epoch(image, leader_epoch) <= leader_epoch:
+        return True
     return max(batch_epoch, 0) // EPOCH_STEP < leader_epoch // EPOCH_STEP

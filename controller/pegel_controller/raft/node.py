@@ -76,7 +76,7 @@ class RaftNode:
         self._rounds = Rounds(server, options)
         self._replication = Replication(server, role, self._rounds, options)
         if self.membership.voters == (node_id,):
-            if server.is_empty and options.forming_wait:
+            if options.forming_wait:
                 role.wait_until(now + options.forming_wait)
             else:
                 self._election.campaign(now, pre_vote=False)

@@ -30,8 +30,8 @@ class RaftOptions:
     # After a voter's data directory was replaced, the server may vote again only once it has been
     # reporting the same new directory id for this many seconds.
     replacement_wait: float = 1.0
-    # A sole voter with an empty log waits this many seconds before it forms a cluster, in case a
-    # node of an existing cluster connects.
+    # A sole voter waits this many seconds before it leads, in case other voters connect. Its log
+    # may be empty after a lost disk, or be a copy from before they joined.
     forming_wait: float = 0.0
     # At most this many seconds are added to an election timeout if voters sync their votes slowly.
     vote_wait_max: float = 5.0

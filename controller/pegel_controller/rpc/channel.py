@@ -66,7 +66,7 @@ class ControllerChannel:
 
     ``on_connected`` is called for each new connection to an active controller, ``on_refused_hello``
     when a controller rejects this node as such (because it belongs to another cluster, for
-    example).
+    example). ``on_broken`` is called when the other end closes or resets the connection.
 
     ``log_id`` returns the id of the metadata log that this node's data belongs to. Controllers of
     another log are passed over, and the search goes on. So is an active controller if
@@ -81,6 +81,7 @@ class ControllerChannel:
         cluster_id: Callable[[], str],
         *,
         on_connected: Callable[[], None] | None = None,
+        on_broken: Callable[[], None] = lambda: None,
         on_refused_hello: Callable[[RpcRefusedError], None] | None = None,
         secrets: NodeSecrets | None = None,
         log_id: Callable[[], str] = str,
@@ -100,6 +101,7 @@ class ControllerChannel:
         self._cluster_id = cluster_id
         self._may_follow = may_follow
         self._on_connected = on_connected
+        self._on_broken = on_broken
         self._on_refused_hello = on_refused_hello
         self._secrets = secrets
         self._log_limit = LogLimit(world.clock.monotonic)
@@ -141,6 +143,11 @@ class ControllerChannel:
                 async with asyncio.timeout(left):
                     await self._connected.wait()
         return self._connection is not None
+
+    def searching_for(self) -> float:
+        """Return for how many seconds no active controller has been known; 0 if one is."""
+        is_known = self._connection is not None
+        return 0.0 if is_known else self._world.clock.monotonic() - self._searching_since
 
     async def wait_connected(self) -> None:
         """Return once there is a connection to an active controller."""
@@ -359,3 +366,4 @@ class ControllerChannel:
         if connection is self._connection:
             _log.info("lost the connection to controller %d: %s", self.controller_id, reason)
             self._disconnected()
+            self._on_broken()

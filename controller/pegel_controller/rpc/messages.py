@@ -112,7 +112,8 @@ class HeartbeatRequest(Wire):
     `loading`: (topic id, partition) whose standby coordinators have much left to replay.
     `slow_brokers`: as measured in the partitions that this broker leads. `is_punctual`: it has
     sent its recent heartbeats on time. `wall_ms`: its host's clock; -1 from an earlier release.
-    `shortfalls`: of its followers, if it asks to be fenced or to shut down.
+    `shortfalls`: of its followers, if it asks to be fenced or to shut down. `may_wait`: its
+    shutdown may be put off until each of its partitions has a complete successor.
     """
 
     broker_id: int
@@ -132,6 +133,7 @@ class HeartbeatRequest(Wire):
     wall_ms: int = -1
     precautions: Precautions = NO_PRECAUTIONS
     shortfalls: tuple[Shortfall, ...] = ()
+    may_wait: bool = False
 
 
 @immutable
@@ -144,6 +146,7 @@ class HeartbeatResponse(Wire):
     `wall_ms`: the controller's wall clock; -1 from an earlier release. `has_rival`: another process
     with this id has found that this broker's advertised address leads to that process.
     `slow_brokers`: what all leaders have reported. `cluster_time`: None if too few are compared.
+    `awaits_successors`: the shutdown was put off, because it could lose acknowledged records.
     """
 
     error: int = 0
@@ -158,6 +161,7 @@ class HeartbeatResponse(Wire):
     has_rival: bool = False
     slow_brokers: tuple[SlowBroker, ...] = ()
     cluster_time: ClusterTime | None = None
+    awaits_successors: bool = False
 
 
 @immutable

@@ -15,7 +15,8 @@ class LogEnd(Wire):
 
     `last_epoch`: the leader epoch of its last record, -1 if it has none. `end_offset`: everything
     before this offset is in the log files. `latest_epoch`: the highest leader epoch that the log
-    knows, even without a record; -1 from an earlier release.
+    knows, even without a record. `last_epoch_start`: the first offset of `last_epoch`.
+    `high_watermark`: as far as the replica knows. Earlier releases send none of these three.
     """
 
     topic_id: UUID
@@ -24,6 +25,8 @@ class LogEnd(Wire):
     last_epoch: int
     end_offset: int
     latest_epoch: int = -1
+    last_epoch_start: int = -1
+    high_watermark: int = -1
 
 
 @dataclass(frozen=True, slots=True)

@@ -121,7 +121,7 @@ def _survivor_lacks_metadata(site: DisasterSite, *, is_moved: bool, stays_up: bo
         site.nodes[4].pause()
     site.switch_on(3, 1, 2)
     site.do(give_votes_back(site.cluster, site.client))
-    site.until("an election", lambda: site.partition.leader == 3)
+    site.until("an election", lambda: site.partition.unclean_epochs)
     site.write()
     if stays_up:
         site.nodes[4].resume()

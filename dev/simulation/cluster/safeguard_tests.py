@@ -530,13 +530,33 @@ BY_TESTS = {
         "tests/system/simulation/test_chosen_moves.py::"
         "test_a_stopping_leader_waits_until_a_follower_has_the_records"
     ),
+    "a broker stops only once it knows of its elections": (
+        "tests/system/simulation/test_chosen_moves.py::"
+        "test_a_successor_that_stops_before_it_knows_of_its_election_passes_the_records_on"
+    ),
+    "the epochs after a recovery depend on its time": (
+        "tests/system/simulation/test_restored_controller.py::"
+        "test_a_broker_that_misses_a_second_recovery_sets_aside_the_records_of_the_first"
+    ),
+    "a replaced leader's uncommitted records do not win a recovery": (
+        "tests/controller/control/test_recovery.py::"
+        "test_a_replaced_leader_does_not_win_with_records_that_nobody_has_copied[older]"
+    ),
+    "a sole voter with a log also listens before it leads": (
+        "tests/system/simulation/test_restored_controller.py::"
+        "test_a_founder_from_before_the_other_voters_serves_nobody_alone[1.16]"
+    ),
+    "acks=1 waits for all after the connection to the controller broke": (
+        "tests/system/simulation/test_without_controllers.py::"
+        "test_a_leader_whose_connections_are_reset_acknowledges_nothing_alone"
+    ),
     "a second recovery from one copy repeats no leader epoch": (
         "tests/system/simulation/test_restored_controller.py::"
         "test_a_second_recovery_from_one_copy_repeats_no_epoch_and_no_producer_id[2]"
     ),
     "a sole voter from an old copy stops when a later voter calls": (
         "tests/system/simulation/test_restored_controller.py::"
-        "test_a_founder_from_before_the_other_voters_serves_nobody"
+        "test_a_founder_from_before_the_other_voters_stops_if_they_call_late"
     ),
     "a broker that may have been replaced sends its consumers away": (
         "tests/system/simulation/test_without_controllers.py::"

@@ -344,15 +344,45 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a stopping leader waits for a follower with its acknowledged records",
-        "pegel_broker.replication.leader.succession:Succession.wait_for_successors",
-        "if not at_risk or",
-        "if True or",
+        "pegel_controller.control.shutdowns:_lacks_successor",
+        "return bool(candidates) and",
+        "return False and",
+    ),
+    (
+        "a broker stops only once it knows of its elections",
+        "pegel_controller.control.shutdowns:Shutdowns.could_lose_records",
+        "        return True",
+        "        pass",
+    ),
+    (
+        "the epochs after a recovery depend on its time",
+        "pegel_controller.metadata.quorum_recovery:first_epoch",
+        " + skipped",
+        "",
+    ),
+    (
+        "a replaced leader's uncommitted records do not win a recovery",
+        "pegel_controller.control.recovery:_is_stale",
+        "return newest < epoch and",
+        "return False and",
+    ),
+    (
+        "a sole voter with a log also listens before it leads",
+        "pegel_controller.raft.node:RaftNode.__init__",
+        "if options.forming_wait:",
+        "if server.is_empty and options.forming_wait:",
+    ),
+    (
+        "acks=1 waits for all after the connection to the controller broke",
+        "pegel_broker.replication.leader.authority:Authority.on_controller_disconnected",
+        "= True",
+        "= False",
     ),
     (
         "a second recovery from one copy repeats no leader epoch",
         "pegel_controller.control.recovery:Recoveries.with_unused_epoch",
-        "if round_ is None or",
-        "if True or",
+        "if round_ is not None and",
+        "if False and",
     ),
     (
         "a sole voter from an old copy stops when a later voter calls",
@@ -1176,7 +1206,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "an empty sole voter listens before it forms a cluster",
         "pegel_controller.raft.node:RaftNode.__init__",
-        "if server.is_empty and options.forming_wait:",
+        "if options.forming_wait:",
         "if False:",
     ),
     (

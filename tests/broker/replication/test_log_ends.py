@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from uuid import UUID
 
 from dev.support.replicas import TOPIC_ID, Replicas
@@ -11,7 +12,9 @@ from pegel_controller.rpc.recovery_messages import LogEnd
 
 
 def _ends(replicas: Replicas, node_id: int, epoch: int, number: int = 0) -> tuple[LogEnd, ...]:
-    return replicas.members[node_id].manager.log_ends([(TOPIC_ID, number, epoch)])
+    """The reported ends, without what is known to be committed."""
+    ends = replicas.members[node_id].manager.log_ends([(TOPIC_ID, number, epoch)])
+    return tuple(replace(end, last_epoch_start=-1, high_watermark=-1) for end in ends)
 
 
 async def test_the_log_end_is_reported_if_nobody_leads_in_the_requested_epoch() -> None:
@@ -31,7 +34,9 @@ async def test_the_log_end_is_reported_if_nobody_leads_in_the_requested_epoch() 
         two = replicas.members[2].manager
         assert two.log_ends([(UUID(int=5), 0, 1)]) == ()
         wanted = [(TOPIC_ID, 1, 0), (TOPIC_ID, 0, 1)]
-        assert two.log_ends(wanted) == (end,), "partition 1 is led"
+        assert [end.partition for end in two.log_ends(wanted)] == [0], "partition 1 is led"
+        (of_leader,) = replicas.members[1].manager.log_ends(wanted)
+        assert (of_leader.last_epoch_start, of_leader.high_watermark) == (0, 2)
 
 
 async def test_the_reported_epoch_is_that_of_the_last_record() -> None:

@@ -107,6 +107,21 @@ def test_the_requests_in_one_heartbeat_are_limited(monkeypatch: pytest.MonkeyPat
 # -- who is elected
 
 
+@pytest.mark.parametrize("committed", ["older", "newer", "both", "neither"])
+def test_a_replaced_leader_does_not_win_with_records_that_nobody_has_copied(committed: str) -> None:
+    """One log has epoch 1 from offset 10 on. The others have epoch 0 up to offset 15."""
+    h = without_power()
+    *others, replaced = order(h)
+    for broker in others:
+        (wanted,) = h.heartbeat(broker).ends_wanted
+        mark = 15 if committed in {"older", "both"} else 10
+        h.report(broker, LogEnd(*wanted, 0, 15, last_epoch_start=0, high_watermark=mark))
+    (wanted,) = h.heartbeat(replaced).ends_wanted
+    mark = 11 if committed in {"newer", "both"} else 10
+    h.report(replaced, LogEnd(*wanted, 1, 11, last_epoch_start=10, high_watermark=mark))
+    assert h.partition().leader in (others if committed == "older" else [replaced])
+
+
 def test_the_longest_log_leads_even_before_the_last_known_replica() -> None:
     """A disk may have replaced records of the last known replica with zeros."""
     h = without_power()

@@ -61,8 +61,8 @@ def test_a_recovery_leaves_room_for_the_epochs_and_producers_that_were_lost(epoc
     after = _recovered(before)
     old, new = before.partition("t", 0), after.partition("t", 0)
     assert (new.replicas, new.last_known_elr, new.leader) == (old.replicas, old.isr, -1)
-    assert predates_recovery(epoch + 100_000, new.leader_epoch)
-    assert not predates_recovery(new.leader_epoch, new.leader_epoch + 100_000)
+    assert predates_recovery(after, epoch + 100_000, new.leader_epoch)
+    assert not predates_recovery(after, new.leader_epoch, new.leader_epoch + 100_000)
     assert after.next_producer_id >= before.next_producer_id + 1_000_000
 
 

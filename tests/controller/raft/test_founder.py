@@ -44,4 +44,6 @@ def test_a_founder_that_has_copied_only_the_start_of_the_log_does_not_lead() -> 
 
 
 def test_a_crash_during_the_first_write_does_not_keep_it_from_leading() -> None:
-    assert _founder(Entry(1, 1, EntryKind.NO_OP, b"")).role == "leader"
+    node = _founder(Entry(1, 1, EntryKind.NO_OP, b""))
+    node.tick(0.3)
+    assert node.role == "leader"

@@ -86,3 +86,29 @@ def test_a_stopping_leader_waits_until_a_follower_has_the_records():
         told.cluster.nodes[1].stop()
         told.pass_time(3.0)
         assert state(told).leader != 1
+
+
+def test_a_successor_that_stops_before_it_knows_of_its_election_passes_the_records_on():
+    with lagging(4) as told:
+        successor = told.cluster.nodes[5]
+        session = successor.node.session
+        # The metadata arrives late at broker 5, while its heartbeats go on.
+        adopt = session._adopt
+        session._adopt = lambda image: successor.loop.call_later(0.5, adopt, image)
+        told.cluster.nodes[1].stop()
+        while state(told).leader == 1:
+            told.pass_time(0.01)
+        assert state(told).leader == 5
+        successor.stop()
+        told.pass_time(1.5)
+        assert state(told).leader == 4
+
+
+def test_a_stopping_leader_does_not_rely_on_a_follower_that_stops_too():
+    with lagging(4) as told:
+        told.cluster.nodes[5].down = 1
+        told.cluster.nodes[1].stop()
+        told.pass_time(0.249)
+        told.cluster.nodes[5].stop()
+        told.pass_time(3.0)
+        assert state(told).leader == 4

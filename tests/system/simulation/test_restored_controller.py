@@ -7,6 +7,7 @@ from contextlib import contextmanager
 import pytest
 
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite, is_ready
+from dev.simulation.cluster.faults import cut_for
 from dev.simulation.cluster.site_faults import give_votes_back, recover_quorum
 
 
@@ -77,7 +78,29 @@ def test_a_second_recovery_from_one_copy_repeats_no_epoch_and_no_producer_id(rep
         assert stored_records(site) == len(site.acknowledged) + 2
 
 
-def test_a_founder_from_before_the_other_voters_serves_nobody():
+def test_a_broker_that_misses_a_second_recovery_sets_aside_the_records_of_the_first():
+    with founded() as site:
+        site.start({0: [1, 2]})
+        copy = site.nodes[1].copy_disk()
+        recover_from(site, copy)
+        site.until_healthy()
+        site.write()
+        first_epoch = site.partition.leader_epoch
+        site.switch_off(2)
+        recover_from(site, copy)
+        site.until("an election", lambda: site.partition.leader == 1)
+        assert site.partition.leader_epoch > first_epoch
+        site.write()
+        site.switch_on(2)
+        site.until_healthy()
+        site.wait(1.0)
+        assert [node.node_id for node in site.reports() if node.set_aside] == [2]
+        site.check_records()
+        assert not site.cluster.violations
+
+
+@contextmanager
+def restored_founder():
     with founded(others_vote=True) as site:
         founder = site.nodes[1]
         founder.start()
@@ -89,12 +112,27 @@ def test_a_founder_from_before_the_other_voters_serves_nobody():
         site.until_healthy()
         site.switch_off(1)
         founder.restore_disk(copy)
-        site.wait(1.0)
+        yield site, founder
+
+
+@pytest.mark.parametrize("down_for", ["1.0", "1.08", "1.16"])
+def test_a_founder_from_before_the_other_voters_serves_nobody_alone(down_for):
+    with restored_founder() as (site, founder):
+        site.wait(float(down_for))
         site.switch_on(1)
-        site.wait(0.5)
-        for _ in range(20):
-            site.wait(0.1)
-            assert not is_ready(founder)
+        for _ in range(150):
+            site.wait(0.02)
+            assert not is_ready(founder) or len(founder.node.broker.image.brokers) == 3
+        site.until_healthy()
+
+
+def test_a_founder_from_before_the_other_voters_stops_if_they_call_late():
+    with restored_founder() as (site, founder):
+        cut_for(site.cluster, [("n2", "n1"), ("n3", "n1")], 3.0)
+        site.switch_on(1)
+        site.until("serving alone", lambda: is_ready(founder))
+        site.wait(5.0)
+        assert not is_ready(founder)
         founder.replace_disk()
         founder.start_if_wanted()
         site.until_healthy()

@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 
 from dev.simulation.cluster.story import Story, story
-from pegel_broker.handlers.topics import ask
+from pegel.protocol.messages.create_topics import CreateTopicsRequest
+from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.forwarding import ask
 from pegel_controller.rpc import messages as m
 
 # Maximum extra seconds for one disk job. ``RaftOptions.disk_stall_max`` exceeds two of them.
@@ -54,8 +56,9 @@ def test_a_broker_learns_the_result_of_a_request_after_its_controller_died_with_
         assert asking.node.broker is not None
         assert asking.loop is not None
         request = m.CreateTopicsRequest((m.CreatableTopic("u", 3, 2),), timeout_ms=20_000)
+        origin = Request(asking.node.broker, CreateTopicsRequest(), 7, None, "client:1")
         answer = asking.loop.start(
-            ask(asking.node.broker, "create_topics", request, 20_000, m.CreateTopicsResponse)
+            ask(origin, "create_topics", request, 20_000, m.CreateTopicsResponse)
         )
         told.pass_time(0.3)
         told.cluster.nodes[old].down = 1

@@ -8,7 +8,7 @@ from itertools import product
 
 import pytest
 
-from dev.simulation.cluster.cluster import CONTROLLER_PORT, Shape
+from dev.simulation.cluster.cluster import CLIENT_PORT, CONTROLLER_PORT, Shape
 from dev.simulation.cluster.faults import cut_for
 from dev.simulation.cluster.impairments import separate_controllers
 from dev.simulation.cluster.story import story
@@ -18,11 +18,18 @@ from pegel.admin.events import BROKER_FENCED
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
+from pegel.protocol.messages.describe_events import DescribeEventsRequest
+from pegel.protocol.messages.describe_nodes import DescribeNodesRequest
 from pegel.protocol.messages.find_coordinator import FindCoordinatorRequest
 from pegel.protocol.messages.init_producer_id import InitProducerIdRequest
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
 from pegel.protocol.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup
+from pegel.protocol.messages.state_session import StateSessionRequest
+from pegel.protocol.messages.state_transaction import StateTransactionRequest
 from pegel.protocol.partitioning import partition_for
+from pegel.protocol.schema import Message
+from pegel.protocol.shared_state import SessionRequestKind
 from pegel_broker.handlers.confirmed import UnconfirmedError
 from pegel_broker.handlers.registry import answer_here
 from pegel_broker.monitoring.http.views import readiness
@@ -252,6 +259,49 @@ def test_no_request_of_a_producer_or_consumer_waits_for_a_missing_controller():
         assert found.error_code == ErrorCode.COORDINATOR_NOT_AVAILABLE
         answer = at_once(InitProducerIdRequest(transactional_id=None))
         assert answer.error_code == ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+
+
+def test_admin_and_lock_requests_wait_for_a_controller_only_while_they_hold_up_nothing():
+    creation = CreateTopicsRequest(topics=[CreatableTopic(name="other")], timeout_ms=20_000)
+    requests = [
+        creation,
+        DescribeEventsRequest(),
+        DescribeNodesRequest(),
+        StateTransactionRequest(),
+        StateSessionRequest(kind=SessionRequestKind.LIST),
+    ]
+    with story() as told:
+        separate_controllers(told.cluster, FOR_EVER)
+        told.pass_time(6.0)
+
+        def ask(request):
+            return told.client.admin._ask_broker(1, request, Message, 20.0)
+
+        for request in requests:
+            waiting = told.loop.start(ask(request))
+            told.pass_time(1.0)
+            assert not waiting.done()
+            told.run(ask(MetadataRequest(topics=[])), within=0.2)
+            if request is creation:
+                assert waiting.result().topics[0].error_code == ErrorCode.NOT_CONTROLLER
+            else:
+                assert waiting.result().error_code == ErrorCode.REQUEST_TIMED_OUT
+
+
+def test_a_leader_whose_connections_are_reset_acknowledges_nothing_alone():
+    """A firewall that rejects connections makes the controller take the leader for dead."""
+    with story(shape=Shape(nodes=5)) as told:
+        told.run(told.client.admin.create_topic("u", assignment={0: [4, 5, 1]}))
+        told.waits_for_writes(0.5, topic="u")
+        network, controller = told.cluster.network, f"n{told.cluster.active_controller()}"
+        cut_off(told, 4, CONTROLLER_PORT)
+        del network.listeners["n4", CLIENT_PORT]
+        for _ in range(20):
+            network.reset_one("n4", controller, both=True)
+        told.checker._one_writer = lambda: None  # both leases are valid, but only one is used
+        told.pass_time(0.1)
+        assert told.cluster.image().partition("u", 0).leader == 5
+        assert error_of(told, produce_at(told, 4, acks=1, topic="u")) is ErrorCode.REQUEST_TIMED_OUT
 
 
 def test_a_coordinator_without_producer_ids_commits_transactions_without_a_majority():

@@ -651,7 +651,8 @@ class ReplicaFetcher:
         # been elected from an outdated ISR. Records from before that recovery may exist only here,
         # so the truncation keeps a copy of them.
         epoch = log.epochs.epoch_for(before - 1 if restart else offset)
-        keeps_copy = log.log_start_offset < before and predates_recovery(epoch, core.state.epoch)
+        is_older = predates_recovery(self._metadata.image, epoch, core.state.epoch)
+        keeps_copy = log.log_start_offset < before and is_older
         if restart:
             done = log.truncate_fully_and_start_at(offset, keeps_copy=keeps_copy)
         else:

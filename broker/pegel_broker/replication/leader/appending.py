@@ -60,7 +60,7 @@ class Appender:
         """Whether this replica's leadership allows it to accept a write with acks=1."""
         return self._refusal(replica, ACKS_LEADER, now) is None
 
-    def acks_instead_of_one(self, now: float) -> int:
+    def acks_instead_of_one(self, replica: LocalReplica, now: float) -> int:
         """Return the acks that a write with acks=1 actually gets.
 
         The result is 1 while this broker holds its lease, and "all" otherwise.
@@ -68,7 +68,17 @@ class Appender:
         With acks=all, a former leader cannot acknowledge anything once another broker has taken
         over. The former leader would have to wait for all in-sync replicas, but one of them is now
         the leader and has stopped fetching.
+
+        A lease that is in doubt does not count if the ISR can spare a replica. Usually the
+        controller's node has died, and with a smaller ISR the write would then fail.
         """
+        state = replica.core.state
+        if (
+            self._lease.is_in_doubt
+            and isinstance(state, Leader)
+            and len(state.isr) > replica.min_insync_replicas
+        ):
+            return ACKS_ALL
         return ACKS_LEADER if self._lease.holds(now) else ACKS_ALL
 
     def append(

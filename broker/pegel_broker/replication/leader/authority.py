@@ -36,6 +36,10 @@ class Authority:
         """Prepare for the lease to expire, because no controller answers."""
         self._without_lease.begin_asking()
 
+    def on_controller_disconnected(self) -> None:
+        """Doubt the lease until the next one, because the controller may think this broker dead."""
+        self._lease.is_in_doubt = True
+
     def resign(self) -> None:
         """Accept no writes until the next lease, because this broker was fenced."""
         self._lease.resign()

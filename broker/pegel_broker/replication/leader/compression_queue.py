@@ -216,7 +216,7 @@ class CompressionQueue:
         appended: AppendResult | PartitionProduceResult
         now = self._world.clock.monotonic()
         if acks == ACKS_LEADER:
-            acks = self._appender.acks_instead_of_one(now)
+            acks = self._appender.acks_instead_of_one(replica, now)
         try:
             appended = self._appender.append(replica, records, acks, now)
         except Exception as error:

@@ -92,7 +92,7 @@ class ProduceRequests:
                 return PartitionProduceResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
             return self._compression_queue.add(replica, records, checked, acks, timeout_ms, peer)
         if acks == ACKS_LEADER:
-            acks = self._appender.acks_instead_of_one(now)
+            acks = self._appender.acks_instead_of_one(replica, now)
         appended = self._appender.append(replica, checked, acks, now)
         if isinstance(appended, PartitionProduceResult):
             return appended

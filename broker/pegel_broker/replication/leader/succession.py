@@ -2,19 +2,14 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterable
 from uuid import UUID
 
 from pegel.runtime import Clock
-from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica, followed_up_to
 from pegel_broker.replication.partition.replicas import LocalReplicas
 from pegel_controller.rpc.messages import Shortfall
-
-# Seconds between two checks of the followers while a stopping broker waits for successors.
-CHECK_INTERVAL = 0.020
 
 
 class Succession:
@@ -23,9 +18,8 @@ class Succession:
     The results are final only for partitions that accept no more writes.
     """
 
-    def __init__(self, clock: Clock, metadata: MetadataCache, partitions: LocalReplicas) -> None:
+    def __init__(self, clock: Clock, partitions: LocalReplicas) -> None:
         self._clock = clock
-        self._metadata = metadata
         self._partitions = partitions
 
     async def acknowledge(self, given_up: Iterable[tuple[UUID, int, int]], timeout: float) -> None:
@@ -57,31 +51,6 @@ class Succession:
             for replica in self._partitions.unsorted()
             for follower, records in _missing_records(replica).items()
         )
-
-    async def wait_for_successors(self, timeout: float) -> list[str]:
-        """Wait up to ``timeout`` seconds until no partition would lose records in an election.
-
-        Returns the names of the partitions that still would.
-        """
-        deadline = self._clock.monotonic() + timeout
-        while True:
-            at_risk = [r.name for r in self._partitions.unsorted() if self._would_lose_records(r)]
-            if not at_risk or self._clock.monotonic() >= deadline:
-                return at_risk
-            await asyncio.sleep(CHECK_INTERVAL)
-
-    def _would_lose_records(self, replica: LocalReplica) -> bool:
-        """Whether other replicas can be elected, and all of them lack acknowledged records."""
-        missing = _missing_records(replica)
-        state = self._metadata.image.partition(*replica.key) if missing else None
-        if state is None:
-            return False
-        candidates = self._live_others(state.isr) or self._live_others(state.elr)
-        return bool(candidates) and all(candidate in missing for candidate in candidates)
-
-    def _live_others(self, ids: Iterable[int]) -> list[int]:
-        own, brokers = self._metadata.node_id, self._metadata.image.brokers
-        return [i for i in ids if i != own and i in brokers and brokers[i].eligible]
 
 
 def _missing_records(replica: LocalReplica) -> dict[int, int]:

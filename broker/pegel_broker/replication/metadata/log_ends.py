@@ -25,9 +25,17 @@ def log_ends(partitions: LocalReplicas, wanted: Iterable[Wanted]) -> tuple[LogEn
             continue
         state, log = replica.core.state, replica.log
         if isinstance(state, Idle) and state.epoch == epoch and _stands_still(log):
+            last_epoch = _last_epoch(log)
             found.append(
                 LogEnd(
-                    topic_id, number, epoch, _last_epoch(log), log.log_end_offset, log.latest_epoch
+                    topic_id=topic_id,
+                    partition=number,
+                    leader_epoch=epoch,
+                    last_epoch=last_epoch,
+                    end_offset=log.log_end_offset,
+                    latest_epoch=log.latest_epoch,
+                    last_epoch_start=dict(log.epochs.entries()).get(last_epoch, -1),
+                    high_watermark=replica.core.high_watermark,
                 )
             )
     return tuple(found)

@@ -39,7 +39,7 @@ def drop_log(
     else:
         leader_epoch = topic.partitions[log.partition].leader_epoch
         last_epoch = log.epochs.epoch_for(log.log_end_offset - 1)
-        may_be_last_copy = not was_in_sync and predates_recovery(last_epoch, leader_epoch)
+        may_be_last_copy = not was_in_sync and predates_recovery(image, last_epoch, leader_epoch)
         keeps_files = may_be_last_copy or log.latest_epoch > leader_epoch
     if log.offline is None and log.log_start_offset == log.log_end_offset:
         keeps_files = False  # the log is empty

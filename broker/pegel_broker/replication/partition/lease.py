@@ -20,17 +20,21 @@ class Lease:
     and ``hand_over`` makes it for one.
     """
 
-    __slots__ = ("_handed_over", "_retired", "_until")
+    __slots__ = ("_handed_over", "_retired", "_until", "is_in_doubt")
 
     def __init__(self) -> None:
         self._until = float("-inf")
         self._retired = False
+        # Whether the connection to the controller has broken since the last renewal. If a firewall
+        # did that, the controller takes this process for dead, and does not wait for the lease.
+        self.is_in_doubt = False
         # The partitions that were handed over, each with the leader epoch that this broker gave up.
         # The key is the topic id and the partition number.
         self._handed_over: dict[tuple[UUID, int], tuple[Partition, int]] = {}
 
     def renew(self, valid_until: float) -> None:
         """Extend the lease, because the controller has acknowledged a heartbeat."""
+        self.is_in_doubt = False
         if not self._retired:
             self._until = max(self._until, valid_until)
 

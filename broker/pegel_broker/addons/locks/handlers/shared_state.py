@@ -29,6 +29,7 @@ from pegel_broker.addons.locks.handlers.state_messages import (
 from pegel_broker.addons.locks.handlers.state_reads import read_current
 from pegel_broker.addons.locks.handlers.state_rights import StateRights, check_rights
 from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.forwarding import ControllerMissingError, without_holding_up
 from pegel_broker.handlers.registry import handles
 from pegel_controller.addons.locks.checks import (
     StateError,
@@ -50,6 +51,15 @@ _NOTICED_WITHIN = 0.05
 
 @handles(ApiKey.STATE_TRANSACTION)
 async def transact(request: Request) -> StateTransactionResponse:
+    try:
+        return await without_holding_up(request, _carry_out(request))
+    except ControllerMissingError as error:
+        return StateTransactionResponse(
+            error_code=ErrorCode.REQUEST_TIMED_OUT, error_message=str(error)
+        )
+
+
+async def _carry_out(request: Request) -> StateTransactionResponse:
     message, rights = request.message, StateRights(request)
     access = request.broker.service(StateAccess)
     assert isinstance(message, StateTransactionRequest)

@@ -22,6 +22,7 @@ from pegel_broker.addons.locks.pacing import (
     cost_of,
 )
 from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.forwarding import ControllerMissingError, without_holding_up
 from pegel_broker.handlers.registry import handles
 from pegel_controller.addons.locks.checks import (
     StateError,
@@ -39,6 +40,15 @@ from pegel_controller.addons.locks.shared_state import state_of
 
 @handles(ApiKey.STATE_SESSION)
 async def session(request: Request) -> StateSessionResponse:
+    try:
+        return await without_holding_up(request, _carry_out(request))
+    except ControllerMissingError as error:
+        return StateSessionResponse(
+            error_code=ErrorCode.REQUEST_TIMED_OUT, error_message=str(error)
+        )
+
+
+async def _carry_out(request: Request) -> StateSessionResponse:
     message, rights = request.message, StateRights(request)
     state = request.broker.service(StateAccess)
     assert isinstance(message, StateSessionRequest)
