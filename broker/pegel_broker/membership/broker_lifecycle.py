@@ -14,7 +14,6 @@ from pegel.errors import error_name
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.log_events import Event
-from pegel.runtime.pauses import Pauses
 from pegel.runtime.ticks import next_tick
 from pegel.runtime.timeouts import BroadcastEvent, end_tasks
 from pegel_broker.membership.session_hooks import BrokerStatus, SessionListener
@@ -51,10 +50,6 @@ METADATA_TIMEOUT = 15.0
 # Seconds. A controller that follows the log may learn of a commit later than its broker.
 SETTLED_AFTER = 3.0
 KNOWN_MAX = 20
-# Seconds. A broker is punctual if none of its heartbeats in the last ``PUNCTUAL_FOR`` was sent more
-# than ``LATENESS_MAX`` after its time.
-LATENESS_MAX = 0.030
-PUNCTUAL_FOR = 5.0
 
 
 class BrokerSession:
@@ -100,7 +95,6 @@ class BrokerSession:
         # For recent heartbeats: when the response arrived, and the metadata index at that time.
         self._known: deque[tuple[float, int]] = deque(maxlen=KNOWN_MAX)
         self._answered_at = world.clock.monotonic()
-        self._pauses = Pauses(LATENESS_MAX)
         self._first_index = -1  # when startup was complete
         self.disk_timeout = disk_timeout
         self._applied_index = self.image.index
@@ -228,10 +222,8 @@ class BrokerSession:
                 self._listener.on_silence()
                 interval = EAGER_INTERVAL * 5
             if not self._woken:
-                due = self._world.clock.monotonic() + interval
                 with suppress(TimeoutError):
                     await self._wakeup.wait(interval)
-                self._pauses.on_timer(self._world.clock.monotonic(), due)
 
     async def _register(self) -> None:
         obstacle = ""
@@ -279,7 +271,6 @@ class BrokerSession:
             slow_brokers=self._status.slow_brokers(),
             wall_ms=sent_ms,
             precautions=self._status.precautions(),
-            is_punctual=not self._pauses.ended_within(sent_at, PUNCTUAL_FOR),
             shortfalls=self._status.shortfalls() if wants_fence or self._wants_shutdown else (),
             may_wait=sent_at < self._may_wait_until,
         )

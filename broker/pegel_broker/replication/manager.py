@@ -117,7 +117,6 @@ class ReplicaManager:
         self._pace = ReplicaPace(
             clock=clock,
             metadata=metadata,
-            process_time=world.process_time,
             links=links,
             round_trip=lambda follower: self.follower_fetches.round_trip(follower),  # noqa: PLW0108
             on_found=self._on_found_slow,
@@ -261,7 +260,7 @@ class ReplicaManager:
         self._pace.on_reported(dict(slow))
 
     def _on_found_slow(self) -> None:
-        self._isr.on_slow_follower()
+        self._isr.on_troubled_follower()
         self._send_heartbeat()
 
     # -- metadata

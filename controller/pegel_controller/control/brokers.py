@@ -72,7 +72,6 @@ class Session:
     clock_ahead_ms: int = 0
     unreachable: tuple[int, ...] = ()
     slow_brokers: tuple[SlowBroker, ...] = ()
-    is_punctual: bool = True
     replaceable_at: float = float("inf")
     is_spared: bool = False  # whether the deadline was extended because fencing would not help
 
@@ -219,7 +218,6 @@ class BrokerControl:
         session.clock_ahead_ms = request.clock_ahead_ms
         session.unreachable = request.unreachable[:UNREACHABLE_MAX]
         session.slow_brokers = request.slow_brokers[:UNREACHABLE_MAX]
-        session.is_punctual = request.is_punctual
         if session.slow_brokers:
             self._reporting_slow.add(broker_id)
         else:
@@ -365,9 +363,8 @@ class BrokerControl:
     def slow(self, image: MetadataImage) -> dict[int, str]:
         """Return the live brokers that a live leader reports as slow, each with a description.
 
-        A leader may also report itself as slow, but such a report counts only if most other brokers
-        have been running without stalls. If at least half of the live brokers are reported as slow,
-        the cause must lie elsewhere, and the result is empty.
+        If at least half of the live brokers are reported as slow, the cause must lie elsewhere, and
+        the result is empty.
         """
         if not self._reporting_slow:
             return {}
@@ -377,13 +374,9 @@ class BrokerControl:
             for leader in sorted(self._reporting_slow & live)
             if (session := self.sessions.get(leader)) is not None
             for slow, evidence in session.slow_brokers
-            if slow in live and (slow != leader or self._are_most_punctual(live - {leader}))
+            if slow in live
         }
         return found if 2 * len(found) < len(live) else {}
-
-    def _are_most_punctual(self, brokers: set[int]) -> bool:
-        punctual = [b for b in brokers if b in self.sessions and self.sessions[b].is_punctual]
-        return 2 * len(punctual) > len(brokers)
 
     def loading(self) -> frozenset[Replica]:
         """Return the replicas that are still loading, and so cannot serve as coordinators yet."""

@@ -5,6 +5,8 @@ Clients would lose their leader every few seconds, and groups would lose their c
 costly, because each new coordinator waits a whole session timeout for members that are dead.
 """
 
+from pegel_controller.control.probation import Probation
+
 # If a broker stops after running for at least this many seconds, the stop does not count towards a
 # crash loop.
 STABLE_AFTER = 60.0
@@ -23,25 +25,22 @@ class CrashLoops:
 
     def __init__(self) -> None:
         self._up_since: dict[int, float] = {}
-        # The seconds that each broker must stay up before it is given leadership again. After a
-        # broker's first early crash, the value is 0.
-        self._waits: dict[int, float] = {}
+        self._probations: dict[int, Probation] = {}
 
     def on_unfenced(self, now: float, broker_id: int) -> None:
         self._up_since[broker_id] = now
+        if broker_id in self._probations:
+            self._probations[broker_id].prolong(now)
 
     def on_fenced(self, now: float, broker_id: int, *, planned: bool) -> None:
         lasted = now - self._up_since.pop(broker_id, float("-inf"))
         if lasted >= STABLE_AFTER:
-            self._waits.pop(broker_id, None)
+            self._probations.pop(broker_id, None)
         elif not planned:
-            again = broker_id in self._waits
-            self._waits[broker_id] = max(WAIT_MIN, 2 * lasted) if again else 0.0
+            probation = self._probations.setdefault(broker_id, Probation(0.0, WAIT_MIN, WAIT_MIN))
+            probation.second = probation.longest = max(WAIT_MIN, 2 * lasted)
+            probation.begin(now)
 
     def waiting(self, now: float) -> frozenset[int]:
         """Brokers that should not be given leadership yet."""
-        return frozenset(
-            broker_id
-            for broker_id, wait in self._waits.items()
-            if now < self._up_since.get(broker_id, now) + wait
-        )
+        return frozenset(b for b, probation in self._probations.items() if probation.lasts(now))

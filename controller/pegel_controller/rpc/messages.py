@@ -110,8 +110,8 @@ class HeartbeatRequest(Wire):
     replica with free space should lead instead. `features`: as in the registration, which only an
     earlier controller may have received. `clock_ahead_ms` and `unreachable`: see `NodeStatus`.
     `loading`: (topic id, partition) whose standby coordinators have much left to replay.
-    `slow_brokers`: as measured in the partitions that this broker leads. `is_punctual`: it has
-    sent its recent heartbeats on time. `wall_ms`: its host's clock; -1 from an earlier release.
+    `slow_brokers`: as measured in the partitions that this broker leads. `is_punctual`: only
+    earlier releases use it. `wall_ms`: its host's clock; -1 from an earlier release.
     `shortfalls`: of its followers, if it asks to be fenced or to shut down. `may_wait`: its
     shutdown may be put off until each of its partitions has a complete successor.
     """

@@ -161,9 +161,6 @@ BY_TESTS = {
     "a broker is slow only if the other replicas are not": (
         f"{_HOLD_UPS}::test_nobody_is_slow_if_another_replica_is_late_as_well[follower]"
     ),
-    "a leader's stalls count only if the other brokers are punctual": (
-        f"{_SLOW}::test_nobody_leaves_if_the_whole_machine_stutters"
-    ),
     "distance does not make a follower slow": (f"{_SLOW}::test_a_distant_follower_stays"),
     "a leader relies on its lease only until that expires": (
         "tests/broker/replication/test_lease.py::test_a_leader_accepts_writes_until_its_lease_expires"

@@ -539,9 +539,9 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a follower that is cut off leaves the ISR before replica.lag.time.max.ms",
-        "pegel_broker.replication.partition.follower_links:FollowerLinks.is_silent",
-        "return ",
-        "return False and ",
+        "pegel_broker.replication.partition.follower_links:FollowerLinks.trouble",
+        "if follower in self.silent:",
+        "if False:",
     ),
     (
         "a follower that cannot write leaves the ISR at once",
@@ -552,20 +552,14 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a slow follower leaves only if min.insync.replicas and a second copy remain",
         "pegel_broker.replication.partition.partition:Partition.wanted_isr",
-        "if len(wanted - slow) >= max(enough, COPIES_MIN):",
-        "if True:",
+        "max(enough, COPIES_MIN)",
+        "0",
     ),
     (
         "a broker is slow only if the other replicas are not",
         "pegel_broker.replication.partition.hold_ups:HoldUps._evidence_against",
         "CONTRAST * median_high(others)",
         "0",
-    ),
-    (
-        "a leader's stalls count only if the other brokers are punctual",
-        "pegel_controller.control.brokers:BrokerControl._are_most_punctual",
-        "2 * len(punctual) > len(brokers)",
-        "True",
     ),
     (
         "distance does not make a follower slow",
@@ -576,14 +570,14 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a follower that acks=all needs does not leave the ISR early",
         "pegel_broker.replication.partition.partition:Partition.wanted_isr",
-        "if len(wanted - doubtful) >= enough:",
+        "if len(wanted - followers) >= needed:",
         "if True:",
     ),
     (
         "a leader that was paused does not mistake its followers for disconnected",
         "pegel_broker.replication.partition.follower_links:FollowerLinks.look",
-        "max(heard, self.pauses.awake_since)",
-        "heard",
+        "max(at, awake)",
+        "at",
     ),
     (
         "a follower with a slow disk still shows that it is alive",
@@ -593,9 +587,9 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a follower with an unstable link rejoins the ISR later each time",
-        "pegel_broker.replication.partition.follower_links:FollowerLinks.is_unsteady",
-        "or link.probation.lasts(now)",
-        "",
+        "pegel_broker.replication.partition.follower_links:FollowerLinks.trouble",
+        "self._probations[follower].lasts(now)",
+        "False",
     ),
     (
         "an empty replica is not mistaken for the one that was there before",

@@ -28,6 +28,7 @@ from dev.simulation.cluster.health import compare_files, out_of_reach, unhealthy
 from dev.simulation.cluster.idle import check_full_follower, check_quiet, has_full_follower
 from dev.simulation.cluster.jobs import LETTERS, Jobs, has_jobs
 from dev.simulation.cluster.kernel import SpinningError, Trace, running_loops_are_known
+from dev.simulation.cluster.lease_trials import run_lease_trial
 from dev.simulation.cluster.locks import Locks, has_locks
 from dev.simulation.cluster.logged_exceptions import logged_exceptions
 from dev.simulation.cluster.owners import check_owners, restless_members
@@ -354,6 +355,8 @@ def simulate(
     began = time.process_time()
     with _collected_at_the_end():
         report = _simulate(seed, only, Trace(keep=keep_trace, hashed=digest))
+        if not report.violations:
+            report.violations += run_lease_trial(seed)
         if has_applications(seed):
             report.violations += run_applications(seed)
         if (disaster := disaster_of(seed)) is not None:

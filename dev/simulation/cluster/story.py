@@ -78,7 +78,16 @@ class Story:
 
 @contextmanager
 def story(seed: int = 1, shape: Shape | None = None) -> Iterator[Story]:
-    cluster = Cluster(seed, shape or Shape())
+    with unjudged_story(seed, shape or Shape()) as told:
+        yield told
+        assert not told.cluster.violations
+        assert not told.cluster.problems()
+
+
+@contextmanager
+def unjudged_story(seed: int, shape: Shape) -> Iterator[Story]:
+    """Like ``story``, but leaves the cluster's violations to the caller."""
+    cluster = Cluster(seed, shape)
     with Observer(cluster).installed():
         for machine in cluster.nodes.values():
             machine.start()
@@ -92,6 +101,4 @@ def story(seed: int = 1, shape: Shape | None = None) -> Iterator[Story]:
 
         cluster.complete(told.loop, make(), 10.0)
         yield told
-        assert not cluster.violations
-        assert not cluster.problems()
         cluster.close()

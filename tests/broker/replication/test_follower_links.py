@@ -5,9 +5,10 @@ from __future__ import annotations
 from pegel_broker.replication.partition.follower_links import (
     REJOIN_PAUSE_MIN,
     FollowerLinks,
+    Trouble,
 )
 from pegel_broker.replication.partition.partition import Partition
-from pegel_broker.replication.partition.probation import FORGIVEN_AFTER
+from pegel_controller.control.probation import FORGIVEN_AFTER
 from pegel_controller.metadata.image import PartitionState
 
 LAG, SILENCE = 30.0, 3.0
@@ -32,16 +33,16 @@ def leader(*isr: int) -> Partition:
 def test_a_follower_with_a_waiting_fetch_is_not_silent() -> None:
     known = links()
     known.look(100.0, {2: WAITS, 3: 97.1, 4: 96.9})
-    assert [known.is_silent(n) for n in (2, 3, 4, 5)] == [False, False, True, False]
+    assert known.silent == {4}
 
 
 def test_a_leader_that_was_paused_does_not_give_up_its_followers() -> None:
     known = links()
     known.pauses.on_timer(100.0, due=50.0)
     known.look(100.0, {2: 50.0})
-    assert not known.is_silent(2)
+    assert not known.silent
     known.look(103.1, {2: 50.0})
-    assert known.is_silent(2)
+    assert known.silent == {2}
 
 
 def test_a_pause_of_the_leader_does_not_count_as_lag() -> None:
@@ -90,7 +91,7 @@ def test_a_follower_that_cannot_write_does_not_rejoin_while_it_lacks_records() -
 
 def fail(known: FollowerLinks, at: float) -> None:
     known.look(at, {3: at - SILENCE - 1})
-    known.on_given_up(3)
+    known.on_removed({3})
     known.look(at + 1, {3: WAITS})
 
 
@@ -99,10 +100,10 @@ def test_a_link_that_fails_repeatedly_is_trusted_later_each_time() -> None:
     for number in range(7):
         at = 100.0 * (number + 1)
         fail(known, at)
-        pauses.append(next(s for s in range(100) if not known.is_unsteady(3, at + 1 + s)))
+        pauses.append(next(s for s in range(100) if not known.trouble(3, at + 1 + s)))
     assert pauses == [0, REJOIN_PAUSE_MIN, 4, 8, 16, LAG, LAG]
     fail(known, 800.0 + FORGIVEN_AFTER)
-    assert not known.is_unsteady(3, 801.0 + FORGIVEN_AFTER)
+    assert not known.trouble(3, 801.0 + FORGIVEN_AFTER)
 
 
 def test_an_unreliable_follower_rejoins_if_it_is_needed() -> None:
@@ -113,3 +114,17 @@ def test_an_unreliable_follower_rejoins_if_it_is_needed() -> None:
     assert core.wanted_isr(21.5, 5, LAG, links=known, min_insync_replicas=2) is None
     assert core.wanted_isr(21.5, 5, LAG, links=known, min_insync_replicas=3) == (1, 2, 3)
     assert core.wanted_isr(23.5, 5, LAG, links=known, min_insync_replicas=2) == (1, 2, 3)
+
+
+def test_a_follower_has_one_state_that_names_its_most_pressing_trouble() -> None:
+    known = links()
+    fail(known, 10.0)
+    assert known.trouble(3, 11.0) is None
+    fail(known, 20.0)
+    assert known.trouble(3, 21.0) is Trouble.ON_PROBATION
+    known.slow[3] = "held up writes"
+    assert known.trouble(3, 21.0) is Trouble.SLOW
+    known.full.add(3)
+    assert known.trouble(3, 21.0) is Trouble.FULL
+    known.look(30.0, {3: 21.0})
+    assert known.trouble(3, 30.0) is Trouble.SILENT

@@ -61,7 +61,7 @@ def test_the_only_follower_is_never_slow():
 
 def test_an_overloaded_leader_blames_neither_itself_nor_a_follower():
     hold_ups = HoldUps(1)
-    hold_ups.on_overloaded(0.0, 5.0)
+    hold_ups.on_paused(0.0, 5.0)
     assert hold_ups.slow(play(hold_ups, 0.0, 10.0, [3])) == {}
 
 

@@ -75,7 +75,7 @@ def test_a_follower_with_a_slow_disk_leaves():
 
 
 @pytest.mark.parametrize("cause", ["disk", "stutter"])
-def test_a_slow_leader_that_follows_nothing_hands_over(cause):
+def test_a_leader_reports_its_own_disk_but_not_its_own_pauses(cause):
     with story(shape=Shape(lag_ms=30_000)) as told:
         slow = told.leader
         if cause == "disk":
@@ -83,7 +83,7 @@ def test_a_slow_leader_that_follows_nothing_hands_over(cause):
         else:
             stutter(told.cluster, told.cluster.nodes[slow], 12.0, stopped=0.4)
         told.waits_for_writes(8.0)
-        assert told.leader != slow
+        assert (told.leader != slow) == (cause == "disk")
 
 
 def test_a_slow_follower_stays_if_acks_all_needs_it():
@@ -135,7 +135,7 @@ def test_nobody_leaves_if_the_whole_machine_stutters():
     with three_partitions() as told:
         for machine in told.cluster.nodes.values():
             stutter(told.cluster, machine, 10.0, stopped=0.4)
-        told.waits_for_writes(18.0)  # until the others have forgotten their own stalls
+        told.waits_for_writes(18.0)
         assert slow_brokers(told) == {}
         assert told.cluster.image().partition("t", 0).partition_epoch == 0
 

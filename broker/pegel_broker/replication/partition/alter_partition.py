@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from itertools import islice
 from typing import TypeVar
@@ -90,9 +90,8 @@ class AlterPartitionManager:
         # The partitions with a follower that is behind. Only these are checked for lag.
         self._lagging: dict[LocalReplica, None] = {}
         self._timer: asyncio.TimerHandle | None = None
-        # The partitions with a live follower that is not allowed to rejoin the ISR yet, because it
-        # is silent, is slow, or has only just reconnected. A timer checks these partitions, because
-        # an idle partition has no fetch that would trigger a check.
+        # The partitions with a follower that is outside the ISR and has a ``Trouble``. A timer
+        # checks them, because an idle partition has no fetch that would trigger a check.
         self._unsteady: dict[LocalReplica, None] = {}
         self._rejoin_timer: asyncio.TimerHandle | None = None
         self._failed = False  # Whether an error has occurred in the current round of checks.
@@ -136,27 +135,24 @@ class AlterPartitionManager:
             full.discard(follower)
         elif follower not in full:
             full.add(follower)
-            for replica in self._lagging:
-                self._consider_if_waiting(replica, full)
+            self.on_troubled_follower()
 
-    def on_slow_follower(self) -> None:
-        """Check the ISRs, so that producers need not wait for a follower that has become slow."""
+    def on_troubled_follower(self) -> None:
+        """Check the ISRs, so that producers need not wait for a silent, full or slow follower."""
         for replica in self._lagging:
-            self._consider_if_waiting(replica, self._links.slow)
+            self._consider_if_waiting(replica)
 
-    def _consider_if_waiting(self, replica: LocalReplica, followers: Iterable[int]) -> None:
-        end = replica.log.log_end_offset
-        if any(replica.core.waits_for(follower, end) for follower in followers):
+    def _consider_if_waiting(self, replica: LocalReplica) -> None:
+        links, end = self._links, replica.log.log_end_offset
+        if any(replica.core.waits_for(f, end) for f in (*links.silent, *links.full, *links.slow)):
             self.consider(replica)
 
     def watch_lag(self, replica: LocalReplica) -> None:
         """Start watching this partition, to remove followers from its ISR if they lag too long."""
         if self._gone:
             self._consider_gone(replica)
-        if self._links.full:
-            self._consider_if_waiting(replica, self._links.full)
-        if self._links.slow:
-            self._consider_if_waiting(replica, self._links.slow)
+        if self._links.full or self._links.slow:
+            self._consider_if_waiting(replica)
         self._pace.written[replica] = None
         if not self._pace.is_sampling:
             self._pace.begin()
@@ -206,22 +202,18 @@ class AlterPartitionManager:
 
     def _check_silent_followers(self) -> None:
         """Check for silent followers that a producer may be waiting for."""
-        silent = self._look_at_links()
+        self._look_at_links()
         self._look_timer = None
-        if silent:
-            for replica in self._lagging:
-                self._consider_if_waiting(replica, silent)
+        if self._links.silent:
+            self.on_troubled_follower()
         if self._lagging:
             self._look_soon()
 
-    def _look_at_links(self) -> list[int]:
-        """Update the state of the links to the followers, and return the silent followers."""
+    def _look_at_links(self) -> None:
         now = self._clock.monotonic()
         if self._look_timer is not None:
             self._links.pauses.on_timer(now, self._look_at)
-        heard_at = self._heard_at()
-        self._links.look(now, heard_at)
-        return [follower for follower in heard_at if self._links.is_silent(follower)]
+        self._links.look(now, self._heard_at())
 
     def _check_lag(self) -> None:
         self._timer = None
@@ -294,7 +286,7 @@ class AlterPartitionManager:
         if isinstance(core.state, Leader) and any(
             follower not in core.state.isr
             and follower not in self._gone
-            and (follower in self._links.slow or self._links.is_unsteady(follower, now))
+            and self._links.trouble(follower, now)
             for follower in core.state.followers
         ):
             self._consider_later(replica)
@@ -311,9 +303,7 @@ class AlterPartitionManager:
             return None
         state = core.state
         assert isinstance(state, Leader)
-        for replica_id in state.isr:
-            if replica_id not in wanted and self._links.is_silent(replica_id):
-                self._links.on_given_up(replica_id)
+        self._links.on_removed(set(state.isr) - set(wanted))
         detail = core.lag_of(now, end, wanted, self._links)
         members = tuple(IsrMember(broker, epoch) for broker, epoch in core.propose(wanted))
         return replica, AlterPartitionItem(

@@ -5,20 +5,18 @@ and acks=all would wait for it until ``replica.lag.time.max.ms``. So a silent fo
 sooner than one that lags. Time in which the leader's own process was paused does not count as
 silence.
 
-A follower that reports a full disk is removed without any grace period. So is a slow follower,
-meaning one that has delayed writes again and again (``HoldUps``).
-
 This module is pure. Times are in seconds of the leader's monotonic clock.
 """
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Mapping
-from dataclasses import dataclass
+from enum import IntEnum, auto
 
 from pegel.runtime.pauses import Pauses
 from pegel.runtime.ticks import TICK
-from pegel_broker.replication.partition.probation import Probation
+from pegel_controller.control.probation import Probation
 
 # The first time a follower is removed from the ISR for being silent, it may rejoin as soon as it
 # has caught up. After a second removal, the follower has to wait this many seconds first. The wait
@@ -29,13 +27,13 @@ REJOIN_PAUSE_MIN = 2.0
 NO_ROOM_BYTES = 0
 
 
-@dataclass(slots=True)
-class _Link:
-    """What the leader knows about its link to one follower."""
+class Trouble(IntEnum):
+    """Why a live follower is kept out of the ISR before it has lagged for too long."""
 
-    probation: Probation
-    silent: bool = False
-    given_up: bool = False  # whether the follower was removed from an ISR for its silence
+    ON_PROBATION = auto()  # It has been silent repeatedly, and may not rejoin yet.
+    SILENT = auto()  # It leaves once it has lacked a record for ``silence_max``.
+    FULL = auto()  # Its disk is full. It leaves as soon as it lacks a record.
+    SLOW = auto()  # It keeps holding up writes, and leaves when a producer waits for it.
 
 
 class FollowerLinks:
@@ -44,8 +42,11 @@ class FollowerLinks:
     def __init__(self, silence_max: float, pause_max: float) -> None:
         """Create the links. A follower is silent after ``silence_max`` seconds without a fetch."""
         self.silence_max = silence_max
-        self._pause_max = pause_max
-        self._links: dict[int, _Link] = {}
+        self._probations: defaultdict[int, Probation] = defaultdict(
+            lambda: Probation(0.0, REJOIN_PAUSE_MIN, pause_max)
+        )
+        self._given_up: set[int] = set()  # The silent followers that were removed from an ISR.
+        self.silent: set[int] = set()
         self.pauses = Pauses(TICK)  # of the leader's own process
         self.full: set[int] = set()  # The followers whose disk was full at their last fetch.
         # The slow followers, each with a description of the delays that it caused.
@@ -61,25 +62,22 @@ class FollowerLinks:
         ``heard_at`` has the time of each follower's last fetch, or infinity if one of its fetches
         is waiting here.
         """
-        for follower, heard in heard_at.items():
-            if follower not in self._links:
-                self._links[follower] = _Link(Probation(0.0, REJOIN_PAUSE_MIN, self._pause_max))
-            link = self._links[follower]
-            was_silent = link.silent
-            link.silent = now - max(heard, self.pauses.awake_since) > self.silence_max
-            if was_silent and not link.silent and link.given_up:
-                link.probation.begin(now)
-                link.given_up = False
+        awake = self.pauses.awake_since
+        self.silent = {f for f, at in heard_at.items() if now - max(at, awake) > self.silence_max}
+        for follower in self._given_up - self.silent:
+            self._probations[follower].begin(now)
+        self._given_up &= self.silent
 
-    def is_silent(self, follower: int) -> bool:
-        link = self._links.get(follower)
-        return link is not None and link.silent
+    def on_removed(self, followers: set[int]) -> None:
+        """Record that these followers are being removed from a partition's ISR."""
+        self._given_up |= followers & self.silent
 
-    def is_unsteady(self, follower: int, now: float) -> bool:
-        """Whether the follower is silent, or has to stay connected longer before it may rejoin."""
-        link = self._links.get(follower)
-        return link is not None and (link.silent or link.probation.lasts(now))
-
-    def on_given_up(self, follower: int) -> None:
-        """Record that this follower was removed from a partition's ISR for being silent."""
-        self._links[follower].given_up = True
+    def trouble(self, follower: int, now: float) -> Trouble | None:
+        """Return the follower's state; None if it is healthy."""
+        if follower in self.silent:
+            return Trouble.SILENT
+        if follower in self.full:
+            return Trouble.FULL
+        if follower in self.slow:
+            return Trouble.SLOW
+        return Trouble.ON_PROBATION if self._probations[follower].lasts(now) else None

@@ -15,10 +15,9 @@ from dataclasses import dataclass, field
 from statistics import median_high
 
 from pegel.runtime.plurals import counted
-from pegel_broker.replication.partition.probation import Probation
+from pegel_controller.control.probation import Probation
 
-# Hold-ups are remembered for this many seconds. A hold-up occurs when producers have to wait too
-# long for one replica.
+# Hold-ups are remembered for this many seconds.
 WINDOW = 30.0
 # A broker counts as slow only if it has caused at least ``HOLD_UPS_MIN`` hold-ups, spread over at
 # least ``SPAN_MIN`` seconds.
@@ -27,12 +26,6 @@ SPAN_MIN = 2.0
 # A broker counts as slow only if its hold-ups make up at least this share of the time during which
 # there were writes.
 SHARE_MIN = 0.25
-# A leader reports itself as slow only if it was stalled for this share of the time during which
-# there were writes. A stalled leader cannot see whether its followers stalled too, so the
-# controller has to confirm the report.
-# This share is larger than ``SHARE_MIN`` because the controller has less evidence to go on than a
-# leader that judges one of its followers.
-OWN_SHARE_MIN = 0.5
 # A broker counts as slow only if the total duration of its hold-ups is at least this many times the
 # median of the other brokers' totals.
 CONTRAST = 4.0
@@ -40,14 +33,6 @@ CONTRAST = 4.0
 # doubles the time, so that the ISR does not flap.
 STEADY_MIN = 10.0
 STEADY_MAX = 320.0
-# A leader withdraws its report on itself if the controller has not confirmed it within this many
-# seconds of the last hold-up. The other brokers must remember their own stalls for longer than this
-# (``PUNCTUAL_FOR``). Otherwise a stall of all brokers would later be blamed on the leader.
-CONFIRMED_WITHIN = 2.0
-
-
-def _new_probation() -> Probation:
-    return Probation(STEADY_MIN, 2 * STEADY_MIN, STEADY_MAX)
 
 
 @dataclass(slots=True)
@@ -69,25 +54,21 @@ class _Record:
 
     hold_ups: deque[_HoldUp] = field(default_factory=deque)
     watched_at: float = float("-inf")
-    overdue_at: float = float("-inf")
-    probation: Probation = field(default_factory=_new_probation)
+    probation: Probation = field(
+        default_factory=lambda: Probation(STEADY_MIN, 2 * STEADY_MIN, STEADY_MAX)
+    )
     evidence: str = ""
 
 
 class HoldUps:
-    """The hold-ups that one leader has seen, for each broker.
-
-    A hold-up occurs when producers have to wait too long for one replica. The leader's own hold-ups
-    are waits for its disk and periods in which its process was stalled.
-    """
+    """The hold-ups that one leader has seen, for each broker. Its own are waits for its disk."""
 
     def __init__(self, node_id: int) -> None:
         self._node_id = node_id
         self._records: dict[int, _Record] = {}
         self._busy = 0.0
-        # The end and the length of each period in which this process was too busy to measure other
-        # brokers.
-        self._overloads: deque[tuple[float, float]] = deque()
+        # The end and the length of each period in which this process was paused or overloaded.
+        self._pauses: deque[tuple[float, float]] = deque()
 
     def on_busy(self, seconds: float) -> None:
         """Add ``seconds`` to the total time during which there were writes."""
@@ -100,9 +81,9 @@ class HoldUps:
         """
         self._records.setdefault(broker, _Record()).watched_at = now
 
-    def on_overloaded(self, now: float, seconds: float) -> None:
-        """Record a delay caused by this process's own workload. It does not count as slowness."""
-        self._overloads.append((now, seconds))
+    def on_paused(self, now: float, seconds: float) -> None:
+        """Record a delay of this process. It excuses the followers, and is not slowness."""
+        self._pauses.append((now, seconds))
         self._forget_old(now)
 
     def on_overdue(self, now: float, broker: int, since: float) -> None:
@@ -119,13 +100,7 @@ class HoldUps:
                 record.probation.prolong(now)
             else:
                 record.probation.begin(now)
-            record.overdue_at, record.evidence = now, evidence
-
-    def on_unconfirmed(self, now: float) -> None:
-        """Note that the controller does not agree so far that this leader itself is slow."""
-        record = self._records[self._node_id]
-        if now > record.overdue_at + CONFIRMED_WITHIN:
-            record.probation = _new_probation()
+            record.evidence = evidence
 
     def on_gone(self, now: float, broker: int) -> None:
         """Forget a broker that is fenced. If it returns, it is judged anew."""
@@ -155,8 +130,8 @@ class HoldUps:
                 since = max(since, record.probation.until)
             while hold_ups and hold_ups[0].began + hold_ups[0].seconds < since:
                 hold_ups.popleft()
-        while self._overloads and self._overloads[0][0] < now - WINDOW:
-            self._overloads.popleft()
+        while self._pauses and self._pauses[0][0] < now - WINDOW:
+            self._pauses.popleft()
 
     def _evidence_against(self, now: float, broker: int) -> str:
         """Describe why the broker is slow; empty if it is not."""
@@ -164,12 +139,11 @@ class HoldUps:
         if not latest:
             return ""
         held = sum(hold_up.seconds for hold_up in latest)
-        share_min = OWN_SHARE_MIN if broker == self._node_id else SHARE_MIN
-        if held < share_min * (self._busy - latest[0].busy_before):
+        if held < SHARE_MIN * (self._busy - latest[0].busy_before):
             return ""
-        overloaded = sum(seconds for _, seconds in self._overloads)
+        paused = sum(seconds for _, seconds in self._pauses)
         others = [
-            self._total(other) + (overloaded if other == self._node_id else 0.0)
+            self._total(other) + (paused if other == self._node_id else 0.0)
             for other, record in self._records.items()
             if other != broker and record.watched_at > now - WINDOW
         ]

@@ -43,7 +43,6 @@ class ReplicaPace:
     """Finds slow brokers among the replicas of the partitions that this broker leads.
 
     Args:
-        process_time: returns the processor time that this process has used, in seconds.
         links: the state of the links to the followers. This class keeps ``links.slow`` up to date.
         round_trip: returns the shortest round trip to a follower so far, in seconds.
         on_found: called when a broker has become slow.
@@ -61,7 +60,6 @@ class ReplicaPace:
         *,
         clock: Clock,
         metadata: MetadataCache,
-        process_time: Callable[[], float],
         links: FollowerLinks,
         round_trip: Callable[[int], float],
         on_found: Callable[[], None],
@@ -71,7 +69,6 @@ class ReplicaPace:
         self.held_up_by: dict[int, float] = {}
         self._clock = clock
         self._metadata = metadata
-        self._process_time = process_time
         self._links = links
         self._round_trip = round_trip
         self._on_found = on_found
@@ -87,7 +84,7 @@ class ReplicaPace:
         interval = max(threshold / 2, INTERVAL_MIN) if threshold else TICK
         self.is_sampling = True
         self._timer = asyncio.get_running_loop().call_later(
-            interval, self._sample, interval, self._clock.monotonic(), self._process_time()
+            interval, self._sample, interval, self._clock.monotonic()
         )
 
     def close(self) -> None:
@@ -119,15 +116,10 @@ class ReplicaPace:
 
     def _update(self) -> None:
         now, own, before = self._clock.monotonic(), self._metadata.node_id, self._found
-        if own in before and own not in self._reported_by_others:
-            self._hold_ups.on_unconfirmed(now)
         self._found = self._hold_ups.slow(now)
         slow = self._reported_by_others | self._found
         if slow and not self._threshold():
             self._found, slow = {}, {}
-        # A leader counts itself as slow only once the controller has confirmed that finding.
-        if own not in self._reported_by_others:
-            slow.pop(own, None)
         self.held_up_by = {broker: self._hold_ups.held_up_by(now, broker) for broker in slow}
         slow.pop(own, None)
         is_news = slow.keys() - self._links.slow.keys() or self._found.keys() - before.keys()
@@ -135,7 +127,7 @@ class ReplicaPace:
         if is_news:
             self._on_found()
 
-    def _sample(self, interval: float, began: float, process_time_before: float) -> None:
+    def _sample(self, interval: float, began: float) -> None:
         now, threshold = self._clock.monotonic(), self._threshold()
         written, self.written = self.written, {}
         self.is_sampling = False
@@ -149,27 +141,13 @@ class ReplicaPace:
             # Discard the samples. During the delay, followers may have sent fetches that this
             # process has not read yet.
             self._samples.clear()
-            self._on_late(now, late, worked=self._process_time() - process_time_before)
+            self._hold_ups.on_paused(now, late)
         else:
             self._check_samples(now, threshold)
             for replica in awaited:
                 self._take_samples(now, replica)
         if self._samples or written:
             self.begin()
-
-    def _on_late(self, now: float, seconds: float, *, worked: float) -> None:
-        """Account for a timer that fired late.
-
-        If the process used the processor for most of the delay, it was overloaded. Otherwise it was
-        stalled, and the delay is recorded as one that this broker has caused for producers.
-        """
-        if worked > seconds / 2:
-            self._hold_ups.on_overloaded(now, seconds)
-        else:
-            own = self._metadata.node_id
-            self._hold_ups.on_watched(now, own)
-            self._hold_ups.on_overdue(now, own, now - seconds)
-            self._update()
 
     def _check_samples(self, now: float, threshold: float) -> None:
         for broker, sample in list(self._samples.items()):

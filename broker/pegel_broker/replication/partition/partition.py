@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import counted
-from pegel_broker.replication.partition.follower_links import FollowerLinks
+from pegel_broker.replication.partition.follower_links import FollowerLinks, Trouble
 from pegel_broker.replication.partition.isr import UNKNOWN_END, UNKNOWN_EPOCH, ReplicaProgress
 from pegel_controller.metadata.image import PartitionState
 
@@ -335,14 +335,8 @@ class Partition:
         reject such an ISR. A change that does nothing but remove those replicas is requested only
         if ``without_gone`` is true. The controller removes them anyway, though perhaps later.
 
-        ``links`` adds four rules, each of which applies only if at least ``min_insync_replicas``
-        replicas remain in sync:
-
-        - A silent follower leaves the ISR sooner than one that merely lags.
-        - A follower whose disk is full leaves as soon as it lacks a record.
-        - A follower with an unstable connection joins later.
-        - A slow follower leaves when a producer waits for it (``is_awaited``) and stays out,
-          provided that at least one other follower remains.
+        A follower with a ``Trouble`` is left out if at least ``min_insync_replicas`` replicas
+        remain in sync. ``is_awaited`` says whether a producer waits for the newest record.
 
         Returns None if the ISR is correct or a request is in flight. Also returns None while the
         metadata is older than the controller's last response. This leader may then be missing a new
@@ -366,34 +360,37 @@ class Partition:
             else:
                 gone.add(replica)
         enough = min(min_insync_replicas, state.replication_factor)
-        for doubtful in (
-            {r for r in wanted if r not in state.isr and links.is_unsteady(r, now)},
-            {r for r in wanted if self._is_cut_off(state, r, now, leader_end, links)},
-            {r for r in wanted & links.full if self.end_at(r) < leader_end},
-        ):
-            if len(wanted - doubtful) >= enough:
-                wanted -= doubtful
-        slow = {
-            r
-            for r in wanted & links.slow.keys()
-            if r not in state.isr or (is_awaited and self.end_at(r) < leader_end)
-        }
-        if len(wanted - slow) >= max(enough, COPIES_MIN):
-            wanted -= slow
+        unwanted = self._unwanted(state, now, leader_end, links, is_awaited)
+        for (trouble, _), followers in sorted(unwanted.items()):
+            needed = max(enough, COPIES_MIN) if trouble is Trouble.SLOW else enough
+            if len(wanted - followers) >= needed:
+                wanted -= followers
         if (wanted if without_gone else wanted | gone) == set(state.isr):
             return None
         return tuple(replica for replica in state.replicas if replica in wanted)
 
     @staticmethod
-    def _is_cut_off(
-        state: Leader, replica: int, now: float, leader_end: int, links: FollowerLinks
-    ) -> bool:
-        progress = state.followers.get(replica)
-        return (
-            progress is not None
-            and links.is_silent(replica)
-            and progress.lags(now, leader_end, links.silence_max)
-        )
+    def _unwanted(
+        state: Leader, now: float, leader_end: int, links: FollowerLinks, is_awaited: bool
+    ) -> dict[tuple[Trouble, bool], set[int]]:
+        """Group the followers to leave out by their trouble, and by whether they are in the ISR."""
+        unwanted: dict[tuple[Trouble, bool], set[int]] = {}
+        for replica, progress in state.followers.items():
+            is_inside, is_behind = replica in state.isr, progress.log_end_offset < leader_end
+            match trouble := links.trouble(replica, now):
+                case None:
+                    continue
+                case Trouble.ON_PROBATION:
+                    is_out = not is_inside
+                case Trouble.SILENT:
+                    is_out = not is_inside or progress.lags(now, leader_end, links.silence_max)
+                case Trouble.FULL:
+                    is_out = is_behind
+                case Trouble.SLOW:
+                    is_out = not is_inside or (is_awaited and is_behind)
+            if is_out:
+                unwanted.setdefault((trouble, is_inside), set()).add(replica)
+        return unwanted
 
     def lag_of(
         self, now: float, leader_end: int, isr: tuple[int, ...], links: FollowerLinks = _ALL_HEARD

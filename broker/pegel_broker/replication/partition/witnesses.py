@@ -11,6 +11,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
+from pegel.runtime.pauses import paused_for
+
 # Seconds between two queries to the same broker. One such interval is a round.
 ROUND_SECONDS = 0.2
 # A broker counts as silent after this many rounds without an answer. Rounds are counted instead of
@@ -50,11 +52,10 @@ class Witnesses:
         self._missed_rounds = {b: self._missed_rounds.get(b, -1) + 1 for b in brokers}
         self.silent = {b for b, missed in self._missed_rounds.items() if missed >= SILENT_ROUNDS}
         self.objecting &= self._missed_rounds.keys()
-        # This broker is in the ISR too, so it records a confirmation from itself. That confirmation
-        # is dated to the previous round of queries. So after the process was paused, there is no
-        # recent confirmation until the next round. The broker thus has time to read the requests
-        # that arrived during the pause.
-        self._confirmed_at[self._node_id], self._last_round_at = self._last_round_at, now
+        # This broker confirms itself too, but after a pause it first reads the waiting requests.
+        if not paused_for(now, self._last_round_at + ROUND_SECONDS, RECENT_SECONDS - ROUND_SECONDS):
+            self._confirmed_at[self._node_id] = now
+        self._last_round_at = now
 
     def on_answer(self, broker: int, question: int, asked_at: float, *, is_live: bool) -> None:
         """Record an answer.

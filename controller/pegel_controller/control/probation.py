@@ -1,9 +1,4 @@
-"""How long a broker has to behave before it is trusted again, so that the ISR does not flap.
-
-This module is pure. Times are in seconds of the leader's monotonic clock.
-"""
-
-from __future__ import annotations
+"""How long a broker that was silent, was slow or has crashed must behave to be trusted again."""
 
 from dataclasses import dataclass
 

@@ -1,0 +1,170 @@
+"""Histories in which a leader outlives its right to lead, each on a cluster of its own.
+
+Random faults rarely produce them, because they need particular topic configs, or a fault within a
+millisecond of a heartbeat. The seed chooses the latencies, the clock rates and the timing.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Collection
+from contextlib import suppress
+from random import Random
+from unittest.mock import patch
+
+from dev.simulation.cluster.cluster import CLIENT_PORT, Shape
+from dev.simulation.cluster.faults import cut_for
+from dev.simulation.cluster.kernel import SpinningError, running_loops_are_known
+from dev.simulation.cluster.logged_exceptions import logged_exceptions
+from dev.simulation.cluster.story import Story, unjudged_story
+from dev.simulation.cluster.workload import coordinator_of
+from pegel import TopicPartition
+from pegel.errors import PegelError
+from pegel.protocol.messages.offset_fetch import (
+    OffsetFetchRequest,
+    OffsetFetchRequestGroup,
+    OffsetFetchResponse,
+)
+from pegel_broker.handlers.confirmed import UnconfirmedError
+from pegel_broker.handlers.registry import answer_here
+from pegel_broker.node.node import Node
+
+# Of so many seeds in a row, one has each trial.
+PERIOD = 10
+# Simulated seconds after which a broker that is cut off has been replaced.
+REPLACED_AFTER = 4.0
+FOR_EVER = 1e6
+# The replicas and the config of topics that broker 4 must give up if it reaches only broker 5.
+_TOPICS: dict[str, tuple[list[int], dict[str, str]]] = {
+    "plain": ([4, 5, 2], {}),
+    "below-the-minimum": ([4, 5, 1], {"min.insync.replicas": "3"}),
+    "unclean": ([4, 5, 1], {"unclean.leader.election.enable": "true"}),
+    "fenced": ([4, 5], {"fencing.lock": "owner"}),
+}
+
+
+def _leader_keeps_a_follower(told: Story, random: Random) -> None:
+    """A leader is cut off together with a follower, which goes on confirming its writes."""
+    for name, (replicas, config) in _TOPICS.items():
+        told.run(told.client.admin.create_topic(name, assignment={0: replicas}, config=config))
+    cut_for(told.cluster, [("n1", "n4")], FOR_EVER, CLIENT_PORT)
+    told.cluster.nodes[1].kill()  # Broker 1 leaves the ISRs, and cannot rejoin them.
+    told.cluster.nodes[1].start()
+    told.pass_time(random.uniform(3.0, 4.0))
+    _cut_off(told, {4, 5})
+    told.pass_time(REPLACED_AFTER)
+    manager = _node(told, 4).replicas
+    assert manager is not None
+    for name in _TOPICS:
+        replica = manager.replica(name, 0)
+        assert replica is not None
+        if manager.accepts_writes(replica):
+            told.cluster.fail(f"a replaced leader accepts writes: {name}")
+
+
+def _coordinator_wakes_up(told: Story, random: Random) -> None:
+    """A coordinator is replaced during a pause, and its successor commits a later offset."""
+    cluster, admin, place = told.cluster, told.client.admin, TopicPartition("t", 0)
+    told.run(admin.alter_group_offsets("g", {place: 1}))
+    told.pass_time(random.random())
+    state = cluster.image().partition(*coordinator_of("g"))
+    assert state is not None
+    machine, broker = cluster.nodes[state.leader], _node(told, state.leader).broker
+    machine.pause()
+    _cut_off(told, {state.leader})
+    told.pass_time(REPLACED_AFTER)
+    told.run(admin.alter_group_offsets("g", {place: 2}, timeout=30.0))
+    machine.resume()
+
+    async def ask() -> None:
+        assert broker is not None
+        replica = broker.replicas.replica(*coordinator_of("g"))
+        assert replica is not None
+        if broker.replicas.authority.may_act(replica):
+            cluster.fail("a replaced coordinator runs its timers")
+        request = OffsetFetchRequest(groups=[OffsetFetchRequestGroup(group_id="g", topics=None)])
+        with suppress(UnconfirmedError):
+            response = await answer_here(broker, request)
+            assert isinstance(response, OffsetFetchResponse)
+            if not response.groups[0].error_code:
+                cluster.fail("a replaced coordinator returns outdated offsets")
+
+    assert machine.loop is not None
+    cluster.complete(machine.loop, ask(), 10.0)
+
+
+def _leader_hands_over_under_load(told: Story, random: Random) -> None:
+    """Writes with acks=1 keep arriving while a leader resigns. ``Observer`` checks the result."""
+    admin, place = told.client.admin, TopicPartition("moved", 0)
+    told.run(admin.create_topic(place.topic, assignment={0: [4, 5, 1]}))
+    told.run(admin.alter_reassignments({place: [5, 4, 1]}))
+    told.pass_time(random.random())
+
+    async def write_during_the_election() -> None:
+        async with told.client.producer(acks=1, linger_ms=0) as producer:
+            await producer.send(place.topic, b"first", partition=0)
+            election = other_loop.start(operator.admin.elect_leaders([place]))
+            while not election.done():
+                await producer.send(place.topic, b"value", partition=0)
+                await asyncio.sleep(0.001)
+            if not election.result()[0].elected:
+                told.cluster.fail("a hand-over to a healthy follower is called off")
+
+    other_loop, operator, _ = told.cluster.client("operator")
+    told.run(write_during_the_election())
+
+
+def _leader_reads_old_responses(told: Story, random: Random) -> None:
+    """A leader is paused right after a heartbeat. ``Checker`` sees if it has a lease afterwards.
+
+    Its metadata is slow, so it hears from the controller before it learns of its successor.
+    """
+    cluster, machine, session = told.cluster, told.cluster.nodes[4], _node(told, 4).session
+    loop = machine.loop
+    assert session is not None
+    assert loop is not None
+    told.run(told.client.admin.create_topic("paused", assignment={0: [4, 5, 1]}))
+    told.pass_time(random.random())
+    adopt, delay = session._adopt, random.uniform(0.6, 1.0)
+    with patch.object(session, "_adopt", lambda image: loop.call_later(delay, adopt, image)):
+        loop.call_soon(session.wake)
+        told.pass_time(cluster.shape.latency[0])
+        machine.pause()
+        told.pass_time(REPLACED_AFTER)
+        machine.resume()
+        told.pass_time(2.0)
+
+
+def _node(told: Story, node_id: int) -> Node:
+    return dict(told.cluster.running())[node_id]
+
+
+def _cut_off(told: Story, inside: Collection[int]) -> None:
+    outward = [(f"n{a}", f"n{b}") for a in inside for b in told.cluster.nodes if b not in inside]
+    cut_for(told.cluster, outward + [(b, a) for a, b in outward], FOR_EVER)
+
+
+_TRIALS: dict[int, Callable[[Story, Random], None]] = {
+    0: _leader_keeps_a_follower,
+    1: _coordinator_wakes_up,
+    2: _leader_hands_over_under_load,
+    4: _leader_reads_old_responses,
+}
+
+
+def run_lease_trial(seed: int) -> list[str]:
+    """Run this seed's trial, if it has one, and return the violations."""
+    trial, random = _TRIALS.get(seed % PERIOD), Random(f"{seed}-lease")
+    if trial is None:
+        return []
+    latency = 0.0005, random.uniform(0.001, 0.003)
+    shape = Shape(nodes=5, latency=latency, drift=random.uniform(0.0, 0.04))
+    with running_loops_are_known(), unjudged_story(seed, shape) as told:
+        cluster = told.cluster
+        try:
+            with logged_exceptions(cluster.fail):
+                trial(told, random)
+        except (SpinningError, TimeoutError, PegelError) as error:
+            cluster.fail(f"no progress: {error!r}")
+        found = [*cluster.violations, *(f"unhandled: {one}" for one in cluster.problems())]
+    return [f"{violation} (lease trial)" for violation in found]
