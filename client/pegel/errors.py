@@ -41,6 +41,7 @@ class ConnectionFailedError(PegelError):
     """
 
     shut_out = False
+    _names_addresses = False  # whether the message lists the brokers that were tried
     default_code = ErrorCode.NETWORK_EXCEPTION
     default_retriable = True
 
@@ -159,6 +160,7 @@ class AuthorizationError(BrokerError):
     """The user is authenticated, but not authorized for this operation."""
 
     default_code = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+    _lacks_unknown_right = False  # whether a right is missing that the message cannot name
 
 
 class AuthenticationError(BrokerError):
@@ -400,13 +402,14 @@ def allowing(right: str, user: str = "") -> str:
 def _denied(code: ErrorCode, what: str, text: str, needs: str, name: str) -> AuthorizationError:
     """Build an error that names the missing right and the command that grants it."""
     option, placeholder = _RESOURCES[code]
-    user = ""
+    user, lacks_right = "", True
     if told := _LACKS.fullmatch(text):
         user = told["user"] or user
         needs = needs or re.sub(r"\B(?=[A-Z])", "-", told["operation"]).lower()
         name = name or told["name"]
     elif text != meaning(code).removesuffix(".") and not _NOT_AUTHORIZED.fullmatch(text):
-        needs = ""  # there is another reason, such as brokers that are being upgraded
+        # There is another reason, such as brokers that are being upgraded.
+        needs, lacks_right = "", False
     if needs:
         on = " on the cluster" if code is ErrorCode.CLUSTER_AUTHORIZATION_FAILED else ""
         text = f'this user lacks the right "{needs}"{on}'
@@ -417,7 +420,9 @@ def _denied(code: ErrorCode, what: str, text: str, needs: str, name: str) -> Aut
         )
         command = allowing(f"{needs} {resource}", user)
         text += f"; an administrator can allow it with `{command}`"
-    return AuthorizationError(text, code)
+    error = AuthorizationError(text, code)
+    error._lacks_unknown_right = lacks_right and not needs
+    return error
 
 
 class DeserializationError(PegelError):

@@ -337,7 +337,7 @@ class Trial:
         self._copying.stop()
         if self._copying.failed:
             result.findings.append(f"stalled: {self._copying.failed}")
-        result.findings += self._copying.findings(deletes_old=False)
+        result.findings += map(str, self._copying.findings(deletes_old=False))
         result.transactions = self._copying.committed
         result.findings += checks.check_table(self._asker, self._history)
         result.findings += (

@@ -20,6 +20,7 @@ from pegel.testing import ClusterError
 from pegel.testing.proxied import ProxiedCluster
 from pegel_bench.chaos.background import Background
 from pegel_bench.chaos.faults import FAULTS, InjectedFault, Scene
+from pegel_bench.chaos.finding import Finding
 from pegel_bench.chaos.host_faults import HOST_FAULTS
 from pegel_bench.chaos.hosts import HostsCluster
 from pegel_bench.chaos.load import Load
@@ -149,7 +150,7 @@ class Round:
     gaps: list[Gap] = field(default_factory=list)
     # The longest gap of any partition since the first fault.
     unavailable_ms: float = 0.0
-    findings: list[str] = field(default_factory=list)
+    findings: list[Finding] = field(default_factory=list)
     gave_up: dict[str, int] = field(default_factory=dict)
     sent: int = 0
     acknowledged: int = 0
@@ -164,7 +165,12 @@ class Round:
         return " + ".join(f.name for f in self.faults) or "no fault"
 
     def document(self) -> dict[str, Any]:
-        return {**asdict(self), "name": self.name, "unavailable_ms": round(self.unavailable_ms, 1)}
+        return {
+            **asdict(self),
+            "name": self.name,
+            "findings": list(map(str, self.findings)),
+            "unavailable_ms": round(self.unavailable_ms, 1),
+        }
 
 
 @dataclass(slots=True)
@@ -178,8 +184,8 @@ class CampaignResult:
     kept: str = ""
 
     @property
-    def findings(self) -> list[tuple[Round, str]]:
-        return [(r, text) for r in self.rounds for text in r.findings]
+    def findings(self) -> list[tuple[Round, Finding]]:
+        return [(r, found) for r in self.rounds for found in r.findings]
 
 
 class Campaign:
@@ -273,7 +279,7 @@ class Campaign:
         except PegelError as error:
             if isinstance(error, BrokerError) and error.code == ErrorCode.INVALID_CONFIG:
                 raise ClusterError(f"--topic-config: {error}") from None
-            one.findings.append(f"not healthy: creating a topic failed: {error}")
+            one.findings.append(Finding("not healthy", f"creating a topic failed: {error}"))
             return one
         calm, rest = (CALM_ON_HOSTS, REST_ON_HOSTS) if self._options.hosts else (1.0, 0.0)
         load = Load(cluster.bootstrap, topic, self._options.partitions, f"{number}", calm)
@@ -318,7 +324,7 @@ class Campaign:
                 fault.act(scene)
                 scene.happened[-1].ended = time.time()
         except (ClusterError, OSError, PegelError) as error:
-            one.findings.append(f"not healthy: {error}")
+            one.findings.append(Finding("not healthy", str(error)))
         one.faults = scene.happened
         self._mend(cluster, one)
         healed = time.time()
@@ -338,7 +344,7 @@ class Campaign:
                 self._until_healthy(cluster, topic)
                 self._until_acknowledged(load, time.time())
             except ClusterError as error:
-                one.findings.append(f"not healthy: {error}")
+                one.findings.append(Finding("not healthy", str(error)))
             one.healthy_after = time.time() - healed
         self._status(f"round {number}: judging")
         self._judge(cluster, load, one, topic)
@@ -376,7 +382,7 @@ class Campaign:
             try:
                 cluster.restart(*gone)
             except ClusterError as error:
-                one.findings.append(f"not healthy: nodes {gone} do not start: {error}")
+                one.findings.append(Finding("not healthy", f"nodes {gone} do not start: {error}"))
 
     def _until_healthy(self, cluster: Cluster, topic: str) -> None:
         """Wait until every partition has all its replicas in sync. Raises ClusterError."""
@@ -409,9 +415,9 @@ class Campaign:
     def _judge(self, cluster: Cluster, load: Load, one: Round, topic: str) -> None:
         hanging = load.stop()
         if hanging:
-            one.findings.append(f"hangs: a client did not end: {hanging}")
+            one.findings.append(Finding("hangs", f"a client did not end: {hanging}"))
         if load.failed:
-            one.findings.append(f"client failed: {load.failed}")
+            one.findings.append(Finding("client failed", str(load.failed)))
         one.findings += missed_wakeups(cluster)
         one.ended, one.gave_up = load.ended, load.gave_up
         found = gaps(load, one.faults[0].began if one.faults else one.began)
@@ -420,9 +426,10 @@ class Campaign:
         try:
             verdict = load.verdict()
         except PegelError as error:
-            one.findings.append(f"unreadable: {error}")
+            one.findings.append(Finding("unreadable", str(error)))
         else:
-            one.findings += verdict.lines
+            for kind, texts in sorted(verdict.findings.items()):
+                one.findings += [Finding(kind, text) for text in texts]
             one.sent, one.acknowledged, one.read = verdict.sent, verdict.acknowledged, verdict.read
         with contextlib.suppress(PegelError):
             one.elections = asyncio.run(self._elections(cluster.bootstrap, topic))
@@ -435,7 +442,7 @@ class Campaign:
         try:
             one.findings += copying.findings(deletes_old=self._options.deletes_old)
         except PegelError as error:
-            one.findings.append(f"unreadable: {error}")
+            one.findings.append(Finding("unreadable", str(error)))
         one.transactions = copying.committed
 
     def _judge_jobs(self, sharing: ShareGroupLoad, load: Load, one: Round) -> None:
@@ -464,10 +471,10 @@ class Campaign:
 def _finished(clients: Background, who: str, one: Round) -> bool:
     """Wait for them, and note what went wrong. False if one of them hangs."""
     if not clients.stop():
-        one.findings.append(f"hangs: {who} did not end: {clients.failed}")
+        one.findings.append(Finding("hangs", f"{who} did not end: {clients.failed}"))
         return False
     if clients.failed:
-        one.findings.append(f"stalled: {clients.failed}")
+        one.findings.append(Finding("stalled", str(clients.failed)))
     return True
 
 

@@ -16,6 +16,7 @@ from statistics import fmean
 
 import pegel
 from pegel.errors import PegelError
+from pegel_bench.chaos.finding import Finding
 from pegel_bench.chaos.health_promise import ASK_TIMEOUT, Span, ask_health, take_at_its_word
 from pegel_bench.chaos.hosts import HostsCluster
 from pegel_bench.chaos.load import Load
@@ -83,7 +84,7 @@ class Recovery:
     random: Random
     spans: list[Span]
 
-    def settle(self) -> list[str]:
+    def settle(self) -> list[Finding]:
         """Wait from the last repair until everything has recovered; returns what has not."""
         span = Span(time.time(), ACKNOWLEDGED_WITHIN, "after the last repair")
         self.spans.append(span)
@@ -91,17 +92,25 @@ class Recovery:
         while missing:
             missing = self._missing()
             if missing and time.monotonic() > deadline:
-                return [f"not healthy: {CAUGHT_UP_WITHIN:g} s after the last repair {missing}"]
+                return [
+                    Finding(
+                        "not healthy", f"{CAUGHT_UP_WITHIN:g} s after the last repair {missing}"
+                    )
+                ]
             time.sleep(0.2)
         time.sleep(max(0.0, span.began + QUIET_MIN - time.time()))
         span.ended = time.time()
         return []
 
-    def lose_one(self) -> list[str]:
+    def lose_one(self) -> list[Finding]:
         """Take down one host: in a healthy cluster, any host may fail."""
         span = take_at_its_word(self.cluster, self.random)
         if span is None:
-            return ["not healthy: everything is repaired, but `health` says that no host may fail"]
+            return [
+                Finding(
+                    "not healthy", "everything is repaired, but `health` says that no host may fail"
+                )
+            ]
         self.spans.append(span)
         return self.settle()
 
@@ -125,7 +134,7 @@ class Recovery:
         votes = len(quorum.voters)
         return "" if votes >= len(self.cluster.nodes) else f"only {votes} controllers vote"
 
-    def findings(self, busy: Busy) -> list[str]:
+    def findings(self, busy: Busy) -> list[Finding]:
         """Records that waited too long; the limits are relaxed if the machine was busy."""
         found = []
         for span in self.spans:
@@ -133,14 +142,17 @@ class Recovery:
             allowed = span.limit * busy.slowness(since, since + wait)
             if wait > allowed:
                 found.append(
-                    f"stalled: a record to partition {partition} waited {wait:.1f} s for its "
-                    f"acknowledgement (at most {allowed:.1f} s), from {since - span.began:.1f} s "
-                    f"{span.what} on"
+                    Finding(
+                        "stalled",
+                        f"a record to partition {partition} waited {wait:.1f} s for its "
+                        f"acknowledgement (at most {allowed:.1f} s), from "
+                        f"{since - span.began:.1f} s {span.what} on",
+                    )
                 )
         return found
 
 
-def lost_aside(bootstrap: str, acknowledged: Mapping[str, Sequence[bytes]]) -> list[str]:
+def lost_aside(bootstrap: str, acknowledged: Mapping[str, Sequence[bytes]]) -> list[Finding]:
     """Records that are missing from topics created during faults."""
     found = []
     for topic, values in acknowledged.items():
@@ -156,8 +168,10 @@ def lost_aside(bootstrap: str, acknowledged: Mapping[str, Sequence[bytes]]) -> l
                         break
                     read += batch.values
         except PegelError as error:
-            found.append(f"lost: {len(values)} acknowledged records of {topic}: {error}")
+            found.append(Finding("lost", f"{len(values)} acknowledged records of {topic}: {error}"))
             continue
         if read != list(values):
-            found.append(f"lost: {topic} has {len(read)} of {len(values)} acknowledged records")
+            found.append(
+                Finding("lost", f"{topic} has {len(read)} of {len(values)} acknowledged records")
+            )
     return found

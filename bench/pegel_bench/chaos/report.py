@@ -8,6 +8,7 @@ from statistics import median
 from typing import Any
 
 from pegel_bench.chaos.campaign import CampaignResult, Round
+from pegel_bench.chaos.finding import Finding
 
 KINDS = ("lost", "doubled", "reordered")
 # How many findings of a kind are listed per round: for people, and for machines.
@@ -52,14 +53,14 @@ def _line(name: str, rounds: Sequence[Round]) -> Line:
 
 
 def count(outcome: CampaignResult, kind: str) -> int:
-    return sum(text.startswith(f"{kind}: ") for _, text in outcome.findings)
+    return sum(found.kind == kind for _, found in outcome.findings)
 
 
-def told(findings: Sequence[str], most: int) -> list[str]:
+def told(findings: Sequence[Finding], most: int) -> list[str]:
     """The first ``most`` of each kind, and how many more there are."""
     kinds: dict[str, list[str]] = {}
-    for text in findings:
-        kinds.setdefault(text.partition(": ")[0], []).append(text)
+    for found in findings:
+        kinds.setdefault(found.kind, []).append(str(found))
     lines = []
     for kind, texts in kinds.items():
         lines += texts[:most]

@@ -11,6 +11,7 @@ import pegel
 from pegel.errors import PegelError
 from pegel.testing.delivery import Place
 from pegel_bench.chaos.background import Background
+from pegel_bench.chaos.finding import Finding
 from pegel_bench.load.access import access
 from pegel_bench.load.workers import GroupPosition, Workers, stop
 
@@ -61,8 +62,8 @@ class ShareGroupLoad(Background):
                 left = self._standing.left
             await asyncio.sleep(0.2)
 
-    def findings(self, logs: Mapping[Place, Sequence[tuple[int, bytes]]]) -> list[str]:
+    def findings(self, logs: Mapping[Place, Sequence[tuple[int, bytes]]]) -> list[Finding]:
         """Broken promises, once it is stopped; ``logs`` has the offsets and values of all jobs."""
         if self._workers is None or self._standing is None:
             return []
-        return [f"jobs: {line}" for line in self._workers.judge(self._standing, logs)]
+        return [Finding("jobs", line) for line in self._workers.judge(self._standing, logs)]

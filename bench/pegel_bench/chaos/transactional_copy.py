@@ -19,6 +19,7 @@ from pegel.errors import PegelError, TransactionAbortedError
 from pegel.testing.atomicity import Ledger, Transaction, TransactionOutcome, judge
 from pegel.testing.delivery import Place
 from pegel_bench.chaos.background import Background
+from pegel_bench.chaos.finding import Finding
 from pegel_bench.load.access import access
 
 MEMBERS = 2
@@ -209,7 +210,7 @@ class TransactionalCopy(Background):
 
     # -- verdict
 
-    def findings(self, *, deletes_old: bool) -> list[str]:
+    def findings(self, *, deletes_old: bool) -> list[Finding]:
         """Violated guarantees. ``deletes_old``: records may have been deleted before being read.
 
         Raises:
@@ -218,7 +219,7 @@ class TransactionalCopy(Background):
         asyncio.run(self._read_everything())
         if deletes_old:
             return []
-        return [f"transactions: {line}" for line in judge(self.ledger).lines]
+        return [Finding("transactions", line) for line in judge(self.ledger).lines]
 
     async def _read_everything(self) -> None:
         final = self.ledger.final = {place: [] for place in self._places}

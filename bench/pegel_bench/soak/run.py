@@ -168,7 +168,7 @@ class Soak:
             self._status("waiting until everything is read")
             load.end()
             await working
-            for late in missed_wakeups(cluster):
+            for late in map(str, missed_wakeups(cluster)):
                 load.counts.findings.add(late)
         finally:
             self.outcome.seconds = time.monotonic() - began

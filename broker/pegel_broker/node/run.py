@@ -60,7 +60,6 @@ def real_world() -> World:
         ThreadDiskQueue,
         chance,
         time.thread_time,
-        time.process_time,
     )
 
 

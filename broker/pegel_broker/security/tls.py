@@ -16,6 +16,7 @@ from typing import TypeVar
 from pegel.metrics.listener import ListenerCounters
 from pegel.runtime import Network, World
 from pegel.runtime.certificates import (
+    NoPemError,
     PemError,
     certificates_in,
     is_pem,
@@ -259,7 +260,7 @@ def _naming(location: str) -> Iterator[None]:
     try:
         yield
     except PemError as error:
-        hint = _HOW_TO_PEM if "there is no" in str(error) else ""
+        hint = _HOW_TO_PEM if isinstance(error, NoPemError) else ""
         raise PemError(f"{location}: {error}{hint}") from None
 
 

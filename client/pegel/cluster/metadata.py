@@ -247,7 +247,10 @@ class Metadata:
     def no_answer(self, waited: float) -> ConnectionFailedError:
         """The error for a caller that waited this many seconds for any broker."""
         why = "" if self.trouble is None else f": {self.trouble}"
-        tried = "" if "tried" in why else f"; tried {self._addresses()}"
+        are_named = (
+            isinstance(self.trouble, ConnectionFailedError) and self.trouble._names_addresses
+        )
+        tried = "" if are_named else f"; tried {self._addresses()}"
         return ConnectionFailedError(f"no broker answered within {span(waited)}{tried}{why}")
 
     def stays_out(self, refusals: int) -> bool:

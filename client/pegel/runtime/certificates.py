@@ -20,6 +20,10 @@ class PemError(ValueError):
     """The given text is not a usable certificate or key."""
 
 
+class NoPemError(PemError):
+    """The given text has no certificate or key in PEM, so it may be in another format."""
+
+
 def is_pem(text: str) -> bool:
     """Whether this is a certificate or key itself, rather than a file name."""
     return "-----BEGIN " in text
@@ -53,7 +57,7 @@ def trust(context: ssl.SSLContext, text: str) -> None:
     """
     certificates = certificates_in(text)
     if not certificates:
-        raise PemError(_NO_CERTIFICATE)
+        raise NoPemError(_NO_CERTIFICATE)
     try:
         context.load_verify_locations(cadata="\n".join(certificates))
         # As in Kafka, any certificate can be trusted, whoever signed it.
@@ -70,9 +74,9 @@ def present(context: ssl.SSLContext, chain: str, key: str, password: str = "") -
     """
     certificates, private = certificates_in(chain), key_in(key)
     if not certificates:
-        raise PemError(_NO_CERTIFICATE)
+        raise NoPemError(_NO_CERTIFICATE)
     if private is None:
-        raise PemError("there is no private key in PEM (-----BEGIN PRIVATE KEY-----)")
+        raise NoPemError("there is no private key in PEM (-----BEGIN PRIVATE KEY-----)")
     wrong = "the key is encrypted, and its password is " + ("wrong" if password else "missing")
 
     def tell() -> str:  # without this, OpenSSL would ask on the terminal

@@ -93,7 +93,7 @@ class Run:
 
     def findings(self) -> list[str]:
         """Check the output that was read during the run, and what a new consumer reads now."""
-        findings = missed_wakeups(self._cluster)
+        findings = list(map(str, missed_wakeups(self._cluster)))
         for topic, expected in self._application.expected(self._lines).items():
             reads = {
                 "during the run": self._output[topic],

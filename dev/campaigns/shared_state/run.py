@@ -92,5 +92,5 @@ async def play(cluster: LocalCluster, seconds: float, seed: int) -> tuple[Progra
             await asyncio.gather(*tasks, return_exceptions=True)
         for task in ended:
             task.result()  # a program has failed
-    programs.mistakes += missed_wakeups(cluster)
+    programs.mistakes += map(str, missed_wakeups(cluster))
     return programs, faults

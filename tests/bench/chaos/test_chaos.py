@@ -36,6 +36,7 @@ from pegel_bench.chaos.campaign import (
 )
 from pegel_bench.chaos.cli import chaos
 from pegel_bench.chaos.faults import FAULTS, InjectedFault
+from pegel_bench.chaos.finding import Finding
 from pegel_bench.chaos.load import Load
 from pegel_bench.cli import bench
 from pegel_controller.metadata.history import Event, History
@@ -183,7 +184,7 @@ def _round(number: int, name: str, ms: float, *findings: str) -> Round:
         [Election(101.5, 0, 1, 2, "killed")],
         [Gap(0, 101.0, 101.0 + ms / 1000)],
         ms,
-        list(findings),
+        [Finding(*text.split(": ", 1)) for text in findings],
         {},
         10,
         10,
@@ -230,7 +231,7 @@ def test_all_violations_are_counted_and_some_of_each_kind_listed() -> None:
 
 
 def test_a_round_without_a_fault_says_so() -> None:
-    nothing = Round(0, 100.0, findings=["not healthy: a topic cannot be made"])
+    nothing = Round(0, 100.0, findings=[Finding("not healthy", "a topic cannot be made")])
     assert [line.name for line in report.by_fault([nothing])] == ["no fault"]
     assert "round 0 (no fault): not healthy" in "\n".join(report.words(_outcome(nothing)))
 

@@ -38,7 +38,7 @@ def test_all_limits_are_extended_on_a_busy_machine() -> None:
     judge = Recovery(cluster, load, None, [span])  # type: ignore[arg-type]
     assert judge.findings(busy) == []
     busy.seen.clear()
-    assert "waited 3.0 s for its acknowledgement (at most 2.0 s)" in judge.findings(busy)[0]
+    assert "waited 3.0 s for its acknowledgement (at most 2.0 s)" in judge.findings(busy)[0].text
 
 
 def test_an_upgrade_comes_first_and_only_once(monkeypatch: pytest.MonkeyPatch) -> None:

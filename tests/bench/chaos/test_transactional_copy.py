@@ -33,7 +33,7 @@ async def test_lost_committed_records_are_detected() -> None:
                 )
             )
         )
-    assert kept == ["transactions: lost: b'x' of 0/1/1, which was committed"]
+    assert list(map(str, kept)) == ["transactions: lost: b'x' of 0/1/1, which was committed"]
     assert deleted == []
 
 

@@ -12,6 +12,6 @@ from pegel_bench.chaos.wakeups import missed_wakeups
 def test_a_missed_notification_is_reported_with_its_node() -> None:
     logs = {1: "INFO leads\n", 2: "INFO leads\nWARNING missed_wakeup partition=t-0 follower=3\n"}
     cluster = cast(LocalCluster, SimpleNamespace(nodes=logs, log_of=logs.__getitem__))
-    assert missed_wakeups(cluster) == [
+    assert list(map(str, missed_wakeups(cluster))) == [
         "late: node 2 has missed 1 wake-ups: WARNING missed_wakeup partition=t-0 follower=3"
     ]

@@ -248,9 +248,7 @@ def explain(error: Exception) -> str:
         text += "; `pegel cluster health` shows why"
     if isinstance(error, NoControllerError):
         text += "; `pegel cluster health` shows the commands that start them"
-    is_right = "authorization failed" in text or "lacks the right" in text
-    if isinstance(error, AuthorizationError) and is_right and ALLOW not in text:
-        # Otherwise, there is another reason, such as brokers that are being upgraded.
+    if isinstance(error, AuthorizationError) and error._lacks_unknown_right:
         text += f"; an administrator can allow it with `{ALLOW}`"
     if isinstance(error, AuthenticationError):
         doubt = doubtful_password()

@@ -91,9 +91,9 @@ class Members:
                 what = "was killed, hangs or is" if is_one else "were killed, hang or are"
                 why = silence
             else:
-                what = "was killed or is" if is_one else "were killed or are"
-                if any(member.instance_id for member in chosen):  # such members do not leave
-                    what = what.replace("killed", "stopped, killed")
+                is_static = any(member.instance_id for member in chosen)  # these do not leave
+                ended = "stopped, killed" if is_static else "killed"
+                what = f"was {ended} or is" if is_one else f"were {ended} or are"
                 closed = "connection closed" if is_one else "connections closed"
                 why = f"{closed}, {silence}"
             told.append(f"{self.name(*chosen)} {what} cut off ({why})")

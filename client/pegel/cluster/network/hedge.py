@@ -52,7 +52,7 @@ async def ask_hedged(
                 nobody = ConnectionFailedError(
                     f"no broker answers; tried {tried}; last error: {last_error}"
                 )
-                nobody.shut_out = shut_out
+                nobody.shut_out, nobody._names_addresses = shut_out, True
                 raise nobody
             silent = any(endpoint not in failed for endpoint in running.values())
             done, _ = await asyncio.wait(

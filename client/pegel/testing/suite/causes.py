@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
 from itertools import pairwise
 
 from pegel.protocol.errors import ErrorCode
@@ -26,12 +25,14 @@ from pegel.testing.suite.events import (
     Leave,
     Log,
     Note,
+    Occasion,
     Place,
     Read,
     Restart,
     Silence,
     Take,
     Write,
+    notes_about,
 )
 from pegel.testing.suite.history import History
 from pegel.testing.suite.sends import Send
@@ -40,10 +41,7 @@ from pegel.testing.suite.timeline import shown
 _LONG = 0.5  # seconds without a response
 _STUCK = 3  # restarts at the same record
 _LONG_DOWN = 5.0  # seconds for which clients in vain try to reach another broker
-NOT_DONE = "is not done"  # what a test is told that waited for a group in vain
-ALONE = "no other broker can take over"  # what is added to a fault in a small cluster
-BY_HAND = "shares out its partitions anew"  # what is noted when the test asks for a rebalance
-REBALANCES = ErrorCode.REBALANCE_IN_PROGRESS.name  # as members are told
+_REBALANCING = ErrorCode.REBALANCE_IN_PROGRESS
 _UNKNOWN = ErrorCode.UNKNOWN_MEMBER_ID
 
 
@@ -108,9 +106,7 @@ def _polls_too_late(case: Evidence) -> Iterator[str]:
 
 def _is_silent(case: Evidence) -> Iterator[str]:
     """A client sends no heartbeats (session.timeout.ms): the program blocks its event loop."""
-    if any(
-        isinstance(e, Note) and e.is_fault and e.text.startswith("broker ") for e in case.events
-    ):
+    if notes_about(case.events, Occasion.BROKER_FAULT, Occasion.IRREPLACEABLE_BROKER_FAULT):
         return  # perhaps it reached nobody
     silent: dict[str, Silence] = {}
     for event in case.events:
@@ -119,7 +115,7 @@ def _is_silent(case: Evidence) -> Iterator[str]:
         elif isinstance(event, Silence):
             silent[event.client] = event
         elif (isinstance(event, Commit) and event.error is _UNKNOWN) or (
-            isinstance(event, Note) and _UNKNOWN.name in event.text
+            isinstance(event, Note) and event.about is _UNKNOWN
         ):
             for one in silent.values():
                 yield (
@@ -255,7 +251,7 @@ def _perhaps_revoked_in_hand(case: Evidence) -> Iterator[str]:
 
 
 def _is_asked_for(case: Evidence) -> bool:
-    return any(isinstance(event, Note) and BY_HAND in event.text for event in case.events)
+    return bool(notes_about(case.events, Occasion.REBALANCE_ASKED))
 
 
 def _revoked(case: Evidence) -> Iterator[str]:
@@ -264,7 +260,7 @@ def _revoked(case: Evidence) -> Iterator[str]:
     for event in case.events:
         if isinstance(event, Commit) and event.error is None:
             committed = event
-        elif isinstance(event, Note) and event.is_fault and REBALANCES in event.text:
+        elif isinstance(event, Note) and event.is_fault and event.about is _REBALANCING:
             told = True
         elif isinstance(event, Join) and told:
             break  # whatever is committed from now on was read again
@@ -279,13 +275,9 @@ def _revoked(case: Evidence) -> Iterator[str]:
 
 def _nobody_takes_over(case: Evidence) -> Iterator[str]:
     """A broker was broken for a while in a cluster that is too small to replace it."""
-    over = {event.text: event.at for event in case.events if isinstance(event, Note)}
-    for event in case.events:
-        if (
-            isinstance(event, Note)
-            and event.text.endswith(ALONE)
-            and over.get(f"{event.text}: over", event.at + _LONG_DOWN) - event.at >= _LONG_DOWN
-        ):
+    over = {note.text: note.at for note in notes_about(case.events, Occasion.FAULT_OVER)}
+    for event in notes_about(case.events, Occasion.IRREPLACEABLE_BROKER_FAULT):
+        if over.get(event.text, float("inf")) - event.at >= _LONG_DOWN:
             yield f"{event.text}: that takes three brokers (--kafka-brokers)"
 
 
@@ -433,7 +425,7 @@ def _never_commits(case: Evidence) -> Iterator[str]:
     ):
         return  # in a transaction that comes last
     groups = {event.client: event.group for event in case.events if isinstance(event, Join)}
-    waits = any(isinstance(event, Note) and NOT_DONE in event.text for event in case.events)
+    waits = notes_about(case.events, Occasion.GROUP_NOT_DONE)
     read: set[tuple[Place, int]] = set()
     for event in case.events:
         if not isinstance(event, Read) or event.client not in groups:
@@ -457,7 +449,7 @@ def _on_jobs(
 
 _JOBS = [
     _on_jobs(jobs.worked_too_long),
-    _on_jobs(partial(jobs.never_accepts, waits_in_vain=NOT_DONE)),
+    _on_jobs(jobs.never_accepts),
 ]
 _ROOTS: Sequence[Callable[[Evidence], Iterator[str]]] = (_is_fenced, _reads_on_after_abort)
 _ALL: Sequence[Callable[[Evidence], Iterator[str]]] = (

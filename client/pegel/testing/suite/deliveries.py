@@ -23,10 +23,12 @@ from pegel.testing.suite.events import (
     Event,
     Log,
     Note,
+    Occasion,
     Place,
     Read,
     Restart,
     Write,
+    notes_about,
 )
 from pegel.testing.suite.history import History
 from pegel.testing.suite.jobs import Jobs, Problem
@@ -447,9 +449,9 @@ class Deliveries:
         """The first fault after this moment, or else the last one that had not ended by then."""
         notes = [event for event in self._history.events if isinstance(event, Note)]
         faults = [event for event in notes if event.is_fault]
-        over = {event.text for event in notes if event.at < at and not event.is_fault}
+        over = {event.text for event in notes_about(notes, Occasion.FAULT_OVER) if event.at < at}
         later = (event.text for event in faults if event.at >= at)
-        earlier = (event.text for event in reversed(faults) if f"{event.text}: over" not in over)
+        earlier = (event.text for event in reversed(faults) if event.text not in over)
         return next(later, None) or next(earlier, "")
 
     @cached_property

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from typing import Protocol
 
 from pegel.addons.queues.job import Outcome
 from pegel.protocol.errors import ErrorCode
@@ -268,12 +270,37 @@ class Delete(Event):
     offset: int = 0
 
 
+class Occasion(Enum):
+    """The kinds of notes from which conclusions are drawn."""
+
+    BROKER_FAULT = auto()
+    IRREPLACEABLE_BROKER_FAULT = auto()  # The cluster is too small for another to take over.
+    FAULT_OVER = auto()  # The note has the same text as the fault.
+    REBALANCE_ASKED = auto()
+    GROUP_NOT_DONE = auto()  # The test has waited for a group in vain.
+
+
+# What a note is about: an occasion, the error that a client got, or nothing in particular.
+Subject = Occasion | ErrorCode | None
+
+
 @dataclass(frozen=True, slots=True)
 class Note(Event):
     """Anything else, as text; ``is_fault`` if the test caused it deliberately."""
 
     text: str
     is_fault: bool = False
+    about: Subject = field(default=None, kw_only=True)
+
+
+class OnNote(Protocol):
+    """Adds a ``Note`` to the history."""
+
+    def __call__(self, text: str, is_fault: bool, about: Subject = None) -> None: ...
+
+
+def notes_about(events: Iterable[Event], *subjects: Subject) -> list[Note]:
+    return [event for event in events if isinstance(event, Note) and event.about in subjects]
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,8 +20,8 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
 from pegel.runtime.plurals import counted, span
 from pegel.testing.suite.argument_checks import checked
-from pegel.testing.suite.causes import ALONE, BY_HAND
 from pegel.testing.suite.control import Request
+from pegel.testing.suite.events import Occasion, OnNote
 from pegel.testing.suite.frame_pipe import Link
 from pegel.testing.suite.leaders import leader_of
 from pegel.testing.suite.members import coordinator_of, expel
@@ -155,7 +155,12 @@ class Broker:
         others = [] if other is None else [other]
         whom = "all others" if other is None else f"broker {other}"
         return self._break(
-            "set_links", f"{how} from {whom}", "set_links", (others, seconds), (others, 0)
+            "set_links",
+            f"{how} from {whom}",
+            "set_links",
+            (others, seconds),
+            (others, 0),
+            stays_up=seconds is not None,
         )
 
     def _break(
@@ -165,15 +170,20 @@ class Broker:
         healed_by: str = "mend",
         more: Sequence[object] = (),
         to_heal: Sequence[object] = (),
+        *,
+        stays_up: bool = False,
     ) -> Fault:
         faults = self._faults
         node_id = faults.session.break_node(faults.view, action, self._find, more)
         text = f"broker {node_id}{self._what} {how}"
-        if not (faults.session.can_replace_brokers or "away" in how):
-            text += f", and {ALONE}"
+        about = Occasion.BROKER_FAULT
+        if not (faults.session.can_replace_brokers or stays_up):
+            text += ", and no other broker can take over"
+            about = Occasion.IRREPLACEABLE_BROKER_FAULT
         return faults.begun(
             text,
             lambda: faults.session.break_node(faults.view, healed_by, lambda: node_id, to_heal),
+            about,
         )
 
     def _on_link(
@@ -208,7 +218,7 @@ class Faults:
         session: Session,
         view: Proxy,
         names: Names,
-        on_note: Callable[[str, bool], None],
+        on_note: OnNote,
         on_restart: Callable[[str, bool], None],
     ) -> None:
         self.programs = Programs(on_restart, lambda: self.is_broken)
@@ -230,7 +240,7 @@ class Faults:
         """End all faults, and wait until each broker has caught up."""
         self.session.heal(self.view)
         for fault in list(self._under_way):
-            self._on_note(f"{fault.text}: over", False)
+            self._on_note(fault.text, False, Occasion.FAULT_OVER)
         self._under_way.clear()
 
     def _run(self, work: Coroutine[Any, Any, T], timeout: float = CALL_TIMEOUT) -> T:
@@ -283,15 +293,17 @@ class Faults:
             await asyncio.sleep(_GROUP_PAUSE)
         raise GroupNotFoundError(f"there is no group {group!r}; its name may be mistyped")
 
-    def begun(self, text: str, heal: Callable[[], object]) -> Fault:
+    def begun(
+        self, text: str, heal: Callable[[], object], about: Occasion = Occasion.BROKER_FAULT
+    ) -> Fault:
         def end() -> None:
             heal()
             if self._under_way.pop(fault, None) is not None:
-                self._on_note(f"{text}: over", False)
+                self._on_note(text, False, Occasion.FAULT_OVER)
 
         fault = Fault(text, end)
         self._under_way[fault] = time.monotonic()
-        self._on_note(text, True)
+        self._on_note(text, True, about)
         return fault
 
     def has_read(self) -> bool:
@@ -499,7 +511,9 @@ class Faults:
         for rule in rules:
             self._rule(rule)
         if group:
-            self._on_note(f"group {group} {BY_HAND}", True)
+            self._on_note(
+                f"group {group} shares out its partitions anew", True, Occasion.REBALANCE_ASKED
+            )
         return rules
 
     def expire_session(self, group: str) -> Fault:

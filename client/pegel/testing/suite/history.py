@@ -64,6 +64,7 @@ from pegel.testing.suite.events import (
     Restart,
     Settle,
     Silence,
+    Subject,
     Take,
     Write,
     headers_in,
@@ -116,8 +117,8 @@ class History:
         """The history of the same test from a moment on, with this as the initial state."""
         return History(prefix, self.began, self.began_ms, wanted=set(topics), committed=committed)
 
-    def note(self, at: float, text: str, *, is_fault: bool = False) -> None:
-        self.events.append(Note(at, text, is_fault))
+    def note(self, at: float, text: str, *, is_fault: bool = False, about: Subject = None) -> None:
+        self.events.append(Note(at, text, is_fault, about=about))
 
     @property
     def current(self) -> list[Event]:
@@ -260,7 +261,7 @@ class History:
         """The response to a heartbeat, if it has an error."""
         if code:
             told = f"{one.client} was told {to_error_code(code).name}"
-            self.note(one.at, f"{self._own(group)}: {told}")
+            self.note(one.at, f"{self._own(group)}: {told}", about=to_error_code(code))
 
     def _add_heartbeat(
         self, one: Exchange, request: ConsumerGroupHeartbeatRequest, answer: Message | None

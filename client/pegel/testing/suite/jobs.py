@@ -14,7 +14,16 @@ from typing import NamedTuple
 from pegel.addons.queues.job import Outcome
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import counted, span
-from pegel.testing.suite.events import Acquire, Event, Log, Note, Place, Restart, Settle
+from pegel.testing.suite.events import (
+    Acquire,
+    Event,
+    Log,
+    Occasion,
+    Place,
+    Restart,
+    Settle,
+    notes_about,
+)
 from pegel.testing.suite.timeline import named_jobs, shown
 
 _LATE = ErrorCode.INVALID_RECORD_STATE
@@ -262,10 +271,10 @@ def worked_too_long(events: Sequence[Event]) -> Iterator[str]:
                 )
 
 
-def never_accepts(events: Sequence[Event], waits_in_vain: str) -> Iterator[str]:
-    """``waits_in_vain``: what is noted when a test has waited for a group for too long."""
+def never_accepts(events: Sequence[Event]) -> Iterator[str]:
+    """A test has waited in vain for a group whose workers settle no job."""
     done = {e.group for e in events if isinstance(e, Settle) and e.outcome is not Outcome.GAP}
-    if not any(isinstance(event, Note) and waits_in_vain in event.text for event in events):
+    if not notes_about(events, Occasion.GROUP_NOT_DONE):
         return
     for event in events:
         if isinstance(event, Acquire) and event.group not in done:

@@ -17,11 +17,10 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import span
 from pegel.testing.suite import timeline
 from pegel.testing.suite.argument_checks import checked
-from pegel.testing.suite.causes import NOT_DONE, REBALANCES
 from pegel.testing.suite.contents import Contents, committed_contents, logs
 from pegel.testing.suite.data import FILE_MAX, by_partition, records
 from pegel.testing.suite.deliveries import Deliveries
-from pegel.testing.suite.events import Assign, Commit, Exchange, Log, Note, Place
+from pegel.testing.suite.events import Assign, Commit, Exchange, Log, Note, Occasion, Place, Subject
 from pegel.testing.suite.faults import Faults
 from pegel.testing.suite.group_timeout import group_timeout
 from pegel.testing.suite.history import History
@@ -43,7 +42,7 @@ __tracebackhide__ = True  # pytest shows the line of the test instead
 T = TypeVar("T")
 _SETTLE_TIMEOUT = 10.0
 # The errors that tell members of a rebalance, in each of the group protocols.
-_REBALANCES = (REBALANCES, ErrorCode.FENCED_MEMBER_EPOCH.name)
+_REBALANCES = (ErrorCode.REBALANCE_IN_PROGRESS, ErrorCode.FENCED_MEMBER_EPOCH)
 _DONE_INTERVAL = 0.05
 _STILL_SECONDS = 0.3  # without progress
 _FAULT_SECONDS = 5.0  # for a fault that comes with the next heartbeat, and its consequences
@@ -225,10 +224,10 @@ class Kafka(ClientSettings, Faults):
             known = set(self._history.groups)
             most = timeout if self.is_broken else group_timeout(group, known, timeout)
             if time.monotonic() - began > most:
-                text = f"{group} {NOT_DONE} after {span(most)}: {left}"
+                text = f"{group} is not done after {span(most)}: {left}"
                 # Otherwise ``deliveries`` would look for a reason in the other groups.
                 if group in known:
-                    self._on_note(text, False)
+                    self._on_note(text, False, Occasion.GROUP_NOT_DONE)
                 else:
                     self._reported_errors.append(text)
                 raise TimeoutError(text)
@@ -244,7 +243,7 @@ class Kafka(ClientSettings, Faults):
         told = [
             e.at
             for e in self._history.events
-            if isinstance(e, Note) and e.is_fault and any(code in e.text for code in _REBALANCES)
+            if isinstance(e, Note) and e.is_fault and e.about in _REBALANCES
         ]
         joined = [e.at for e in self._history.events if isinstance(e, Assign) and e.group == group]
         return bool(told) and max(joined, default=0.0) > told[0]
@@ -518,8 +517,8 @@ class Kafka(ClientSettings, Faults):
     def _on_exchange(self, exchange: Exchange) -> None:
         self._history.add(exchange)
 
-    def _on_note(self, text: str, is_fault: bool) -> None:
-        self._history.note(time.monotonic(), text, is_fault=is_fault)
+    def _on_note(self, text: str, is_fault: bool, about: Subject = None) -> None:
+        self._history.note(time.monotonic(), text, is_fault=is_fault, about=about)
 
     def _on_restart(self, text: str, killed: bool) -> None:
         self._history.restart(time.monotonic(), text, killed=killed)

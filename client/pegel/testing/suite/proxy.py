@@ -44,7 +44,7 @@ from pegel.protocol.schema import Message
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.timeouts import end_tasks
 from pegel.testing.suite.control import Request
-from pegel.testing.suite.events import Exchange
+from pegel.testing.suite.events import Exchange, OnNote
 from pegel.testing.suite.frame_pipe import FramePipe, Link
 from pegel.testing.suite.logins import Login, Users
 from pegel.testing.suite.names import Names, RefusedError
@@ -83,7 +83,7 @@ class Proxy:
         self,
         names: Names,
         on_exchange: Callable[[Exchange], None],
-        on_note: Callable[[str, bool], None],
+        on_note: OnNote,
         prepare: Callable[[str, Sequence[str]], Awaitable[object]],
     ) -> None:
         self._prepare = prepare
@@ -400,7 +400,7 @@ class _Client(FrameProtocol):
             )
             return
         if rule is not None:
-            self._view.on_note(str(rule), True)
+            self._view.on_note(str(rule), True, rule.code)
         self._pass(header, request, frame, rule)
 
     def _pass(
@@ -447,7 +447,7 @@ class _Client(FrameProtocol):
             self._answer(header, looked_at.message, looked_at.response)
         else:
             if looked_at.rule is not None:
-                self._view.on_note(str(looked_at.rule), True)
+                self._view.on_note(str(looked_at.rule), True, looked_at.rule.code)
             self._pass(header, request, frame, looked_at.rule)
         self._requests.release()
 

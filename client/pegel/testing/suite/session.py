@@ -14,7 +14,7 @@ from pegel.config import parse_bootstrap
 from pegel.errors import PegelError
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.timeouts import end_tasks
-from pegel.testing.suite.events import Exchange
+from pegel.testing.suite.events import Exchange, OnNote
 from pegel.testing.suite.home import ClusterSpec, Membership, join
 from pegel.testing.suite.names import Names
 from pegel.testing.suite.proxy import Proxy
@@ -106,7 +106,7 @@ class Session:
         self,
         names: Names,
         on_exchange: Callable[[Exchange], None],
-        on_note: Callable[[str, bool], None],
+        on_note: OnNote,
         on_warning: Callable[[str], None] = lambda _text: None,
     ) -> tuple[Proxy, str]:
         """Create a view for one test, and its bootstrap. Waits while another breaks the cluster."""

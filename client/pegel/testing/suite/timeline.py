@@ -18,6 +18,7 @@ from pegel.testing.suite.events import (
     Join,
     Leave,
     Note,
+    Occasion,
     Place,
     Read,
     Settle,
@@ -116,6 +117,8 @@ def _describe(event: Event) -> str:
                 return f"the tested code deleted the topic {event.topic}"
             where = f"{event.topic}-{event.partition}"
             return f"the tested code deleted the records of {where} before {event.offset}"
+        case Note(about=Occasion.FAULT_OVER):
+            return f"{event.text}: over"
         case Note():
             return f"** {event.text}" if event.is_fault else event.text
     raise TypeError(event)

@@ -72,7 +72,7 @@ from pegel.protocol.messages.txn_offset_commit import (
 from pegel.protocol.record_batch import Record, encode_batch
 from pegel.protocol.schema import Message
 from pegel.testing.suite.deliveries import Deliveries
-from pegel.testing.suite.events import Exchange, Log, Place
+from pegel.testing.suite.events import Exchange, Log, Place, Subject
 from pegel.testing.suite.history import History
 from pegel.types import TopicPartition
 
@@ -333,12 +333,15 @@ class Story:
         self.say("shop", DeleteRecordsRequest(), answer)
         self.starts[topic, 0] = before
 
-    def fault(self, text: str) -> None:
+    def fault(self, text: str, about: Subject = None) -> None:
         self.now += 1
-        self.history.note(self.now, text, is_fault=True)
+        self.history.note(self.now, text, is_fault=True, about=about)
 
     def rebalance(self) -> None:
-        self.fault(f"Heartbeat fails: {ErrorCode.REBALANCE_IN_PROGRESS.name}")
+        self.fault(
+            f"Heartbeat fails: {ErrorCode.REBALANCE_IN_PROGRESS.name}",
+            ErrorCode.REBALANCE_IN_PROGRESS,
+        )
 
     def restart(self, text: str = "it ended; it is started again", *, killed: bool = False) -> None:
         self.now += 1

@@ -12,7 +12,7 @@ import pytest
 
 from pegel.addons.queues.job import Outcome
 from pegel.protocol.errors import ErrorCode
-from pegel.testing.suite.causes import ALONE, BY_HAND, NOT_DONE
+from pegel.testing.suite.events import Occasion
 from tests.client.testing.suite.histories import Story
 
 CASES: list[tuple[Callable[[Story], None], str]] = []
@@ -55,7 +55,7 @@ def asks_for_no_acknowledgement(story: Story) -> None:
 @first_line("acknowledged by its leader alone (acks=1) at 0 and is gone (broker 1 killed)")
 def asks_the_leader_alone(story: Story) -> None:
     story.write(b"1", acks=1)
-    story.fault("broker 1 killed")
+    story.fault("broker 1 killed", Occasion.BROKER_FAULT)
     story.logs["orders", 0].clear()
 
 
@@ -312,7 +312,7 @@ def works_longer_than_the_lock(story: Story) -> None:
 def never_acknowledges(story: Story) -> None:
     story.write(b"1")
     story.get(0)
-    story.history.note(story.now, f"billing {NOT_DONE} after 120 s: 1 job of orders-0 is not done")
+    story.history.note(story.now, "billing is not done", about=Occasion.GROUP_NOT_DONE)
 
 
 @first_line("worker rejected the job at 0 of orders-0, so nobody gets it any more")
@@ -347,7 +347,7 @@ def test_a_rebalance_that_the_test_asked_for_is_no_cause_by_itself() -> None:
     story.join()
     story.read()
     story.commit(1)
-    story.fault(f"group billing {BY_HAND}")
+    story.fault("group billing shares out its partitions anew", Occasion.REBALANCE_ASKED)
     story.rebalance()
     assert not story.deliveries.cause
     assert "!! possible cause: till lost its partitions in a rebalance" in str(story.deliveries)
@@ -359,7 +359,7 @@ def test_it_comes_before_records_that_were_read_again() -> None:
     story.join()
     story.read()
     story.commit(1)
-    story.fault(f"group billing {BY_HAND}")
+    story.fault("group billing shares out its partitions anew", Occasion.REBALANCE_ASKED)
     story.rebalance()
     story.join()
     story.read(1)
@@ -371,10 +371,10 @@ def test_a_cluster_that_is_too_small_is_named_if_that_took_long() -> None:
     for seconds, is_cause in ((1, False), (30, True)):
         story = Story()
         story.write(b"1")
-        fault = f"broker 1 killed, and {ALONE}"
-        story.fault(fault)
-        story.history.note(story.now + seconds, f"{fault}: over")
-        assert (ALONE in story.deliveries.cause) == is_cause
+        fault = "broker 1 killed"
+        story.fault(fault, Occasion.IRREPLACEABLE_BROKER_FAULT)
+        story.history.note(story.now + seconds, fault, about=Occasion.FAULT_OVER)
+        assert ("takes three brokers" in story.deliveries.cause) == is_cause
 
 
 def test_a_program_may_die_after_its_transaction() -> None:
