@@ -51,6 +51,7 @@ async def without_holding_up(request: Request, work: Awaitable[T]) -> T:
     """
     controllers, loop = request.broker.controllers, asyncio.get_running_loop()
     began = loop.time()
+    timer: asyncio.TimerHandle
 
     def check() -> None:
         nonlocal timer

@@ -14,7 +14,7 @@ from pegel.runtime import Clock
 from pegel.runtime.log_events import Event
 from pegel.runtime.ticks import TICK, next_tick
 from pegel.runtime.timeouts import end_tasks
-from pegel_broker.replication.partition.follower_links import REJOIN_PAUSE_MIN, FollowerLinks
+from pegel_broker.replication.partition.follower_links import FollowerLinks
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.pace import ReplicaPace
 from pegel_broker.replication.partition.partition import Leader
@@ -89,11 +89,10 @@ class AlterPartitionManager:
         self._wake = asyncio.Event()
         # The partitions with a follower that is behind. Only these are checked for lag.
         self._lagging: dict[LocalReplica, None] = {}
-        self._timer: asyncio.TimerHandle | None = None
-        # The partitions with a follower that is outside the ISR and has a ``Trouble``. A timer
-        # checks them, because an idle partition has no fetch that would trigger a check.
-        self._unsteady: dict[LocalReplica, None] = {}
-        self._rejoin_timer: asyncio.TimerHandle | None = None
+        self._lag_check_at = 0.0
+        # The followers that are outside an ISR and have a ``Trouble``. The timer watches them,
+        # because an idle partition has no fetch that would let them rejoin.
+        self._kept_out: set[int] = set()
         self._failed = False  # Whether an error has occurred in the current round of checks.
         self._task = asyncio.create_task(self._run(), name="isr-sync")
 
@@ -156,11 +155,9 @@ class AlterPartitionManager:
         self._pace.written[replica] = None
         if not self._pace.is_sampling:
             self._pace.begin()
-        if replica not in self._lagging:
-            self._lagging[replica] = None
-            if self._timer is None:
-                loop = asyncio.get_running_loop()
-                self._timer = loop.call_later(self._lag_time_max / 2, self._check_lag)
+        if not self._lagging:
+            self._lag_check_at = self._clock.monotonic() + self._lag_time_max / 2
+        self._lagging[replica] = None
         if self._look_timer is None:
             self._look_soon()
 
@@ -174,39 +171,32 @@ class AlterPartitionManager:
     def forget(self, replica: LocalReplica) -> None:
         self._considered.pop(replica, None)
         self._lagging.pop(replica, None)
-        self._unsteady.pop(replica, None)
 
     async def close(self) -> None:
-        for timer in (self._timer, self._look_timer, self._rejoin_timer):
-            if timer is not None:
-                timer.cancel()
+        if self._look_timer is not None:
+            self._look_timer.cancel()
         await end_tasks([self._task])
-
-    def _consider_later(self, replica: LocalReplica) -> None:
-        self._unsteady[replica] = None
-        if self._rejoin_timer is None:
-            loop = asyncio.get_running_loop()
-            self._rejoin_timer = loop.call_later(REJOIN_PAUSE_MIN, self._consider_unsteady)
-
-    def _consider_unsteady(self) -> None:
-        self._rejoin_timer = None
-        unsteady, self._unsteady = self._unsteady, {}
-        for replica in unsteady:
-            self.consider(replica)
 
     def _look_soon(self) -> None:
         now = self._clock.monotonic()
-        self._look_at = next_tick(now, TICK)
+        self._look_at = next_tick(now, min(TICK, max(self._lag_time_max / 2, RETRY_DELAY)))
         loop = asyncio.get_running_loop()
-        self._look_timer = loop.call_later(self._look_at - now, self._check_silent_followers)
+        self._look_timer = loop.call_later(self._look_at - now, self._check_followers)
 
-    def _check_silent_followers(self) -> None:
-        """Check for silent followers that a producer may be waiting for."""
+    def _check_followers(self) -> None:
+        """Check for followers that have become silent, have recovered, or lag."""
         self._look_at_links()
-        self._look_timer = None
+        now = self._clock.monotonic()
         if self._links.silent:
             self.on_troubled_follower()
-        if self._lagging:
+        self._kept_out -= self._gone
+        for follower in sorted(f for f in self._kept_out if not self._links.trouble(f, now)):
+            self._kept_out.remove(follower)
+            self.on_broker_eligible(follower)
+        if now >= self._lag_check_at:
+            self._check_lag()
+        self._look_timer = None
+        if self._lagging or self._kept_out:
             self._look_soon()
 
     def _look_at_links(self) -> None:
@@ -216,7 +206,6 @@ class AlterPartitionManager:
         self._links.look(now, self._heard_at())
 
     def _check_lag(self) -> None:
-        self._timer = None
         lagging, self._lagging = self._lagging, {}
         for replica in lagging:
             end = replica.log.log_end_offset
@@ -279,17 +268,15 @@ class AlterPartitionManager:
             return None
 
     def _propose(self, replica: LocalReplica) -> tuple[LocalReplica, AlterPartitionItem] | None:
-        if replica not in self._partitions:
+        state = replica.core.state
+        if replica not in self._partitions or not isinstance(state, Leader):
             return None
         core, now, end = replica.core, self._clock.monotonic(), replica.log.log_end_offset
         in_use = bool(self._gone) and replica.is_in_use(self._clock.wall_ms())
-        if isinstance(core.state, Leader) and any(
-            follower not in core.state.isr
-            and follower not in self._gone
-            and self._links.trouble(follower, now)
-            for follower in core.state.followers
-        ):
-            self._consider_later(replica)
+        outside = (follower for follower in state.followers if follower not in state.isr)
+        self._kept_out.update(f for f in outside if self._links.trouble(f, now))
+        if self._kept_out and self._look_timer is None:
+            self._look_soon()
         wanted = core.wanted_isr(
             now,
             end,
@@ -301,8 +288,6 @@ class AlterPartitionManager:
         )
         if wanted is None:
             return None
-        state = core.state
-        assert isinstance(state, Leader)
         self._links.on_removed(set(state.isr) - set(wanted))
         detail = core.lag_of(now, end, wanted, self._links)
         members = tuple(IsrMember(broker, epoch) for broker, epoch in core.propose(wanted))
