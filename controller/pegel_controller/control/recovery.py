@@ -204,7 +204,8 @@ class Recoveries:
         epoch = old.leader_epoch
         if round_ is not None and round_.latest_epoch >= epoch:
             epoch = epoch_after_recovery(round_.latest_epoch)
-        return replace(election, leader_epoch=first_epoch(proposed.image, epoch))
+        epoch = max(election.leader_epoch, first_epoch(proposed.image, epoch))
+        return replace(election, leader_epoch=epoch)
 
     def _round(self, key: PartitionKey, state: PartitionState) -> _Round:
         round_ = self._rounds.get(key)

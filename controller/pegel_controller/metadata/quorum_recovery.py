@@ -92,8 +92,8 @@ def epoch_after_recovery(epoch: int) -> int:
 def first_epoch(image: MetadataImage, epoch: int) -> int:
     """Return the epoch at which the last recovery's leaders begin, in the step of ``epoch``."""
     wall_ms = recovery_time_of(image)
-    skipped = int(wall_ms) // 1000 % SKIPPED_EPOCHS_MAX if wall_ms.isdecimal() else 0
-    return epoch - epoch % EPOCH_STEP + 1 + skipped
+    skipped = 1 + int(wall_ms) // 1000 % SKIPPED_EPOCHS_MAX if wall_ms.isdecimal() else 0
+    return epoch - epoch % EPOCH_STEP + skipped
 
 
 def awaits_first_leader(state: PartitionState) -> bool:
@@ -126,6 +126,6 @@ def is_later(theirs: str, ours: str) -> bool:
 
 def predates_recovery(image: MetadataImage, batch_epoch: int, leader_epoch: int) -> bool:
     """Whether the quorum was recovered between a batch and its partition's ``leader_epoch``."""
-    if EPOCH_STEP < batch_epoch < first_epoch(image, leader_epoch) <= leader_epoch:
+    if EPOCH_STEP <= batch_epoch < first_epoch(image, leader_epoch) <= leader_epoch:
         return True
     return max(batch_epoch, 0) // EPOCH_STEP < leader_epoch // EPOCH_STEP

@@ -173,7 +173,7 @@ def test_a_follower_that_lags_for_too_long_leaves_the_isr() -> None:
         _fetch(core, 10, replica, 0, 0)
     _fetch(core, 20, 2, 5, 5)
     assert core.wanted_isr(40, 5, LAG) is None
-    assert core.next_lag_deadline(5, LAG) == 40
+    assert core.behind(5) == {3}
     assert core.wanted_isr(40.1, 5, LAG) == (1, 2)
 
 
@@ -182,7 +182,7 @@ def test_a_follower_at_the_log_end_never_lags() -> None:
     for replica in (2, 3):
         _fetch(core, 1, replica, 5, 5)
     assert core.wanted_isr(1e9, 5, LAG) is None
-    assert core.next_lag_deadline(5, LAG) is None
+    assert not core.behind(5)
 
 
 def test_a_busy_follower_is_caught_up_as_of_its_previous_fetch() -> None:

@@ -12,6 +12,7 @@ from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.log_id import is_damaged, is_older, new_log_id
 from pegel_controller.metadata.quorum_recovery import (
+    first_epoch,
     is_part_of,
     predates_recovery,
     recovery_of,
@@ -62,7 +63,11 @@ def test_a_recovery_leaves_room_for_the_epochs_and_producers_that_were_lost(epoc
     old, new = before.partition("t", 0), after.partition("t", 0)
     assert (new.replicas, new.last_known_elr, new.leader) == (old.replicas, old.isr, -1)
     assert predates_recovery(after, epoch + 100_000, new.leader_epoch)
-    assert not predates_recovery(after, new.leader_epoch, new.leader_epoch + 100_000)
+    first = first_epoch(after, new.leader_epoch)
+    assert not predates_recovery(after, first, first + 100_000)
+    assert predates_recovery(after, first - 1, first), "of an earlier recovery from the same copy"
+    # The recoveries of earlier releases store no time, and skip no further epochs.
+    assert not predates_recovery(before, new.leader_epoch, first)
     assert after.next_producer_id >= before.next_producer_id + 1_000_000
 
 

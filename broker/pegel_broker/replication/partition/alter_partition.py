@@ -143,7 +143,7 @@ class AlterPartitionManager:
 
     def _consider_if_waiting(self, replica: LocalReplica) -> None:
         links, end = self._links, replica.log.log_end_offset
-        if any(replica.core.waits_for(f, end) for f in (*links.silent, *links.full, *links.slow)):
+        if replica.core.behind(end) & {*links.silent, *links.full, *links.slow}:
             self.consider(replica)
 
     def watch_lag(self, replica: LocalReplica) -> None:
@@ -208,8 +208,7 @@ class AlterPartitionManager:
     def _check_lag(self) -> None:
         lagging, self._lagging = self._lagging, {}
         for replica in lagging:
-            end = replica.log.log_end_offset
-            if replica.core.next_lag_deadline(end, self._lag_time_max) is not None:
+            if replica.core.behind(replica.log.log_end_offset):
                 self.consider(replica)
                 self.watch_lag(replica)
 

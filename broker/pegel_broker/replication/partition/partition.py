@@ -425,25 +425,12 @@ class Partition:
         state = self.state
         return isinstance(state, Leader) and replica not in state.isr
 
-    def waits_for(self, replica: int, leader_end: int) -> bool:
-        """Whether an in-sync follower lacks some records."""
-        state = self.state
-        if not isinstance(state, Leader) or replica not in state.isr:
-            return False
-        progress = state.followers.get(replica)
-        return progress is not None and progress.log_end_offset < leader_end
-
-    def next_lag_deadline(self, leader_end: int, lag_max: float) -> float | None:
-        """Return the earliest time at which a lagging in-sync follower will exceed ``lag_max``."""
+    def behind(self, leader_end: int) -> set[int]:
+        """Return the in-sync followers that lack some records."""
         state = self.state
         if not isinstance(state, Leader):
-            return None
-        behind = [
-            progress.caught_up_at + lag_max
-            for replica, progress in state.followers.items()
-            if replica in state.isr and progress.log_end_offset < leader_end
-        ]
-        return min(behind, default=None)
+            return set()
+        return {r for r in state.isr if r in state.followers and self.end_at(r) < leader_end}
 
     def propose(self, isr: tuple[int, ...]) -> list[tuple[int, int]]:
         """Record that ``isr`` is being requested.
