@@ -42,6 +42,7 @@ async def test_two_brokers_and_an_arbiter_survive_the_loss_of_any_node() -> None
             brokers = (await client.admin.describe_cluster()).brokers
             assert [b.node_id for b in brokers] == [1, 2], "an arbiter is no broker"
             assert {p.name for p in cluster.nodes[3].data_dir.iterdir()} <= {
+                "configured-controllers.json",
                 "raft",
                 "node.log",
                 "node.lock",
