@@ -1262,6 +1262,10 @@ _TABLE: list[tuple[str, str, str, str]] = [
 # Detected by the cluster simulation within a few seeds from this one on. Every ``make test`` checks
 # those that no test in ``BY_TESTS`` detects, the long run checks all.
 QUICK = {
+    "a leader needs its lease if an unclean election could replace it": 0,
+    "a coordinator without a lease responds only once other brokers have confirmed it": 1,
+    "a leader that was asked to resign accepts no more writes": 2,
+    "a lease starts when the heartbeat is sent, not when the response arrives": 4,
     "a leader without a lease acknowledges acks=1 only as it would acks=all": 3,
     "acks=all waits for the high watermark": 20,
     "the high watermark waits for all in-sync replicas": 0,

@@ -304,6 +304,20 @@ def test_a_leader_whose_connections_are_reset_acknowledges_nothing_alone():
         assert error_of(told, produce_at(told, 4, acks=1, topic="u")) is ErrorCode.REQUEST_TIMED_OUT
 
 
+def test_a_reset_connection_of_a_follower_makes_the_leader_send_a_heartbeat():
+    settings = {"broker.heartbeat.interval.ms": "500"}
+    with story(shape=Shape(nodes=5, settings=settings)) as told:
+        told.run(told.client.admin.create_topic("u", assignment={0: [4, 5]}))
+        told.waits_for_writes(0.5, topic="u")
+        session = told.cluster.nodes[4].node.session
+        while not 0.1 < session.unanswered_for() < 0.2:
+            told.pass_time(0.02)
+        for _ in range(20):
+            told.cluster.network.reset_one("n4", "n5", both=True)
+        told.pass_time(0.05)
+        assert session.unanswered_for() < 0.1
+
+
 def test_a_coordinator_without_producer_ids_commits_transactions_without_a_majority():
     with story() as told:
 
