@@ -23,6 +23,11 @@ from pegel.protocol.partitioning import partition_for
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
+from pegel_broker.coordinator.lost_ends.previous_marker import (
+    BEGINNING_MS,
+    READ_BYTES,
+    read_batches,
+)
 from pegel_broker.coordinator.runtime.effects import Record
 from pegel_broker.coordinator.runtime.kinds import TRANSACTIONS
 from pegel_broker.coordinator.transaction.metadata import EPOCH_PER_TRANSACTION, TransactionMetadata
@@ -34,7 +39,11 @@ from pegel_broker.replication.manager import ReplicaManager
 TIMEOUT = 5.0
 # The log is searched backwards in steps of so many offsets, and no further than the maximum.
 STEP_OFFSETS, SEARCHED_OFFSETS_MAX = 500, 200_000
-READ_BYTES = 128 << 10
+# A marker belongs to a record of its coordinator only if their times differ by no more than this.
+MARKER_DISTANCE_MS_MAX = 250
+# A producer stamps its first record before it tells the coordinator of the transaction.
+START_DELAY_MS_MAX = 1000
+_ENDED = {*PREPARED, State.COMPLETE_COMMIT, State.COMPLETE_ABORT}
 
 
 class Unmarked(NamedTuple):
@@ -67,6 +76,19 @@ class Unmarked(NamedTuple):
             and self.partition in known.partitions
         )
 
+    def may_be_completed_by(self, oldest: TransactionMetadata, marked_ms: int | None) -> bool:
+        """Whether the oldest record that compaction has left tells the outcome (before version 2).
+
+        A record of a completed transaction names no partitions, so only its times can match.
+        """
+        return (
+            oldest.version < EPOCH_PER_TRANSACTION
+            and oldest.producer_epoch == self.epoch
+            and oldest.state in (State.COMPLETE_COMMIT, State.COMPLETE_ABORT)
+            and oldest.started_ms - START_DELAY_MS_MAX <= self.written_ms < oldest.updated_ms
+            and oldest.started_ms >= (self.written_ms if marked_ms is None else marked_ms)
+        )
+
 
 class TransactionHistory:
     """The records of one transactional id, on whichever broker coordinates it."""
@@ -82,16 +104,39 @@ class TransactionHistory:
         is_here = self._leader == replicas.node_id
         self._replica = replicas.replica(topic.name, self._number) if is_here else None
 
-    async def was_committed(self, transaction: Unmarked) -> bool:
-        """Whether the log has a decision to commit. Raises PegelError, LogError or RecordError."""
-        earliest = None
+    async def was_committed(self, transaction: Unmarked, marked_ms: int | None) -> bool:
+        """Whether the log has a decision to commit. Raises PegelError, LogError or RecordError.
+
+        ``marked_ms`` is the result of ``previous_marker_ms``. That time is preferred, because a
+        producer may give its records any timestamps.
+        """
+        written = transaction
+        if marked_ms is not None and (ended_ms := await self._end_near(marked_ms)) is not None:
+            transaction = transaction._replace(written_ms=ended_ms)
+        earliest = known = None
         async with aclosing(self._newest_first()) as history:
             async for known in history:
                 if transaction.is_decided_after(known):
                     break
                 if transaction.may_be_decided_by(known):
                     earliest = known.state
+            else:
+                if known is not None and written.may_be_completed_by(known, marked_ms):
+                    earliest = known.state
         return earliest in (State.PREPARE_COMMIT, State.COMPLETE_COMMIT)
+
+    async def _end_near(self, marked_ms: int) -> int | None:
+        """Return the coordinator's time for the end of the transaction with this marker."""
+        if marked_ms == BEGINNING_MS:
+            return marked_ms
+        nearest, distance_ms = None, MARKER_DISTANCE_MS_MAX
+        async with aclosing(self._newest_first()) as history:
+            async for known in history:
+                if known.updated_ms < marked_ms - distance_ms:
+                    return nearest
+                if known.state in _ENDED and known.updated_ms <= marked_ms + distance_ms:
+                    nearest, distance_ms = known.updated_ms, abs(known.updated_ms - marked_ms)
+        return None  # Compaction may have removed a nearer record.
 
     async def _newest_first(self) -> AsyncGenerator[TransactionMetadata]:
         end = await self._high_watermark()
@@ -128,9 +173,7 @@ class TransactionHistory:
 
     async def _read(self, start: int) -> bytes:
         if self._replica is not None:  # A fetch would leave the records in their file.
-            log = self._replica.log
-            found = log.read(start, READ_BYTES, limit_offset=log.high_watermark)
-            return b"".join((await found if isinstance(found, asyncio.Future) else found).records)
+            return await read_batches(self._replica.log, start)
         asked = FetchPartition(
             partition=self._number, fetch_offset=start, partition_max_bytes=READ_BYTES
         )

@@ -25,6 +25,7 @@ from pegel.protocol.record_batch.control import EndMarker
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.lost_ends.corrections import Corrections
 from pegel_broker.coordinator.lost_ends.outcomes import TransactionHistory, Unmarked
+from pegel_broker.coordinator.lost_ends.previous_marker import previous_marker_ms
 from pegel_broker.coordinator.lost_ends.retrying import RetriedCheck
 from pegel_broker.coordinator.runtime.kinds import TRANSACTIONS
 from pegel_broker.coordinator.runtime.record_codec import RecordError
@@ -130,8 +131,12 @@ class OrphanCheck:
 
     async def _end_as_decided(self, orphan: _Open, transactional_id: str) -> None:
         history = TransactionHistory(self._replicas, self._peers, transactional_id)
+        transaction = orphan.transaction
         try:
-            commits = await history.was_committed(orphan.transaction)
+            marked_ms = await previous_marker_ms(
+                orphan.replica.log, transaction.producer_id, transaction.epoch, orphan.first_offset
+            )
+            commits = await history.was_committed(transaction, marked_ms)
         except (PegelError, LogError, RecordError) as error:
             _log.info("cannot look up a transaction of %r: %s", transactional_id, error)
         else:
