@@ -81,6 +81,12 @@ class _TooLongError(Exception):
     """Decompressing the batch would take more time than the caller allows."""
 
 
+def needs_codec(records: memoryview, config: LogConfig) -> bool:
+    """Whether checking this batch includes decompressing or compressing its records."""
+    is_compressed = len(records) >= HEADER_SIZE and read_header(records).attributes & CODEC_MASK
+    return bool(is_compressed or _CODECS.get(config.compression_type))
+
+
 def check_if_quick(
     records: memoryview, config: LogConfig, now_ms: int, check: AppendCheck[Any] | None = None
 ) -> CheckedBatch | memoryview | None:

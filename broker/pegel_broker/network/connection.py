@@ -24,6 +24,7 @@ from pegel.protocol.codec import (
 )
 from pegel.protocol.errors import ProtocolError
 from pegel.protocol.framing import FrameProtocol
+from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.messages.sasl_handshake import SaslHandshakeRequest
 from pegel.protocol.schema import Buffer, Message, Stored
 from pegel_broker.config.principal import ANONYMOUS
@@ -306,7 +307,7 @@ class ClientConnection(FrameProtocol):
             answer = handler(request)
         slot.returned = slot.ready = self._now()
         if header.api_key == ApiKey.PRODUCE:
-            self._await_room()
+            self._await_room(request.message)
         if answer is None:
             accounting.finished(slot, slot.ready)
             return  # acks=0: no response
@@ -343,14 +344,16 @@ class ClientConnection(FrameProtocol):
         self.session = SaslSession(sasl_server, self.peer)
         return self.session
 
-    def _await_room(self) -> None:
+    def _await_room(self, message: Message) -> None:
         """Stop reading from a producer if the disk or the checks of batches cannot keep up."""
         if self._crowded:
             return
         replicas = self._broker.replicas
         unchecked = replicas.compression_queue
+        assert isinstance(message, ProduceRequest)
+        peer = "" if message.transactional_id else self.peer
         if replicas.logs.await_room(self._on_room) or (
-            unchecked.lines and unchecked.await_room(self._on_room)
+            unchecked.lines and unchecked.await_room(peer, self._on_room)
         ):
             self._crowded = True
             self._hold()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from itertools import count
+from types import SimpleNamespace
 
 import pytest
 
@@ -85,6 +86,32 @@ async def test_a_producer_that_waits_for_nothing_is_slowed_down(
             await client.send(produce_request("t", large, acks=0), 9)
         last = await client.ask(produce_request("t", large), 9, ProduceResponse)
         assert last.responses[0].partition_responses[0].base_offset == 50
+
+
+@pytest.mark.parametrize("records", [1, 40_000])
+async def test_costly_batches_do_not_hold_up_other_producers(
+    monkeypatch: pytest.MonkeyPatch, records: int
+) -> None:
+    large = encode_batch([bytes(1 << 20)], timestamps=1, codec=Codec.ZSTD)
+    plain = encode_batch([b"x"] * records, timestamps=1)
+    is_stuck, thread_of = asyncio.Event(), compression_queue.CompressionQueue._thread
+    stuck = SimpleNamespace(run=lambda *_: is_stuck.set())
+    monkeypatch.setattr(compression_queue, "CROWDED_BYTES", 1)
+    monkeypatch.setattr(
+        compression_queue.CompressionQueue,
+        "_thread",
+        lambda queue, name: stuck if name == "log-codec" else thread_of(queue, name),
+    )
+
+    async with running_node() as node:
+        await node.create("costly")
+        await node.create("plain")
+        costly, other = await node.connect(), await node.connect()
+        await costly.send(produce_request("costly", large, acks=0), 9)
+        await is_stuck.wait()
+        for number in range(3):
+            response = await other.ask(produce_request("plain", plain), 9, ProduceResponse)
+            assert response.responses[0].partition_responses[0].base_offset == number * records
 
 
 async def test_an_idempotent_batch_that_times_out_leaves_no_gap() -> None:

@@ -3,13 +3,14 @@
 Decompressing a large batch, reading its records, or recompressing it for ``compression.type`` takes
 milliseconds. A worker thread does this work, one batch at a time. Later batches for the same
 partition wait until the check is done, because idempotent producers depend on the order of their
-batches. Connections take turns at the thread, however many partitions they write to.
+batches. Connections take turns at the thread, however many partitions they write to. Batches that
+need no codec have a thread of their own, because one turn with a codec can take a second.
 """
 
 from __future__ import annotations
 
 import logging
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable
 from functools import partial
 from typing import NamedTuple
@@ -20,7 +21,12 @@ from pegel.runtime import World
 from pegel.runtime.disk import DiskQueue, DiskResult
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import AppendResult
-from pegel_broker.log.validation import CheckedBatch, check_client_batch, check_restored_records
+from pegel_broker.log.validation import (
+    CheckedBatch,
+    check_client_batch,
+    check_restored_records,
+    needs_codec,
+)
 from pegel_broker.replication.leader.appending import Appender
 from pegel_broker.replication.leader.retried_batches import RetriedBatches
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
@@ -39,13 +45,14 @@ _log = logging.getLogger("pegel.broker")
 # The maximum number of bytes that may be queued for all partitions together. Beyond this limit,
 # producers get a retriable error, as they do when the disk falls behind.
 WAITING_BYTES_MAX = 64 << 20
-# When this many bytes are queued, the broker stops reading from producers until the queue has
-# shrunk by half. Rejecting batches would not slow down producers with acks=0, which never see the
-# error.
+# When this many bytes are queued, the broker stops reading from a producer until that producer's
+# batches are done, or the queue has shrunk by half. Rejecting batches would not slow down producers
+# with acks=0, which never see the error.
 CROWDED_BYTES = 16 << 20
 # The maximum number of batches from one connection that are submitted to the worker thread at a
 # time. If the limit were one, the thread would have to wait for the event loop after each batch.
 BATCHES_PER_TURN = 4
+_CODEC_THREAD, _PLAIN_THREAD = "log-codec", "log-check"
 _NOT_APPENDED = 2**63 - 1
 
 
@@ -55,7 +62,7 @@ class _Waiting(NamedTuple):
     ``checked`` is the data to append, or None if the worker thread has yet to check the batch.
 
     ``sender`` identifies the connection. If the connection is unknown, as for a transactional
-    batch, ``sender`` is the producer id instead.
+    batch, ``sender`` is the producer id instead, and ``peer`` is empty.
     """
 
     records: memoryview
@@ -63,6 +70,7 @@ class _Waiting(NamedTuple):
     acks: int
     operation: DelayedProduce
     sender: str | int
+    peer: str
 
 
 class CompressionQueue:
@@ -90,8 +98,9 @@ class CompressionQueue:
         # already been submitted to the worker thread.
         self._unchecked: dict[str | int, deque[LocalReplica]] = {}
         self._bytes = 0
-        self._awaiting_room: list[Callable[[], None]] = []
-        self._queue: DiskQueue | None = None
+        self._batches_by_peer: Counter[str] = Counter()
+        self._awaiting_room: dict[str, list[Callable[[], None]]] = {}
+        self._threads: dict[str, DiskQueue] = {}
         self._closed = False
 
     def add(
@@ -124,29 +133,32 @@ class CompressionQueue:
             self._purgatory.add(operation)
         sender = read_header(records).producer_id if not peer and _is_idempotent(records) else peer
         line = self.lines.setdefault(replica, deque())
-        line.append(_Waiting(records, checked, acks, operation, sender))
+        line.append(_Waiting(records, checked, acks, operation, sender, peer))
+        self._batches_by_peer[peer] += 1
         if len(line) == 1:
             self._append_checked(replica)
         return operation
 
-    def await_room(self, resume: Callable[[], None]) -> bool:
-        """Return True if the queue is so long that the caller should stop reading from clients.
+    def await_room(self, peer: str, resume: Callable[[], None]) -> bool:
+        """Return True if the queue is so long that the caller should stop reading from ``peer``.
 
-        In that case, ``resume`` is called once, when the worker thread has caught up.
+        In that case, ``resume`` is called once, when the worker thread has caught up. Other peers'
+        batches hold nobody up, because new connections could keep the queue long forever.
+        All transactional producers count as the peer "".
         """
-        if self._bytes <= CROWDED_BYTES:
+        if self._bytes <= CROWDED_BYTES or peer not in self._batches_by_peer:
             return False
-        self._awaiting_room.append(resume)
+        self._awaiting_room.setdefault(peer, []).append(resume)
         return True
 
     async def check_restored(self, records: memoryview) -> None:
         """Check batches from a backup by running ``check_restored_records`` on the thread."""
-        await self._thread().submit(partial(check_restored_records, records))
+        await self._thread(_CODEC_THREAD).submit(partial(check_restored_records, records))
 
-    def _thread(self) -> DiskQueue:
-        if self._queue is None:
-            self._queue = self._world.new_disk_queue("log-codec")
-        return self._queue
+    def _thread(self, name: str) -> DiskQueue:
+        if name not in self._threads:
+            self._threads[name] = self._world.new_disk_queue(name)
+        return self._threads[name]
 
     def _append_checked(self, replica: LocalReplica) -> None:
         """Append the partition's queued batches, and stop at one that is not checked yet."""
@@ -166,7 +178,8 @@ class CompressionQueue:
         """Submit the partition's first batch to the worker thread."""
         records, config = self.lines[replica][0].records, replica.log.config
         now_ms, check = self._world.clock.wall_ms(), self._appender.check_for(config)
-        self._thread().run(
+        is_plain = check is None and not needs_codec(records, config)
+        self._thread(_PLAIN_THREAD if is_plain else _CODEC_THREAD).run(
             partial(check_client_batch, records, config, now_ms, check=check),
             partial(self._on_checked, replica),
         )
@@ -194,14 +207,17 @@ class CompressionQueue:
         else:
             self._append(replica, outcome.result())
         self._append_checked(replica)
-        if self._bytes <= CROWDED_BYTES // 2:
-            waiting_for_room, self._awaiting_room = self._awaiting_room, []
-            for resume in waiting_for_room:
+        has_room = self._bytes <= CROWDED_BYTES // 2
+        for peer in [p for p in self._awaiting_room if has_room or p not in self._batches_by_peer]:
+            for resume in self._awaiting_room.pop(peer, ()):
                 resume()
 
     def _leave(self, replica: LocalReplica) -> _Waiting:
         waiting = self.lines[replica].popleft()
         self._bytes -= len(waiting.records)
+        self._batches_by_peer[waiting.peer] -= 1
+        if not self._batches_by_peer[waiting.peer]:
+            del self._batches_by_peer[waiting.peer]
         return waiting
 
     def _append(self, replica: LocalReplica, records: memoryview | CheckedBatch) -> None:
@@ -244,8 +260,8 @@ class CompressionQueue:
     def close(self) -> None:
         """Stop checking. Queued batches get no response, because the listener is closed already."""
         self._closed = True
-        if self._queue is not None:
-            self._queue.close()
+        for thread in self._threads.values():
+            thread.close()
 
 
 def _is_idempotent(records: memoryview) -> bool:
