@@ -123,9 +123,16 @@ class DisasterSite:
         """Every broker has the active controller's metadata."""
         active = self.nodes[self.cluster.active_controller() or 1].node
         assert active is not None
-        assert active.controller is not None
+        controller = active.controller
+        assert controller is not None
+
+        def has_arrived_everywhere() -> bool:
+            sessions = (node.session for _, node in self.cluster.running())
+            return all(s is None or s.image.index >= controller.image.index for s in sessions)
+
+        self.until("the spread of the latest metadata", has_arrived_everywhere)
         for n, node in self.cluster.running():
-            if node.session is None or node.session.image != active.controller.image:
+            if node.session is None or node.session.image != controller.image:
                 self.cluster.fail(f"a broker keeps the lost history: node {n}")
 
     def check_records(self) -> None:
