@@ -457,7 +457,14 @@ class Metadata:
     async def ask_hedged(self, ask: Callable[[Endpoint], Coroutine[None, None, T]]) -> T:
         """The first response (see ``hedge``); only for requests without effects."""
         self._pool.check_loop()
-        return await ask_hedged(self.endpoints(), ask)
+        # Even brokers whose last connection failed come before a doubted one: they may be back.
+        doubted = self._doubted()
+        endpoints = sorted(self.endpoints(), key=lambda e: (e.host, e.port) == doubted)
+        return await ask_hedged(endpoints, ask)
+
+    def _doubted(self) -> tuple[str, int] | None:
+        """Return the address of a broker whose metadata has been of no help for a while."""
+        return self._told_by if self._in_vain_until - self._in_vain_since > _DOUBT else None
 
     async def _ask_one(
         self, endpoint: Endpoint, request: MetadataRequest
@@ -502,7 +509,7 @@ class Metadata:
         If the metadata has been of no help for a while, the broker that sent it last is not asked
         first: one that is cut off from the others keeps returning old metadata.
         """
-        doubted = self._told_by if self._in_vain_until - self._in_vain_since > _DOUBT else None
+        doubted = self._doubted()
         known = [self.view.brokers[n] for n in sorted(self.view.brokers)]
         self._random.shuffle(known)
         addresses = {(e.host, e.port) for e in known}

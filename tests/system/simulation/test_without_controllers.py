@@ -229,6 +229,23 @@ def test_an_isolated_leader_sends_its_consumers_away(cut):
         assert end.error is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
+def test_a_client_leaves_an_isolated_leader_for_brokers_that_it_once_could_not_reach():
+    with story() as told:
+        told.write(b"before")
+        old, cluster = told.leader, told.client._cluster
+        for n in set(told.cluster.nodes) - {old}:
+            told.cluster.nodes[n].kill()
+            told.pass_time(0.01)
+            with pytest.raises(PegelError):
+                told.run(told.client.admin._ask_broker(n, MetadataRequest(), Message, 0.01))
+            told.cluster.nodes[n].start()
+            told.pass_time(0.5)
+            told.until_healthy()
+            assert cluster.pool.is_failing(cluster.metadata.view.brokers[n])
+        cut_off(told, old)
+        assert max(told.waits_for_writes(6.0)) < 10.0
+
+
 def test_the_last_running_broker_can_be_read_to_its_end():
     async def read(client):
         async with client.consumer("t", offset_reset="earliest") as consumer:
