@@ -473,6 +473,8 @@ class AsyncClient:
         value_deserializer: Callable[[bytes], V] | None = None,
         stop: StopEvent | None = None,
         processes: int | None = None,
+        around_worker: Callable[[], object] | None = None,
+        around_job: Callable[[Job[V]], object] | None = None,
     ) -> None:
         """Call ``handler(job)`` for each job of a queue, until SIGTERM or ``stop``.
 
@@ -500,19 +502,23 @@ class AsyncClient:
             value_deserializer: converts ``job.value``. If it fails, the job is given up at once.
             stop: an event of ``threading`` or ``asyncio`` that has the effect of SIGTERM.
             processes: run the handler in this many child processes, each with one job at a time,
-                instead of ``concurrency``. The processes import the handler and the deserializer by
-                name.
+                instead of ``concurrency``. The processes import the handler, the deserializer and
+                the hooks by name.
+            around_worker: returns a context manager that is entered before the first job and left
+                after the last one, in each process that runs the handler.
+            around_job: gets the job, and returns a context manager within which the handler runs.
+                The job is done only if neither of them raises.
 
         Raises:
-            PegelError: the group or a topic cannot be used, or a child process cannot start. During
-                an outage, the call waits instead of raising.
+            PegelError: the group or a topic cannot be used, or the worker's set-up has failed.
+                During an outage, the call waits instead of raising.
             TypeError, ValueError: an invalid argument.
         """
         self._check_open()
         await self._queues.work(
             [topics] if isinstance(topics, str) else list(topics),
             group,
-            Handler(handler, value_deserializer),
+            Handler(handler, value_deserializer, around_worker, around_job),
             WorkOptions(concurrency, attempts, backoff, timeout, prefetch, processes),
             dead_letters=dead_letters,
             stop=stop,

@@ -44,6 +44,7 @@ def _imported(name: str) -> Any:
         raise click.BadParameter(f"{name!r} is not module:function, {_EXAMPLE}")
     if os.getcwd() not in sys.path:
         sys.path.insert(0, os.getcwd())
+    _set_up_django()
     try:
         module = importlib.import_module(module_name)
     except (Exception, SystemExit) as error:
@@ -54,11 +55,26 @@ def _imported(name: str) -> Any:
                 f"there is no module {module_name!r}, neither here nor installed{hint}"
             ) from None
         traceback.print_exc()
-        raise click.ClickException(f"the module {module_name!r} cannot be imported") from None
+        needs_django = type(error).__name__ in ("ImproperlyConfigured", "AppRegistryNotReady")
+        hint = "; set DJANGO_SETTINGS_MODULE, as manage.py does" if needs_django else ""
+        raise click.ClickException(f"the module {module_name!r} cannot be imported{hint}") from None
     try:
         return reduce(getattr, path.split("."), module)
     except AttributeError:
         raise click.BadParameter(f"the module {module_name!r} has no {path!r}") from None
+
+
+def _set_up_django() -> None:
+    """Load Django's applications first, because a module with tasks usually imports models."""
+    from pegel.addons.queues.calls import django_hooks
+
+    try:
+        django_hooks.set_up()
+    except Exception:
+        traceback.print_exc()
+        raise click.ClickException(
+            "Django cannot be set up: check DJANGO_SETTINGS_MODULE"
+        ) from None
 
 
 class _ByName:
@@ -73,8 +89,8 @@ class _ByName:
         with suppress(TypeError, ValueError):  # the worker checks the arguments with this
             self.__signature__ = inspect.signature(self.__wrapped__, follow_wrapped=False)
 
-    def __call__(self, argument: object) -> object:
-        return self.__wrapped__(argument)
+    def __call__(self, *arguments: object) -> object:
+        return self.__wrapped__(*arguments)
 
     def __reduce__(self) -> tuple[Callable[[str], Any], tuple[str]]:
         return _imported, (self._name,)
@@ -137,6 +153,16 @@ def _set_up_logging(level: str) -> None:
     help="Converts the value of each job, such as pegel:from_json.",
 )
 @click.option(
+    "--around-worker",
+    metavar="MODULE:FUNCTION",
+    help="Returns a context manager for the life of each process that runs jobs.",
+)
+@click.option(
+    "--around-job",
+    metavar="MODULE:FUNCTION",
+    help="Gets each job, and returns a context manager within which the job runs.",
+)
+@click.option(
     "--log-level",
     type=click.Choice(["debug", "info", "warning", "error"], case_sensitive=False),
     default="info",
@@ -144,7 +170,7 @@ def _set_up_logging(level: str) -> None:
     help="Of the function's and the worker's log lines, unless the module sets up logging.",
 )
 @cluster_options
-def work(*, handler: str, value_deserializer: str | None, log_level: str, **options: Any) -> None:
+def work(*, handler: str, log_level: str, **options: Any) -> None:
     """Call a Python function for each job of a queue.
 
     A job is done when the function returns; if it raises, the job is tried again later. SIGTERM or
@@ -157,8 +183,9 @@ def work(*, handler: str, value_deserializer: str | None, log_level: str, **opti
     # Before the event loop runs: a module may do things on import that are not allowed in one.
     load = _imported if options["processes"] is None else _ByName
     function = load(handler)
-    if value_deserializer is not None:
-        options["value_deserializer"] = load(value_deserializer)
+    for name in ("value_deserializer", "around_worker", "around_job"):
+        if options[name] is not None:
+            options[name] = load(options[name])
     _set_up_logging(log_level)
     run(_work(function, **options))
 

@@ -16,21 +16,23 @@ import socket
 import sys
 import threading
 import traceback
-from collections.abc import Iterator
-from contextlib import suppress
+from collections.abc import Awaitable, Iterator
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
 from contextvars import copy_context
 from functools import partial
 from multiprocessing import spawn
 from typing import Any
 
+from pegel.addons.queues.calls import django_hooks
 from pegel.addons.queues.calls.caller import Failure
 from pegel.addons.queues.calls.handler import (
     Handler,
     after_error,
     after_return,
-    awaited,
+    finish_returned,
     is_pending,
 )
+from pegel.addons.queues.calls.hooks import HeldOpen, Manager
 from pegel.addons.queues.calls.messages import LENGTH, LogLine, Result, Setup, encode
 from pegel.addons.queues.calls.unawaited import dropped_coroutines
 from pegel.addons.queues.dead_letters import describe_error
@@ -112,14 +114,31 @@ class _EventLoop:
         self._runner = asyncio.Runner()  # not entered: that would create a loop for every handler
 
     def finish(self, pending: object) -> object:
+        return self.run(finish_returned(pending))
+
+    def run(self, work: Awaitable[object]) -> object:
         async def call() -> object:
             try:
-                return await awaited(pending)
+                return await work
             finally:
                 self.is_in_call = False
 
         self.is_in_call = True
         return self._runner.run(call(), context=copy_context())
+
+    @contextmanager
+    def within(self, manager: Manager) -> Iterator[None]:
+        """Enter either kind of context manager."""
+        if isinstance(manager, AbstractContextManager):
+            with manager:
+                yield
+            return
+        held = HeldOpen(manager)
+        self.run(held.open())
+        try:
+            yield
+        finally:
+            self.run(held.close())
 
     def close(self) -> None:
         self._runner.close()
@@ -134,22 +153,20 @@ def main(descriptor: int) -> None:
     setup: Setup | None = next(messages, None)
     if setup is None:
         return
-    try:
-        handler = _load(setup)
-    except BaseException as error:
-        channel.send(_result(Failure(describe_error(error), error)))
-        return
-    _forward_logs(channel, setup.log_levels)
-    channel.send(Result())
-    loop = _EventLoop()
-    try:
+    with closing(_EventLoop()) as loop, ExitStack() as around:
+        try:
+            handler = _load(setup)
+            _forward_logs(channel, setup.log_levels)
+            around.enter_context(loop.within(handler.worker_hook()))
+        except BaseException as error:
+            channel.send(_result(Failure(describe_error(error), error)))
+            return
+        channel.send(Result())
         for job in messages:
             result = _result(_attempt(handler, job, loop))
             if channel.is_foreign:  # a fork has returned from the handler
                 os._exit(0 if result.error is None else 1)
             channel.send(result._replace(is_unfinished=loop.is_in_call))
-    finally:
-        loop.close()
 
 
 def _leave_signals_to_the_worker() -> None:
@@ -176,7 +193,9 @@ def _print_whole_lines() -> None:
 def _load(setup: Setup) -> Handler:
     IS_LOADING.set()
     spawn.prepare(setup.preparation)
+    django_hooks.set_up()  # the handler's module may import models
     handler = Handler(*pickle.loads(setup.handler))
+    handler.check_hook_fits()
     IS_LOADING.clear()
     return handler
 
@@ -194,8 +213,9 @@ def _attempt(handler: Handler, job: Job, loop: _EventLoop) -> Failure | None:
         if (failure := handler.deserialize(job)) is not None:
             return failure
         with dropped_coroutines(handler.function, job) as dropped:
-            result = handler.function(job)
-            if is_pending(result):
+            if handler.is_async:
+                result = loop.run(handler.call_async(job))
+            elif is_pending(result := handler.call(job, loop.finish)):
                 result = loop.finish(result)
         return after_return(job, result, dropped)
     except BaseException as error:

@@ -1,15 +1,17 @@
-"""The user's function and deserializer, and whether a call of them has done its job."""
+"""The user's function, deserializer and hooks, and whether a call of them has done its job."""
 
 from __future__ import annotations
 
 import asyncio
 import inspect
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from concurrent.futures import Future
+from contextlib import nullcontext
 from functools import partial
 from typing import Any
 
+from pegel.addons.queues.calls import django_hooks, hooks
 from pegel.addons.queues.calls.caller import Failure
 from pegel.addons.queues.dead_letters import describe_error
 from pegel.addons.queues.job import Job, Outcome, describe_outcome
@@ -24,13 +26,15 @@ class Handler:
     """The steps of a call that are the same wherever it runs.
 
     Raises:
-        TypeError: the function or the deserializer cannot be called for each job.
+        TypeError: the function, the deserializer or a hook cannot be called as a worker would.
     """
 
     def __init__(
         self,
         function: Callable[[Job[Any]], object],
         deserializer: Callable[[bytes], object] | None,
+        around_worker: Callable[[], object] | None = None,
+        around_job: Callable[[Job[Any]], object] | None = None,
     ) -> None:
         check_function("handler", function)
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
@@ -38,6 +42,15 @@ class Handler:
         _check_one_argument(function, "a worker's function is called with one argument, the job")
         if deserializer is not None:
             _check_deserializer(deserializer)
+        if around_worker is not None:
+            check_function("around_worker", around_worker)
+            hooks.check_hook("around_worker", around_worker)
+        if around_job is not None:
+            check_function("around_job", around_job)
+            hooks.check_hook("around_job", around_job)
+            _check_one_argument(around_job, "around_job is called with one argument, the job")
+        self.around_worker = around_worker
+        self.around_job = around_job
         self.function = function
         self.deserializer = deserializer
         self.is_async = inspect.iscoroutinefunction(partial(function))
@@ -60,6 +73,55 @@ class Handler:
             text = f"its value cannot be deserialized: {describe_error(error)}"
             return Failure(text, error, is_final=not may_pass)
         return None
+
+    def check_hook_fits(self) -> None:
+        """Raise TypeError if the job's hook is known to need an ``async def``, and has none."""
+        if self.around_job is None or self.is_async:
+            return
+        if inspect.isasyncgenfunction(inspect.unwrap(self.around_job)):
+            raise TypeError(hooks.NEEDS_ASYNC_HANDLER)
+
+    def worker_hook(self) -> hooks.Manager:
+        """Set Django up, and return the context manager around the worker. May block."""
+        django_hooks.set_up()
+        if self.around_worker is None:
+            return nullcontext()
+        return hooks.checked("around_worker", self.around_worker())
+
+    def call(self, job: Job[Any], finish: Callable[[object], object]) -> object:
+        """Call a plain function within the hooks, outside the event loop.
+
+        Args:
+            finish: waits for the work that the function returns, so that the hook ends after that
+                work. Without a hook, the pending work is returned instead.
+        """
+
+        def call_and_finish() -> object:
+            result = self.function(job)
+            return finish(result) if is_pending(result) else result
+
+        with django_hooks.around_call():
+            if self.around_job is None:
+                return self.function(job)
+            manager = hooks.checked("around_job", self.around_job(job))
+            return hooks.call_within(manager, call_and_finish)
+
+    async def call_async(self, job: Job[Any]) -> object:
+        """Call an ``async def`` within the hooks, and wait for the work that it returns."""
+
+        def call() -> Awaitable[object]:
+            return awaited(self.function(job))
+
+        async with django_hooks.around_coroutine():
+            if self.around_job is None:
+                return await call()
+            return await hooks.await_within(hooks.checked("around_job", self.around_job(job)), call)
+
+
+async def finish_returned(pending: object) -> object:
+    """Wait for the work that a plain function has returned."""
+    async with django_hooks.around_coroutine():
+        return await awaited(pending)
 
 
 def is_pending(result: object) -> bool:

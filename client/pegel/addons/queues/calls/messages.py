@@ -18,7 +18,7 @@ class Setup(NamedTuple):
 
     Attributes:
         preparation: for ``multiprocessing.spawn.prepare``; may name the main module to import.
-        handler: the pickle of the function and the deserializer.
+        handler: the pickle of the function, the deserializer and the hooks.
         log_levels: of the worker's loggers, by name.
     """
 

@@ -125,7 +125,12 @@ def _error_of(result: Result) -> ChildError | None:
 
 def _setup(handler: Handler) -> Setup:
     """Raises TypeError."""
-    parts = {"handler": handler.function, "value_deserializer": handler.deserializer}
+    parts = {
+        "handler": handler.function,
+        "value_deserializer": handler.deserializer,
+        "around_worker": handler.around_worker,
+        "around_job": handler.around_job,
+    }
     for name, part in parts.items():
         try:
             pickle.dumps(part)
