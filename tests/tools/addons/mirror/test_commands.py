@@ -78,7 +78,7 @@ def test_a_route_with_the_rights_of_the_manual(tmp_path: Path) -> None:
                 ]
                 with urllib.request.urlopen(page) as response:
                     assert b'records_total{source="edge",destination="centre"} 3' in response.read()
-                moved = run("mirror", "switch", *route, "--group", "billing")
+                moved = run("mirror", "switch", *route, "--group", "billing", "--quiet-for", "0.1")
                 assert "moved billing: 1 partition" in moved.stdout, moved.stderr
                 assert any("no topic of edge matches odrers" in line for line in first.stderr)
                 with subprocess.Popen(command) as second:

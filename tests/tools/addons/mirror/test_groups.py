@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
 import pegel
+from pegel_tools.addons.mirror import switching
 from pegel_tools.addons.mirror.groups import Accuracy, GroupTranslator
 from pegel_tools.addons.mirror.routes import MirrorError, Route
 from tests.tools.addons.mirror.sites import (
@@ -171,3 +173,22 @@ async def test_a_switch_refuses_what_would_not_be_exact(sites: Sites) -> None:
     assert not await b.admin.group_offsets("g")
     await sites.switch(route, force=True)
     assert await unread(b, "g", "a.t") == [0, 1, 2]
+
+
+@with_sites
+async def test_a_group_that_commits_without_members_is_not_moved(sites: Sites) -> None:
+    await sites.a.create_topic("t", partitions=1)
+    await write(sites.a, "t", range(3))
+    await sites.copy()
+    await sites.a.admin.alter_group_offsets("g", {TP: 1})
+    seen = sites.inspect(replace(ROUTE, groups=("g",)))
+
+    async def commit_meanwhile(_seconds: float) -> None:
+        await sites.a.admin.alter_group_offsets("g", {TP: 2})
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(switching, "asyncio", SimpleNamespace(sleep=commit_meanwhile))
+        with pytest.raises(MirrorError, match="consumers of g still commit"):
+            await switching.Switch(seen, wait=60, quiet=3, force=False, say=print).run()
+    assert not await sites.b.admin.group_offsets("g")
+    assert "moved g: 1 partition" in await sites.switch(seen.route)

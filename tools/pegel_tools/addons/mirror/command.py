@@ -233,7 +233,8 @@ def check(**options: Any) -> None:
     default=3.0,
     show_default=True,
     metavar="SECONDS",
-    help="Producers count as stopped after so long without a record.",
+    help="Producers count as stopped after so long without a record, and consumers after twice "
+    "as long without a commit.",
 )
 @click.option(
     "--force",

@@ -37,7 +37,8 @@ class Switch:
 
     Args:
         wait: seconds to wait for each condition.
-        quiet: seconds without new records after which producers count as stopped.
+        quiet: seconds without new records after which producers count as stopped. Groups are
+            watched for twice as long, because consumers usually commit every five seconds.
         force: go on although records are lost, a pattern is unused, or a group is not exact.
         say: prints a line for the operator.
     """
@@ -62,7 +63,7 @@ class Switch:
         await (self._move_some() if self._route.groups else self._move_all())
 
     async def _move_some(self) -> None:
-        await self._until(self._readers)
+        await self._until_groups_rest()
         read = {tp.topic for found in self._translated.values() for tp in found}
         listed = [topic.name for topic in await self._seen.source.admin.list_topics()]
         if topics := tuple(sorted(read.intersection(self._route.chosen_topics(listed)))):
@@ -80,7 +81,7 @@ class Switch:
         seen = await inspection.wait_until_copied(source, ends, self._wait)
         is_complete = self._require(assess(route, seen))
         self._say_compared(seen, is_complete=is_complete)
-        await self._until(self._readers)
+        await self._until_groups_rest()
         if (await inspection.ends())[1] != ends:
             raise MirrorError(
                 f"nothing was switched: a producer has written to {route.source} again; stop it, "
@@ -155,8 +156,26 @@ class Switch:
         topics = sorted({tp.topic for tp, end in after.items() if before.get(tp) != end})
         return f"stop the producers of {_some(topics)} in {self._route.source}" if topics else ""
 
+    async def _until_groups_rest(self) -> None:
+        """Only their commits show consumers that choose their own partitions, as Flink's do.
+
+        After such a commit, waiting proves nothing: the next pause may be that between two commits.
+        """
+        await self._until(self._readers)
+        if not self._translated:
+            return
+        before = self._groups
+        await asyncio.sleep(2 * self._quiet)
+        await self._until(self._readers)
+        if moving := sorted(g for g in self._translated if self._groups[g] != before.get(g)):
+            raise MirrorError(
+                f"nothing was switched: consumers of {_some(moving)} still commit in "
+                f"{self._route.source}; stop them, and repeat with a --quiet-for that is longer "
+                "than their commit interval"
+            )
+
     async def _readers(self) -> str:
-        """Also reads and translates the offsets, which are final if no group has members."""
+        """Also reads and translates the offsets, which may change while a group has members."""
         route, seen, patterns = self._route, self._seen, self._route.groups or ("*",)
         self._groups = await self._translator.read_groups(patterns)
         translated = await self._translator.translate(self._groups)
