@@ -87,6 +87,20 @@ Settings that need a restart:
     "settings/Each setting of brokers/ssl.*": ["*.read_only"]
     "settings/Each setting of brokers/sasl.enabled.mechanisms": ["*"]
 
+Admin requests to controllers:
+  group: missing
+  text: >-
+    Controllers do not speak Kafka's protocol, so `--bootstrap-controller` and `bootstrap.controllers` fail at once.
+    Use `--bootstrap-server`, also for `kafka-metadata-quorum` and `kafka-features`.
+  where: {}
+
+Client metrics:
+  group: missing
+  text: >-
+    Brokers do not collect the metrics of clients (KIP-714). Clients work as usual and push nothing, and
+    `kafka-client-metrics` cannot create a subscription.
+  where: {}
+
 Tiered storage:
   group: missing
   text: >-
@@ -287,7 +301,9 @@ Topics are ready when the response arrives:
   text: >-
     When a request creates a topic automatically, Kafka answers the first request with an error, and the client
     retries. Pegel creates the topic, waits until every live broker knows it, and returns its leaders.
-    CreateTopics and changes of settings also wait for every live broker.
+    CreateTopics and changes of settings also wait for every live broker. This can hide a failure: a program that uses a
+    new topic without retrying works here, and may fail on Kafka. To find out, run its tests with
+    [`--kafka-version`](../guides/pytest.md#options).
   where:
     "topics/Metadata/of one that is made by asking": ["*"]
 

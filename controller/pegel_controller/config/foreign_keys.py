@@ -79,7 +79,13 @@ FOREIGN_BROKER_CONFIGS = [
             "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager",
         ),
         _Row("remote.log.storage.manager.class.name", _T.STRING, None),
-        _Row("replica.selector.class", _T.STRING, None),
+        _Row(
+            "replica.selector.class",
+            _T.STRING,
+            None,
+            # Brokers always send a consumer that names its rack to a replica there.
+            choices=("org.apache.kafka.common.replica.RackAwareReplicaSelector",),
+        ),
         _Row("sasl.client.callback.handler.class", _T.CLASS, None),
         _Row("sasl.login.callback.handler.class", _T.CLASS, None),
         _Row("sasl.login.class", _T.CLASS, None),

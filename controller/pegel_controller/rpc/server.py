@@ -33,6 +33,7 @@ from pegel_controller.rpc.hello import (
     HelloRequest,
     HelloResponse,
 )
+from pegel_controller.rpc.kafka_clients import turn_away
 from pegel_controller.rpc.links import log_id_in
 from pegel_controller.rpc.messages import METHODS, Methods
 from pegel_controller.rpc.node_messages import UNREACHABLE_MAX
@@ -92,6 +93,13 @@ class _Accepted(RpcConnection):
 
     def on_connected(self) -> None:
         self._server.on_opened(self)
+
+    def on_frame(self, frame: memoryview) -> None:
+        # Responses must not pile up for a client that does not read them.
+        if not self.peer_role and not self.paused and (response := turn_away(frame)):
+            self.write(response)
+        else:
+            super().on_frame(frame)
 
     def buffer_updated(self, nbytes: int) -> None:
         self._counters.received_bytes += nbytes

@@ -99,3 +99,11 @@ def test_synonyms_of_kafka() -> None:
 def test_durations_that_overflow_are_rejected() -> None:
     with pytest.raises(InvalidConfigError, match="too long"):
         parse(GROUP_CONFIGS["share.auto.offset.reset"], f"by_duration:P{'9' * 400}D")
+
+
+def test_only_the_replica_selector_that_pegel_follows_is_accepted() -> None:
+    key = BROKER_CONFIGS["replica.selector.class"]
+    by_rack = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
+    assert parse(key, by_rack) == by_rack
+    with pytest.raises(InvalidConfigError):
+        parse(key, "com.example.OwnSelector")
