@@ -245,7 +245,8 @@ Offsets beyond a lost end:
   group: otherwise
   text: >-
     After an unclean election, committed offsets beyond the log's end are moved back to that end, and their groups'
-    members have to join again. Lost transaction markers are written again. Kafka does neither.
+    members have to join again. Lost transaction markers are written again: abort markers are synced, and `__transaction_state`
+    has receipts for commit markers, as records of type 20000. Kafka does none of this.
   where: {}
 
 Large patterns:

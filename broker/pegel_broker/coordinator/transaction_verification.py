@@ -80,10 +80,12 @@ class TransactionVerification:
         """Start verifying the producer's transaction for this partition, if that is necessary.
 
         Returns ``ErrorCode.NONE`` if no further verification is needed, or an error if the
-        producer's epoch is too old. Returns None if the coordinator is being asked; the callback
-        ``on_answer`` later gets the coordinator's response.
+        producer's epoch is too old or its open transaction may be an orphan. Returns None if the
+        coordinator is being asked; ``on_answer`` later gets the coordinator's response.
         """
         _, producer_id, epoch, joins = producer
+        if self._coordinators.orphans.is_unchecked(replica, producer_id):
+            return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS  # The producer will try again.
         try:
             verification = replica.log.producers.begin_verification(
                 producer_id, epoch, sequence, now_ms, has_own_epoch=joins

@@ -22,6 +22,7 @@ from pegel.protocol.messages.write_txn_markers import (
 )
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.schema import Message
+from pegel_broker.coordinator.lost_ends.receipts import Receipt, receipt_key
 from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.registry import handles
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
@@ -54,7 +55,14 @@ def write_txn_markers(request: Request) -> Answer:
                 if asked.transaction_result and not may_commit:
                     entry.error_code = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
                 else:
-                    written = _write(broker, topic.name, number, marker, asked.transaction_version)
+                    written = _write(
+                        broker,
+                        topic.name,
+                        entry,
+                        marker,
+                        asked.transaction_version,
+                        is_from_coordinator=message.is_from_coordinator,
+                    )
                     if isinstance(written, DelayedProduce):
                         pending.append((entry, written))
                     else:
@@ -68,16 +76,29 @@ def write_txn_markers(request: Request) -> Answer:
 
 
 def _write(
-    broker: Broker, topic: str, partition: int, marker: EndMarker, transaction_version: int
+    broker: Broker,
+    topic: str,
+    entry: WritableTxnMarkerPartitionResult,
+    marker: EndMarker,
+    transaction_version: int,
+    *,
+    is_from_coordinator: bool,
 ) -> PartitionProduceResult | DelayedProduce:
+    """Append the marker. For a coordinator's commit, put the receipt into ``entry``."""
+    partition = entry.partition_index
     replica = broker.replicas.replica(topic, partition)
     if replica is None:  # like Kafka, for one on another broker
         return PartitionProduceResult(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-    if broker.coordinators.orphans.must_wait(replica, marker):
+    if broker.coordinators.orphans.must_wait(replica, marker, retries=is_from_coordinator):
         return PartitionProduceResult(ErrorCode.REQUEST_TIMED_OUT)
-    return broker.replicas.end_transaction(
+    offset = replica.log.log_end_offset
+    written = broker.replicas.end_transaction(
         topic, partition, marker, transaction_version=transaction_version, timeout_ms=TIMEOUT_MS
     )
+    if is_from_coordinator and marker.committed and replica.log.log_end_offset > offset:
+        entry.receipt_key = receipt_key(marker.producer_id, replica.topic_id, partition)
+        entry.receipt = Receipt.of(replica.log.state, offset).encode()
+    return written
 
 
 def _when_committed(

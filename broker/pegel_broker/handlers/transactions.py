@@ -21,6 +21,7 @@ from pegel.protocol.messages.describe_producers import (
 from pegel.protocol.messages.describe_transactions import (
     DescribeTransactionsRequest,
     DescribeTransactionsResponse,
+    MarkerReceipt,
     TopicData,
     TransactionState,
 )
@@ -112,8 +113,23 @@ def describe_transactions(request: Request) -> DescribeTransactionsResponse:
         transaction_states=[
             _described(request.broker, transactional_id)
             for transactional_id in message.transactional_ids
-        ]
+        ],
+        receipts=_receipts(request, message.receipts),
     )
+
+
+def _receipts(request: Request, wanted: list[MarkerReceipt]) -> list[MarkerReceipt]:
+    """Search all shards, because a producer id that is used up has no transactional id."""
+    if not wanted or not request.is_for_brokers:
+        return []
+    runtime = request.broker.coordinators.transactions
+    return [
+        MarkerReceipt(key=one.key, receipt=receipt)
+        for partition in runtime.partitions()
+        if not runtime.check(partition)
+        for one in wanted
+        if (receipt := runtime.machine(partition).receipts.get(bytes(one.key))) is not None
+    ]
 
 
 def _described(broker: Broker, transactional_id: str) -> TransactionState:

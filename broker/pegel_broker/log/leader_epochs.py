@@ -29,6 +29,10 @@ class LeaderEpochs:
     def entries(self) -> list[tuple[int, int]]:
         return list(zip(self._epochs, self._starts, strict=True))
 
+    def newest(self, count: int) -> list[tuple[int, int]]:
+        """Return the last ``count`` of ``entries``."""
+        return list(zip(self._epochs[-count:], self._starts[-count:], strict=True))
+
     def assign(self, epoch: int, start_offset: int) -> None:
         """Note that ``epoch`` begins at ``start_offset``, which is the current log end.
 

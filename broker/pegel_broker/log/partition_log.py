@@ -523,6 +523,8 @@ class PartitionLog:
         aborted = self.state.producers.end_transaction(header, marker, offset)
         if aborted is not None:
             self.state.aborted += aborted.encode()
+            # A receipt proves only the commits since the latest abort (``lost_ends/receipts.py``).
+            self._writer.sync_soon()
 
     def _must_roll(
         self, segment: Segment, size: int, last_offset: int, timestamp: int, now_ms: int

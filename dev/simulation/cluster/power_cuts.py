@@ -146,7 +146,7 @@ def coordinator_forgets_transaction(site: DisasterSite, *, is_back_at_once: bool
     teller.die()
     cut_power(site, loses=_TRANSACTIONS)
     if is_back_at_once:
-        _delay_orphan_checks(site)
+        delay_orphan_checks(site)
     site.until_healthy()
     if is_back_at_once:
         Teller(site, "bank", 600.0).write(b"whole", commits=True)
@@ -157,7 +157,7 @@ def coordinator_forgets_transaction(site: DisasterSite, *, is_back_at_once: bool
     expect(site, "health does not say what was corrected", _corrections(site), 1)
 
 
-def _delay_orphan_checks(site: DisasterSite) -> None:
+def delay_orphan_checks(site: DisasterSite) -> None:
     """Let the producer win its race with the brokers' background check, which begins late."""
     waiting = dict(site.nodes)
     while waiting:
@@ -179,7 +179,7 @@ def _delay(task: RetriedCheck) -> None:
 
 
 def markers_are_lost(site: DisasterSite, *, version: int) -> None:
-    """The topic keeps the records of three transactions, and loses their markers and successors."""
+    """The topic keeps the records of three transactions, and loses their commits and successors."""
     _start(site)
     site.do(site.client.admin.update_feature("transaction.version", version, downgrade=version < 2))
     site.wait(0.5)
@@ -188,17 +188,15 @@ def markers_are_lost(site: DisasterSite, *, version: int) -> None:
         teller.write(value, commits=False)
     site.wait(0.1)
     write_back(site)
-    idle.commit()
-    busy.commit()
     unlucky.abort()
     unlucky.write(b"lost", commits=True)
+    idle.commit()
+    busy.commit()
     busy.write(b"lost", commits=False)
-    if version < 2:  # An open transaction with the same epoch would take the orphan with it.
-        busy.abort()
     site.wait(0.5)
     busy.die()
     cut_power(site, loses=TOPIC)
-    _delay_orphan_checks(site)
+    delay_orphan_checks(site)
     site.until_healthy()
     Teller(site, "busy", 600.0).write(b"new", commits=True)
     site.wait(15.0)

@@ -158,7 +158,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a transaction that its coordinator has forgotten is aborted",
         "pegel_broker.coordinator.lost_ends.transactions:OrphanCheck._check_all",
-        "await self._end_as_decided(suspect, state.transactional_id)",
+        "self._end(suspect, commits=False)",
         "pass",
     ),
     (
@@ -170,8 +170,8 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a transaction that its coordinator knows is not aborted",
         "pegel_broker.coordinator.lost_ends.transactions:OrphanCheck._check_all",
-        " and not _will_mark(state, suspect.transaction)",
-        "",
+        "_will_mark(state, suspect)",
+        "False",
     ),
     (
         "transactions are synced if a topic is",
@@ -187,14 +187,14 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a commit whose marker is lost stays a commit",
-        "pegel_broker.coordinator.lost_ends.transactions:OrphanCheck._end_as_decided",
-        "commits=commits",
+        "pegel_broker.coordinator.lost_ends.transactions:OrphanCheck._check_all",
+        "commits=True",
         "commits=False",
     ),
     (
         "a later marker does not end an orphan",
         "pegel_broker.handlers.markers:_write",
-        "broker.coordinators.orphans.must_wait(replica, marker)",
+        "broker.coordinators.orphans.must_wait(replica, marker, retries=is_from_coordinator)",
         "False",
     ),
     (

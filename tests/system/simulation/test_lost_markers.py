@@ -1,4 +1,4 @@
-"""A transaction keeps its outcome without its marker, also if it has no epoch of its own."""
+"""A transaction keeps its outcome without its marker, with or without an epoch of its own."""
 
 from __future__ import annotations
 
@@ -7,15 +7,15 @@ from collections.abc import Iterator
 import pytest
 
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
-from dev.simulation.cluster.power_cuts import cut_power, write_back
+from dev.simulation.cluster.power_cuts import cut_power, delay_orphan_checks, write_back
 from dev.simulation.cluster.site_clients import Teller, read, start_with
 from pegel.admin.types import ConfigResourceType
 
 TRANSACTIONS = "__transaction_state"
 
 
-@pytest.fixture
-def site() -> Iterator[DisasterSite]:
+@pytest.fixture(params=[1, 2])
+def site(request: pytest.FixtureRequest) -> Iterator[DisasterSite]:
     made = DisasterSite(seed=1, nodes=1)
     settings = {
         "transaction.state.log.segment.bytes": "1000000",
@@ -23,7 +23,11 @@ def site() -> Iterator[DisasterSite]:
         "log.cleaner.backoff.ms": "100",
     }
     start_with(made, settings)
-    made.do(made.client.admin.update_feature("transaction.version", 1, downgrade=True))
+    made.do(
+        made.client.admin.update_feature(
+            "transaction.version", request.param, downgrade=request.param < 2
+        )
+    )
     made.wait(0.5)
     yield made
     assert not made.cluster.problems()
@@ -31,7 +35,7 @@ def site() -> Iterator[DisasterSite]:
 
 
 def _transact(site: DisasterSite, teller: Teller, value: bytes, *, commits: bool) -> None:
-    """The disk has the record, but not its marker."""
+    """The disk has the record, but not a commit marker."""
     teller.write(value, commits=False)
     site.wait(0.1)
     write_back(site)
@@ -43,17 +47,17 @@ def _transact(site: DisasterSite, teller: Teller, value: bytes, *, commits: bool
     site.wait(0.1)
 
 
-def _check_after_power_cut(site: DisasterSite, loses: str) -> None:
+def _check_after_power_cut(site: DisasterSite, loses: str, corrections: int = 1) -> None:
     cut_power(site, loses=loses)
     site.until_healthy()
     site.write()
     site.wait(2.0)
     assert read(site) == site.acknowledged
-    assert site.reports()[0].correction_count == 1
+    assert site.reports()[0].correction_count == corrections
 
 
 @pytest.mark.parametrize("commits", [True, False])
-@pytest.mark.parametrize(("ahead_ms", "earlier"), [(2_000, 0), (2_000, 2), (-2_000, 2)])
+@pytest.mark.parametrize(("ahead_ms", "earlier"), [(2_000, 0), (-2_000, 2)])
 def test_the_producers_clock_does_not_change_the_outcome(
     site: DisasterSite, ahead_ms: int, earlier: int, commits: bool
 ) -> None:
@@ -68,7 +72,7 @@ def test_the_producers_clock_does_not_change_the_outcome(
         site.wait(2.5)
         teller.write(b"lost", commits=True)
         site.wait(0.1)
-    _check_after_power_cut(site, TOPIC)
+    _check_after_power_cut(site, TOPIC, corrections=int(commits))
 
 
 def _compact_decisions(site: DisasterSite) -> None:
@@ -83,12 +87,14 @@ def _compact_decisions(site: DisasterSite) -> None:
 
 
 @pytest.mark.parametrize("commits", [True, False])
-def test_the_last_outcome_survives_compaction(site: DisasterSite, commits: bool) -> None:
+def test_an_outcome_survives_compaction(site: DisasterSite, commits: bool) -> None:
     teller = Teller(site, "bank", 600.0)
     _transact(site, teller, b"earlier", commits=not commits)
     _transact(site, teller, b"unmarked", commits=commits)
+    for _ in range(3):
+        teller.write(b"lost", commits=True)
     _compact_decisions(site)
-    _check_after_power_cut(site, TOPIC)
+    _check_after_power_cut(site, TOPIC, corrections=int(commits))
 
 
 @pytest.mark.parametrize("is_compacted", [True, False])
@@ -99,6 +105,60 @@ def test_a_forgotten_transaction_does_not_take_the_previous_outcome(
     _transact(site, teller, b"earlier", commits=True)
     if is_compacted:
         _compact_decisions(site)
+    write_back(site)
+    teller.write(b"half", commits=False)
+    _check_after_power_cut(site, TRANSACTIONS)
+
+
+def test_a_commit_survives_a_later_abort_and_commit(site: DisasterSite) -> None:
+    teller = Teller(site, "bank", 600.0)
+    _transact(site, teller, b"paid", commits=True)
+    teller.write(b"aborted", commits=False)
+    teller.abort()
+    teller.write(b"lost", commits=True)
+    site.wait(0.1)
+    _check_after_power_cut(site, TOPIC, corrections=0)
+
+
+def test_a_step_of_the_brokers_clock_does_not_change_the_outcome(site: DisasterSite) -> None:
+    teller = Teller(site, "bank", 600.0)
+    _transact(site, teller, b"earlier", commits=False)
+    site.nodes[1].clock.wall_offset_ms -= 20_000
+    _transact(site, teller, b"unmarked", commits=True)
+    _check_after_power_cut(site, TOPIC)
+
+
+def test_the_next_transaction_does_not_take_a_commit_with_it(site: DisasterSite) -> None:
+    teller = Teller(site, "bank", 600.0)
+    _transact(site, teller, b"unmarked", commits=True)
+    cut_power(site, loses=TOPIC)
+    delay_orphan_checks(site)
+    teller.write(b"aborted", commits=False)
+    teller.abort()
+    site.wait(4.0)
+    assert read(site) == site.acknowledged
+
+
+def test_a_commit_survives_the_loss_of_its_second_marker(site: DisasterSite) -> None:
+    teller = Teller(site, "bank", 600.0)
+    _transact(site, teller, b"unmarked", commits=True)
+    cut_power(site, loses=TOPIC)
+    site.until_healthy()
+    teller.write(b"lost", commits=True)
+    site.wait(0.1)
+    _check_after_power_cut(site, TOPIC)
+
+
+def test_a_receipt_does_not_cover_new_records_at_lost_offsets(site: DisasterSite) -> None:
+    teller = Teller(site, "bank", 600.0)
+    write_back(site)
+    for _ in range(3):
+        teller.write(b"lost", commits=True)
+    site.wait(0.1)
+    teller.die()
+    cut_power(site, loses=TOPIC)
+    site.until_healthy()
+    teller = Teller(site, "bank", 600.0)
     write_back(site)
     teller.write(b"half", commits=False)
     _check_after_power_cut(site, TRANSACTIONS)

@@ -2,8 +2,8 @@
 
 A power cut leaves such *orphans* if it takes the coordinator's note of a transaction, or the
 partition's marker. An orphan blocks ``read_committed`` consumers, until its producer's next marker
-ends the orphan too, rightly or not. Instead, an orphan is committed if the coordinator's log has
-that decision, and aborted otherwise.
+ends the orphan too, rightly or not. Instead, an orphan is committed if the coordinator has a
+receipt that covers it (``receipts.py``), and aborted otherwise.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from pegel.errors import PegelError
 from pegel.protocol.messages.describe_transactions import (
     DescribeTransactionsRequest,
     DescribeTransactionsResponse,
+    MarkerReceipt,
     TransactionState,
 )
 from pegel.protocol.messages.list_transactions import (
@@ -24,13 +25,10 @@ from pegel.protocol.messages.list_transactions import (
 from pegel.protocol.record_batch.control import EndMarker
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.lost_ends.corrections import Corrections
-from pegel_broker.coordinator.lost_ends.outcomes import TransactionHistory, Unmarked
-from pegel_broker.coordinator.lost_ends.previous_marker import previous_marker_ms
+from pegel_broker.coordinator.lost_ends.receipts import Receipt, receipt_key
 from pegel_broker.coordinator.lost_ends.retrying import RetriedCheck
 from pegel_broker.coordinator.runtime.kinds import TRANSACTIONS
-from pegel_broker.coordinator.runtime.record_codec import RecordError
 from pegel_broker.coordinator.transaction.states import BY_NAME, PREPARED
-from pegel_broker.log.errors import LogError
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
@@ -47,16 +45,26 @@ class _Open(NamedTuple):
     leader_epoch: int
     first_offset: int
     last_offset: int
-    transaction: Unmarked
+    producer_id: int
+    producer_epoch: int
+
+    @property
+    def identity(self) -> tuple[LocalReplica, int, int]:
+        """The fields that stay the same while the producer adds records."""
+        return self.replica, self.leader_epoch, self.first_offset
+
+    @property
+    def receipt_key(self) -> bytes:
+        return receipt_key(self.producer_id, self.replica.topic_id, self.replica.key[1])
 
 
 def _open_of(replica: LocalReplica, producer_id: int) -> _Open | None:
     producer, role = replica.log.producers.store.get(producer_id), replica.core.state
     if producer is None or producer.transaction_first_offset < 0 or not isinstance(role, Leader):
         return None
-    transaction = Unmarked(replica.key, producer_id, producer.epoch, producer.last_timestamp)
-    last_offset = producer.batches[-1].last_offset if producer.batches else -1
-    return _Open(replica, role.epoch, producer.transaction_first_offset, last_offset, transaction)
+    first_offset = producer.transaction_first_offset
+    last_offset = max([first_offset, *(batch.last_offset for batch in producer.batches)])
+    return _Open(replica, role.epoch, first_offset, last_offset, producer_id, producer.epoch)
 
 
 class OrphanCheck:
@@ -72,7 +80,22 @@ class OrphanCheck:
         self._replicas = replicas
         self._peers = peers
         self._corrections = corrections
+        # The transactions that their coordinators have confirmed as unfinished.
+        self._confirmed: set[tuple[LocalReplica, int, int]] = set()
         self.task = RetriedCheck("check transactions", self._check_all)
+
+    def is_unchecked(self, replica: LocalReplica, producer_id: int) -> bool:
+        """Whether the producer's open transaction may be an orphan; if so, hurry its check.
+
+        Before transaction version 2, the next transaction has the same epoch. Its records and its
+        marker have to wait, or the two transactions would end together.
+        """
+        state = self._replicas.image.partition(*replica.key)
+        one = _open_of(replica, producer_id) if state and state.unclean_epochs else None
+        if one is None or one.identity in self._confirmed or not self._may_have_lost_marker(one):
+            return False
+        self.task.wake()
+        return True
 
     def end_older(self, replica: LocalReplica, producer_id: int, epoch: int) -> bool:
         """Have the producer's open transaction of an earlier epoch ended; return if it has one.
@@ -81,7 +104,7 @@ class OrphanCheck:
         begins a transaction only after it has ended all earlier ones that it knows of.
         """
         orphan = _open_of(replica, producer_id)
-        if orphan is None or orphan.transaction.epoch >= epoch:
+        if orphan is None or orphan.producer_epoch >= epoch:
             return False
         if self._may_have_lost_marker(orphan):
             self.task.wake()
@@ -89,10 +112,15 @@ class OrphanCheck:
             self._end(orphan, commits=False)
         return True
 
-    def must_wait(self, replica: LocalReplica, marker: EndMarker) -> bool:
-        """Whether this marker belongs to a later transaction, and would end an orphan as well."""
+    def must_wait(self, replica: LocalReplica, marker: EndMarker, *, retries: bool) -> bool:
+        """Whether this marker may belong to a later transaction, and would end an orphan as well.
+
+        ``retries`` is false for an operator, who may abort what no coordinator knows.
+        """
+        if retries and self.is_unchecked(replica, marker.producer_id):
+            return True
         orphan = _open_of(replica, marker.producer_id)
-        if orphan is None or marker.producer_epoch <= orphan.transaction.epoch + 1:
+        if orphan is None or marker.producer_epoch <= orphan.producer_epoch + 1:
             return False
         if must_wait := self._may_have_lost_marker(orphan):
             self.task.wake()
@@ -100,7 +128,7 @@ class OrphanCheck:
 
     def _end(self, orphan: _Open, *, commits: bool) -> None:
         """Write the marker, unless the transaction or the leadership has changed meanwhile."""
-        replica, producer_id = orphan.replica, orphan.transaction.producer_id
+        replica, producer_id = orphan.replica, orphan.producer_id
         log = replica.log
         producer = log.producers.store.get(producer_id)
         if producer is None or log.deleted or _open_of(replica, producer_id) != orphan:
@@ -120,27 +148,19 @@ class OrphanCheck:
     async def _check_all(self) -> bool:
         """End the orphans; return True if no transaction is left that may be one."""
         suspects = [one for each in self._replicas.all_replicas() for one in self._suspects(each)]
+        self._confirmed &= {one.identity for one in suspects}
         if not suspects:
             return not self._replicas.pending_replicas
-        known = await self._describe(sorted({one.transaction.producer_id for one in suspects}))
+        states, receipts = await self._describe(suspects)
         for suspect in suspects:
-            state = known.get(suspect.transaction.producer_id)
-            if state is not None and not _will_mark(state, suspect.transaction):
-                await self._end_as_decided(suspect, state.transactional_id)
+            state, receipt = states.get(suspect.producer_id), receipts.get(suspect.receipt_key)
+            if receipt and receipt.covers(suspect.replica.log.state, suspect.last_offset):
+                self._end(suspect, commits=True)
+            elif state is not None and _will_mark(state, suspect):
+                self._confirmed.add(suspect.identity)
+            elif state is not None:
+                self._end(suspect, commits=False)
         return False
-
-    async def _end_as_decided(self, orphan: _Open, transactional_id: str) -> None:
-        history = TransactionHistory(self._replicas, self._peers, transactional_id)
-        transaction = orphan.transaction
-        try:
-            marked_ms = await previous_marker_ms(
-                orphan.replica.log, transaction.producer_id, transaction.epoch, orphan.first_offset
-            )
-            commits = await history.was_committed(transaction, marked_ms)
-        except (PegelError, LogError, RecordError) as error:
-            _log.info("cannot look up a transaction of %r: %s", transactional_id, error)
-        else:
-            self._end(orphan, commits=commits)
 
     def _suspects(self, replica: LocalReplica) -> list[_Open]:
         unmarked = replica.log.producers.unstable.without_marker()
@@ -153,33 +173,38 @@ class OrphanCheck:
             return False
         return one.replica.log.epoch_for_offset(one.first_offset) < state.unclean_epochs[-1]
 
-    async def _describe(self, producer_ids: list[int]) -> dict[int, TransactionState]:
-        """Return what the coordinators that respond know about these producers."""
+    async def _describe(
+        self, suspects: list[_Open]
+    ) -> tuple[dict[int, TransactionState], dict[bytes, Receipt]]:
+        """Return the states by producer id, and the receipts, of the coordinators that respond."""
+        producer_ids = sorted({one.producer_id for one in suspects})
+        wanted = [MarkerReceipt(key=one.receipt_key) for one in suspects]
         topic = self._replicas.image.topics_by_name.get(TRANSACTIONS.topic)
         leaders = set() if topic is None else {p.leader for p in topic.partitions if p.leader >= 0}
-        found = {}
+        states, receipts = {}, {}
         for node in sorted(leaders):
             try:
                 listing = ListTransactionsRequest(producer_id_filters=producer_ids)
                 listed = await self._peers.ask(node, listing, TIMEOUT)
                 assert isinstance(listed, ListTransactionsResponse)
                 ids = [one.transactional_id for one in listed.transaction_states]
-                request = DescribeTransactionsRequest(transactional_ids=ids)
+                request = DescribeTransactionsRequest(transactional_ids=ids, receipts=wanted)
                 described = await self._peers.ask(node, request, TIMEOUT)
             except PegelError as error:
                 _log.info("cannot check transactions with broker %d: %s", node, error)
                 continue
             assert isinstance(described, DescribeTransactionsResponse)
-            found.update(
+            states.update(
                 {s.producer_id: s for s in described.transaction_states if not s.error_code}
             )
-        return found
+            receipts.update({bytes(r.key): Receipt.decode(r.receipt) for r in described.receipts})
+        return states, receipts
 
 
-def _will_mark(state: TransactionState, transaction: Unmarked) -> bool:
+def _will_mark(state: TransactionState, transaction: _Open) -> bool:
     """Whether the coordinator is going to write this transaction's marker."""
     is_decided = BY_NAME[state.transaction_state] in PREPARED  # which may raise the epoch
-    topic, partition = transaction.partition
-    return 0 <= state.producer_epoch - transaction.epoch <= int(is_decided) and any(
+    topic, partition = transaction.replica.key
+    return 0 <= state.producer_epoch - transaction.producer_epoch <= int(is_decided) and any(
         one.topic == topic and partition in one.partitions for one in state.topics
     )

@@ -134,7 +134,8 @@ def request_of(markers: Markers) -> WriteTxnMarkersRequest:
                 transaction_version=ending.known.version,
             )
             for ending, partitions in markers.items()
-        ]
+        ],
+        is_from_coordinator=True,
     )
 
 
@@ -153,4 +154,17 @@ def done(markers: Markers, response: WriteTxnMarkersResponse) -> Markers:
     return {
         ending: {p for p in partitions if (ending.known.producer_id, *p) in marked}
         for ending, partitions in markers.items()
+    }
+
+
+def receipts_in(response: WriteTxnMarkersResponse) -> dict[int, dict[bytes, bytes]]:
+    """Return the receipts of the committed markers, by producer id and by key."""
+    return {
+        result.producer_id: {
+            bytes(partition.receipt_key): bytes(partition.receipt)
+            for topic in result.topics
+            for partition in topic.partitions
+            if partition.receipt and not partition.error_code
+        }
+        for result in response.markers
     }

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Set
+from collections.abc import Callable, Mapping, Set
 from typing import NamedTuple
 
 from pegel.errors import PegelError
@@ -27,6 +27,7 @@ from pegel_broker.coordinator.transaction.marker_queue import (
     MarkerQueue,
     Markers,
     done,
+    receipts_in,
     request_of,
 )
 from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
@@ -115,7 +116,7 @@ class MarkerSender:
     def _sort(self) -> None:
         self._sorting = None
         for ending, partitions in self._outbox.sort().items():
-            self._on_marked(ending, partitions)
+            self._on_marked(ending, partitions, {})
         for broker in self._outbox.brokers():
             if broker not in self._tasks:
                 task = asyncio.create_task(self._serve(broker), name=f"markers for {broker}")
@@ -129,35 +130,41 @@ class MarkerSender:
         """Send the broker's markers until its queue is empty."""
         try:
             while markers := self._outbox.take(broker):
-                marked = await self._write(broker, markers)
+                response = await self._write(broker, markers)
+                marked, receipts = done(markers, response), receipts_in(response)
                 for ending, partitions in markers.items():
-                    written = marked.get(ending, set())
+                    written = marked[ending]
                     if written:
-                        self._on_marked(ending, written)
+                        self._on_marked(ending, written, receipts[ending.known.producer_id])
                     self._try_again(ending, partitions - written)
         finally:
             del self._tasks[broker]
 
-    async def _write(self, broker: int, markers: Markers) -> Markers:
-        """Send one request with these markers. Return the markers that need no further attempt."""
+    async def _write(self, broker: int, markers: Markers) -> WriteTxnMarkersResponse:
+        """Send one request with these markers. The response is empty if the request fails."""
         try:
             response = await self._peers.ask(broker, request_of(markers), TIMEOUT)
         except PegelError as error:
             _log.info("cannot send transaction markers to broker %d yet: %s", broker, error)
-            return {}
+            return WriteTxnMarkersResponse()
         except Exception:
             # Even after an unexpected error, the markers have to be sent again.
             _log.exception("writing transaction markers on broker %d failed", broker)
-            return {}
+            return WriteTxnMarkersResponse()
         assert isinstance(response, WriteTxnMarkersResponse)
-        return done(markers, response)
+        return response
 
     def _try_again(self, ending: EndedTransaction, partitions: Set[TopicPartition]) -> None:
         if partitions:
             self._outbox.add(ending, partitions)
             self._sort_in(RETRY)
 
-    def _on_marked(self, ending: EndedTransaction, partitions: Set[TopicPartition]) -> None:
+    def _on_marked(
+        self,
+        ending: EndedTransaction,
+        partitions: Set[TopicPartition],
+        receipts: Mapping[bytes, bytes],
+    ) -> None:
         if not self._is_current(ending):
             return
         producer = ProducerIdAndEpoch(ending.known.producer_id, ending.known.producer_epoch)
@@ -167,6 +174,7 @@ class MarkerSender:
             ending.transactional_id,
             producer,
             partitions,
+            receipts,
         )
         if error:
             # This broker cannot act as coordinator right now. Send the markers again later, which

@@ -2,7 +2,7 @@
 
 A transaction ends in two steps. *Prepare* is the decision: once that record is committed nothing
 can change it, and the next coordinator continues with it. Then the leaders of all partitions write
-a marker. *Complete* allows the next transaction to begin.
+a marker. *Complete* is stored with the markers' receipts, and allows the next transaction to begin.
 
 Only one record per transactional id is in progress at a time. Other requests wait for a short time,
 and then get CONCURRENT_TRANSACTIONS, after which clients retry. Kafka returns that error
@@ -11,7 +11,7 @@ immediately.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from enum import IntEnum
 from typing import NamedTuple, Protocol
 
@@ -38,6 +38,7 @@ from pegel_broker.coordinator.transaction.decisions import (
 )
 from pegel_broker.coordinator.transaction.metadata import EPOCH_PER_TRANSACTION, TransactionMetadata
 from pegel_broker.coordinator.transaction.options import TransactionOptions
+from pegel_broker.coordinator.transaction.receipt_table import KEY_PREFIX, ReceiptTable
 from pegel_broker.coordinator.transaction.records import read_record, write_record
 from pegel_broker.coordinator.transaction.states import IDLE, PREPARED, State
 from pegel_broker.coordinator.transaction.table import TransactionTable
@@ -95,6 +96,18 @@ class _Expired(NamedTuple):
     transactional_ids: tuple[str, ...]
 
 
+class _Receipts(NamedTuple):
+    """The context of a write of receipts that do not fit beside the record that completes."""
+
+    transactional_id: str
+
+
+class _ExpiredReceipts(NamedTuple):
+    """The context of a write that deletes expired receipts."""
+
+    deleted: int
+
+
 # Converts an error into a response.
 _Refuse = Callable[[ErrorCode], object]
 
@@ -144,6 +157,7 @@ class TransactionShard:
         # The committed metadata of each transactional id. A value is never changed in place, so
         # readers may keep it.
         self.known = TransactionTable()
+        self.receipts = ReceiptTable()
         self._take_id = take_id
         self._level = level
         self._markers = markers
@@ -164,6 +178,9 @@ class TransactionShard:
 
     def replay(self, record: Record) -> None:
         """Apply a committed record. Raises RecordError."""
+        if record.key.startswith(KEY_PREFIX):
+            self.receipts.replay(record)
+            return
         found = read_record(record)
         if found is None:
             # This release does not know the record's type.
@@ -187,7 +204,14 @@ class TransactionShard:
             transactional_id = context.transactional_id
             for handle in context.handles:
                 effects.reply(handle, context.answer)
+            self.receipts.end_write(transactional_id)
             self._release(now, (transactional_id,), effects)
+        elif isinstance(context, _Receipts):
+            self.receipts.end_write(context.transactional_id)
+            self._complete(now, context.transactional_id, effects)
+        elif isinstance(context, _ExpiredReceipts):
+            effects.log("receipts_deleted", count=context.deleted, reason="expired")
+            self._schedule_expiry_step(now.seconds)
         elif isinstance(context, _Expired):
             effects.log(
                 "transactional_ids_deleted", ids=list(context.transactional_ids), reason="expired"
@@ -203,9 +227,13 @@ class TransactionShard:
         Writes of this coordinator never time out, so a failure means that nothing was written.
         """
         effects = Effects()
+        context = write.context
+        if isinstance(context, _Receipts):
+            context = _Change(context.transactional_id)
         if error in TOO_LARGE:
             error = ErrorCode.UNKNOWN_SERVER_ERROR
-        context = write.context
+            if isinstance(context, _Change):  # The transaction has to end, even without receipts.
+                self.receipts.end_write(context.transactional_id)
         if isinstance(context, _Change):
             transactional_id = context.transactional_id
             refusal = (
@@ -247,6 +275,7 @@ class TransactionShard:
         for kind, transactional_id in self._timers.due(now.seconds):
             if kind is _TimerKind.EXPIRY:
                 self._unchecked = self._unchecked or list(self.known)[::-1]
+                self.receipts.begin_expiry()
                 self._expire(now, effects)
                 self._schedule_expiry(now)
             elif kind is _TimerKind.EXPIRY_STEP:
@@ -266,6 +295,7 @@ class TransactionShard:
         for transactional_id in list(self._waiting):
             self._refuse_waiting(transactional_id, ErrorCode.NOT_COORDINATOR, effects)
         self.known = TransactionTable()
+        self.receipts = ReceiptTable()
         return effects
 
     # -- requests of producers
@@ -446,6 +476,7 @@ class TransactionShard:
         transactional_id: str,
         producer: ProducerIdAndEpoch,
         partitions: Iterable[TopicPartition],
+        receipts: Mapping[bytes, bytes] | None = None,
     ) -> Effects:
         """Note that these partitions now have the marker of ``producer``'s prepared transaction.
 
@@ -458,6 +489,8 @@ class TransactionShard:
             # This report is a duplicate. Duplicates occur because a marker is sent again if its
             # response was lost.
             return effects
+        if receipts:
+            self.receipts.add(transactional_id, receipts)
         unmarked.difference_update(partitions)
         if not unmarked:
             self._complete(now, transactional_id, effects)
@@ -472,8 +505,12 @@ class TransactionShard:
 
     def _complete(self, now: Moment, transactional_id: str, effects: Effects) -> None:
         self._unmarked.pop(transactional_id, None)
-        completed = self.known[transactional_id].completed(now.wall_ms)
-        self._write(transactional_id, completed, effects)
+        receipts = self.receipts.next_write(transactional_id, now.wall_ms)
+        if self.receipts.fits_one_write(transactional_id):
+            completed = self.known[transactional_id].completed(now.wall_ms)
+            self._write(transactional_id, completed, effects, receipts=receipts)
+        else:
+            effects.write(receipts, _Receipts(transactional_id))
 
     # -- time
 
@@ -500,16 +537,16 @@ class TransactionShard:
             self._timers.set(timer, now.seconds + max(RETRY, left))
 
     def _schedule_expiry(self, now: Moment) -> None:
-        if self.known and _EXPIRY not in self._timers:
+        if (self.known or self.receipts) and _EXPIRY not in self._timers:
             interval = self.options.id_expiration_check_interval_ms / 1000
             self._timers.set(_EXPIRY, now.seconds + interval)
 
     def _schedule_expiry_step(self, deadline: float) -> None:
-        if self._unchecked:
+        if self._unchecked or self.receipts.is_expiring:
             self._timers.set(_EXPIRY_STEP, deadline)
 
     def _expire(self, now: Moment, effects: Effects) -> None:
-        """Delete the next few transactional ids that have not been used for a long time."""
+        """Delete the next few transactional ids or receipts that have long been unused."""
         oldest = now.expiry_ms - self.options.id_expiration_ms
         expired: list[str] = []
         for _ in range(min(len(self._unchecked), steps.CHECKS_PER_STEP)):
@@ -525,6 +562,8 @@ class TransactionShard:
         if expired:
             tombstones = [write_record(each, None, 0) for each in expired]
             effects.write(tombstones, _Expired(tuple(expired)))
+        elif tombstones := self.receipts.next_tombstones(oldest):
+            effects.write(tombstones, _ExpiredReceipts(len(tombstones)))
         else:
             self._schedule_expiry_step(now.seconds)
 
@@ -627,8 +666,9 @@ class TransactionShard:
         effects: Effects,
         handles: tuple[Handle, ...] = (),
         answer: object = None,
+        receipts: Sequence[Record] = (),
     ) -> None:
         assert transactional_id not in self._writing
         self._writing.add(transactional_id)
         record = write_record(transactional_id, after, self._level())
-        effects.write([record], _Change(transactional_id, handles, answer))
+        effects.write([*receipts, record], _Change(transactional_id, handles, answer))

@@ -68,6 +68,11 @@ def entries_from(entries: Entries, start_offset: int) -> bytes:
     return bytes(entries[_ENTRY.size * _count_below(entries, start_offset) :])
 
 
+def last_marker_offset(entries: Entries) -> int:
+    """Return the offset of the latest abort marker, or -1."""
+    return int(_ENTRY.unpack_from(entries, len(entries) - _ENTRY.size)[3]) if entries else -1
+
+
 def decode_entries(entries: Entries) -> Iterator[AbortedTransaction]:
     """Yield the aborted transactions in the order of their markers."""
     for _, *fields in _ENTRY.iter_unpack(entries):

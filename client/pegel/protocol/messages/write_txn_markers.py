@@ -2,11 +2,25 @@
 
 Request:
 - Version 2 adds TransactionVersion field to the WritableTxnMarker (KIP-1228).
+
+The tagged fields are Pegel's own: a coordinator asks for a receipt for each commit marker.
 """
 
 from __future__ import annotations
 
-from pegel.protocol.schema import Message, Struct, array, boolean, int8, int16, int32, int64, string
+from pegel.protocol.api_keys import FIRST_OWN_TAG
+from pegel.protocol.schema import (
+    Message,
+    Struct,
+    array,
+    boolean,
+    bytes_,
+    int8,
+    int16,
+    int32,
+    int64,
+    string,
+)
 
 
 class WritableTxnMarkerTopic(Struct):
@@ -25,11 +39,14 @@ class WritableTxnMarker(Struct):
 
 class WriteTxnMarkersRequest(Message):
     markers: list[WritableTxnMarker] = array(WritableTxnMarker, "0+")
+    is_from_coordinator: bool = boolean("1+", tag=FIRST_OWN_TAG)
 
 
 class WritableTxnMarkerPartitionResult(Struct):
     partition_index: int = int32("0+")
     error_code: int = int16("0+")
+    receipt_key: bytes = bytes_("1+", tag=FIRST_OWN_TAG)
+    receipt: bytes = bytes_("1+", tag=FIRST_OWN_TAG + 1)
 
 
 class WritableTxnMarkerTopicResult(Struct):
