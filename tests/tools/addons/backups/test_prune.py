@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import shutil
+from collections import Counter
 from contextlib import suppress
 from itertools import count
 from pathlib import Path
@@ -119,3 +121,32 @@ async def test_the_last_backup_that_can_be_restored_stays(tmp_path: Path, lost: 
         assert await restored(store, until_ms=time) == records
         await back_up(client, tmp_path)
     assert prune(store, ALL, execute=True)[0] == 2
+
+
+@pytest.mark.parametrize(("kept_bytes", "reads"), [(1 << 20, 1), (0, 2)])
+async def test_descriptions_are_read_once_if_they_fit_into_memory(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, kept_bytes: int, reads: int
+) -> None:
+    counts: Counter[str] = Counter()
+
+    class CountingStore(DirectoryStore):
+        def read(self, path, *span):
+            counts[path] += 1
+            return super().read(path, *span)
+
+    monkeypatch.setattr("pegel_tools.addons.backups.inventory.KEPT_BYTES_MAX", kept_bytes)
+    async with new_cluster() as client:
+        await three_hours(client, tmp_path)
+    assert prune(CountingStore(str(tmp_path)), ALL, execute=True)[0] == 2
+    assert max(counts.values()) == reads
+
+
+async def test_the_list_names_the_backups_that_verify_found_damaged(tmp_path: Path) -> None:
+    async with new_cluster() as client:
+        await three_hours(client, tmp_path)
+    flip_a_bit(max(tmp_path.glob("data/*.batches")))
+    assert verify(DirectoryStore(str(tmp_path))).problems
+    rows = CliRunner().invoke(backup, ["list", str(tmp_path)]).output.splitlines()[1:]
+    assert [row.split()[-1] for row in rows] == ["damaged", "yes", "yes"]
+    listed = json.loads(CliRunner().invoke(backup, ["list", str(tmp_path), "--json"]).output)
+    assert [one["complete"] for one in listed["moments"]] == [False, True, True]

@@ -206,17 +206,18 @@ def _kept_text(extent: Extent, complete_ms: int) -> str:
 def list_moments(place: str, as_json: bool) -> None:
     """List the times at which backups were made.
 
-    Any time in between can be restored as well.
+    Any time in between can be restored as well. A backup is listed as damaged if files are
+    missing, or if `verify` or `restore` has found damage in them.
     """
-    from pegel_tools.addons.backups.contents import moments
+    from pegel_tools.addons.backups.verify import with_known_damage
 
     store = _open(place)
     # One at a time: there may be thousands of them, with thousands of topics.
     if as_json:
-        found = _with(store, lambda: [_described(moment) for moment in moments(store)])
+        found = _with(store, lambda: [_listed(*one) for one in with_known_damage(store)])
         print_json({"moments": found})
         return
-    rows = _with(store, lambda: [_row(moment) for moment in moments(store)])
+    rows = _with(store, lambda: [_row(*one) for one in with_known_damage(store)])
     if not rows:
         echo("no backup was finished; `pegel backup create` continues the last one")
         return
@@ -224,7 +225,12 @@ def list_moments(place: str, as_json: bool) -> None:
     print_table(columns, rows, right=range(1, 6))
 
 
-def _row(moment: Moment) -> list[object]:
+def _listed(moment: Moment, is_damaged: bool) -> dict[str, object]:
+    is_complete = moment.is_complete and not is_damaged
+    return _described(moment) | {"complete": is_complete, "damaged": is_damaged}
+
+
+def _row(moment: Moment, is_damaged: bool) -> list[object]:
     from pegel_tools.addons.backups.format import time_text
 
     partitions = [extent for topic in moment.topics for extent in topic.partitions]
@@ -235,7 +241,7 @@ def _row(moment: Moment) -> list[object]:
         sum(extent.end - extent.start for extent in partitions),
         _groups(moment),
         len({user.user for user in moment.users}),
-        "yes" if moment.is_complete else "no",
+        "damaged" if is_damaged else "yes" if moment.is_complete else "no",
     ]
 
 

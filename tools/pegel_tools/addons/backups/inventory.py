@@ -14,6 +14,9 @@ from pegel_tools.addons.backups.format import (
 )
 from pegel_tools.addons.backups.stores import Store
 
+# Descriptions are kept in memory only if they total no more than this in the store.
+KEPT_BYTES_MAX = 8 << 20
+
 
 class Inventory:
     """The names and sizes of a store's data files at one time."""
@@ -22,6 +25,7 @@ class Inventory:
         self.store = store
         self.sizes = store.sizes(DATA)
         self.found_damaged: set[int] = set()  # by this process, which may not have noted them
+        self._kept: list[DataFile] | None = None
 
     def has_full_size(self, file: DataFile) -> bool:
         return self.sizes.get(batches_path(file.number)) == file.size
@@ -35,7 +39,17 @@ class Inventory:
         )
 
     def sound_files(self, *, newest_first: bool = False) -> Iterator[DataFile]:
-        return filter(self.is_sound, each_data_file(self.store, newest_first=newest_first))
+        return filter(self.is_sound, self.files(newest_first=newest_first))
+
+    def keep_descriptions(self) -> None:
+        """Read the descriptions once for all later passes, unless they take too much memory."""
+        if sum(n for path, n in self.sizes.items() if path.endswith(".json")) <= KEPT_BYTES_MAX:
+            self._kept = list(each_data_file(self.store))
+
+    def files(self, *, newest_first: bool = False) -> Iterator[DataFile]:
+        if self._kept is None:
+            return each_data_file(self.store, newest_first=newest_first)
+        return reversed(self._kept) if newest_first else iter(self._kept)
 
     def has_only_gained(self, numbers: range, since: Inventory) -> bool:
         """Whether these new data files are the only difference from an earlier inventory."""

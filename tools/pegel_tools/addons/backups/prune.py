@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from pegel.protocol.record_batch.compression import Buffer
 from pegel_tools.addons.backups.choice import Coverage
-from pegel_tools.addons.backups.contents import each_data_file, moments, next_number
+from pegel_tools.addons.backups.contents import moments, next_number
 from pegel_tools.addons.backups.format import (
     DamagedFileError,
     DataFile,
@@ -80,6 +80,7 @@ def prune(
     """
     found = moments(store)  # first: a backup that ends meanwhile has newer data files
     inventory = Inventory(store)
+    inventory.keep_descriptions()
     sound = _sound_coverage(inventory)
     old: list[str] = []
 
@@ -116,11 +117,21 @@ def _sound_coverage(inventory: Inventory) -> Coverage:
     right size is not enough evidence that the other is intact.
     """
     described, twice, sound = Coverage(()), Coverage(()), Coverage(())
-    for file in each_data_file(inventory.store):
+    has_duplicates = False
+    for file in inventory.files():
         for piece in file.pieces:
             for extent in described.within(piece.key, piece.start, piece.end):
                 twice.add(piece.key, extent.start, extent.end)
+                has_duplicates = True
         described.add_file(file)
+        if inventory.is_sound(file):
+            sound.add_file(file)
+    return _checked_coverage(inventory, twice) if has_duplicates else sound
+
+
+def _checked_coverage(inventory: Inventory, twice: Coverage) -> Coverage:
+    """Find the offsets that sound files have, after reading each file that overlaps ``twice``."""
+    sound = Coverage(())
     for file in inventory.sound_files():
         try:
             if any(twice.within(piece.key, piece.start, piece.end) for piece in file.pieces):
@@ -135,7 +146,7 @@ def _sound_coverage(inventory: Inventory) -> Coverage:
 def _best_first(inventory: Inventory) -> Iterator[DataFile]:
     """The sound files from the newest to the oldest, and then the damaged ones."""
     damaged = []
-    for file in each_data_file(inventory.store, newest_first=True):
+    for file in inventory.files(newest_first=True):
         if inventory.is_sound(file):
             yield file
         else:

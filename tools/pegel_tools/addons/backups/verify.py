@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 
 from pegel_tools.addons.backups.choice import Coverage
 from pegel_tools.addons.backups.contents import each_data_file, moments
-from pegel_tools.addons.backups.format import MOMENTS, BackupError, DamagedFileError, number_of
+from pegel_tools.addons.backups.format import (
+    MOMENTS,
+    BackupError,
+    DamagedFileError,
+    Moment,
+    number_of,
+)
 from pegel_tools.addons.backups.inventory import Inventory
 from pegel_tools.addons.backups.stored import read_whole
 from pegel_tools.addons.backups.stores import Store
@@ -27,6 +33,17 @@ class Verified:
     problems: list[str] = field(default_factory=list)
     is_last_sound: bool = False
     not_noted: str = ""
+
+
+def with_known_damage(store: Store) -> Iterator[tuple[Moment, bool]]:
+    """Yield each moment, and whether it needs a file that is lost or known to be damaged.
+
+    This reads no records. It blocks, and raises BackupError.
+    """
+    found = moments(store)  # first: a backup that ends meanwhile has newer data files
+    sound = Coverage(Inventory(store).sound_files())
+    for moment in found:
+        yield moment, any(sound.gaps(moment.topics))
 
 
 def verify(store: Store, on_progress: Callable[[int, int], None] = lambda _a, _b: None) -> Verified:
