@@ -497,3 +497,18 @@ async def test_a_corrupt_batch_does_not_get_a_new_valid_checksum() -> None:
     assert "checksum of the batch at offset 0 is wrong" in log.offline
     assert name in log.offline
     assert bytes(h.disk.files[name].data) == before
+
+
+@pytest.mark.parametrize("batch", [0, 1, -1])
+@pytest.mark.parametrize("bit", [0, 3, 20, 40, 63])
+async def test_a_damaged_base_offset_takes_the_replica_offline(batch: int, bit: int) -> None:
+    h = Harness()
+    manager = await h.manager(_compacted())
+    log = manager.create("t", 0, TOPIC_ID)
+    await _fill(log, _updates(1, 45, 5), Codec.NONE)
+    data, size = h.disk.files[log.segments[1].path()].data, log.size_bytes
+    position, _ = list(iter_batches(bytes(data)))[batch]
+    data[position + 7 - bit // 8] ^= 1 << bit % 8
+    await Cleaner(h.world, manager).clean(log)
+    assert log.offline is not None
+    assert log.size_bytes == size

@@ -70,6 +70,7 @@ class CompactionPass:
         # the log's ``Segment`` objects with new ones.
         self._segments = {span.base: by_base[span.base] for span in spans}
         self._newest = by_base[spans[-1].base]
+        self._next_bases = {span.base: span.next_base for span in spans}
 
     async def run(self) -> int:
         """Run the pass, and return the offset up to which the log is clean afterwards.
@@ -109,12 +110,18 @@ class CompactionPass:
         if not log.state.segments.has(self._newest):
             raise GivenUpError
 
+    def _reader(
+        self, segment: Segment, from_offset: int = 0, end: int | None = None
+    ) -> SegmentReader:
+        next_base = self._next_bases[segment.base_offset]
+        return SegmentReader(self._disk, segment, next_base, from_offset, end)
+
     async def _read_keys(self) -> None:
         keys = self._keys
         for span in self._spans:
             if span.next_base <= keys.end_offset:
                 continue
-            reader = SegmentReader(self._disk, self._segments[span.base], keys.end_offset)
+            reader = self._reader(self._segments[span.base], keys.end_offset)
             with closing(reader):
                 while (chunk := await self._step(reader.next_chunk)) is not None:
                     self._check()
@@ -158,7 +165,7 @@ class CompactionPass:
     async def _filter_into(self, writer: SegmentWriter, segment: Segment, *, is_last: bool) -> None:
         """Write what remains of the segment. Open the writer only once a batch has changed."""
         rules = self._rules()
-        with closing(SegmentReader(self._disk, segment)) as reader:
+        with closing(self._reader(segment)) as reader:
             while (read := await self._step(partial(_next_chunk, reader))) is not None:
                 self._check()
                 chunk, producer_ids = read
@@ -178,7 +185,7 @@ class CompactionPass:
 
     async def _copy_into(self, writer: SegmentWriter, segment: Segment, end: int) -> None:
         """Write the first ``end`` bytes of the segment as they are."""
-        with closing(SegmentReader(self._disk, segment, end=end)) as reader:
+        with closing(self._reader(segment, end=end)) as reader:
             while (chunk := await self._step(reader.next_chunk)) is not None:
                 self._check()
                 await self._step(partial(writer.copy, chunk), 2 * len(chunk))

@@ -44,14 +44,22 @@ class SegmentReader:
     """Reads a segment in chunks of whole batches, starting at the batch with a given offset.
 
     Reading stops at byte ``end``, where a batch must begin. The default is the end of the segment.
+    ``next_base`` is the base offset of the following segment.
     """
 
     def __init__(
-        self, disk: Disk, segment: Segment, from_offset: int = 0, end: int | None = None
+        self,
+        disk: Disk,
+        segment: Segment,
+        next_base: int,
+        from_offset: int = 0,
+        end: int | None = None,
     ) -> None:
         self.path = segment.path()
         self._disk = disk
         self._segment = segment
+        self._next_base = next_base
+        self._next_offset = segment.base_offset
         self._from_offset = from_offset
         self._end = segment.size if end is None else end
         self._position = 0
@@ -82,7 +90,24 @@ class SegmentReader:
             wanted *= 2
         self.chunk_position = self._position
         self._position += size
-        return chunk[:size]
+        chunk = chunk[:size]
+        self._check_offsets(chunk)
+        return chunk
+
+    def _check_offsets(self, chunk: bytes) -> None:
+        """Check the order of the base offsets, which no checksum covers.
+
+        With a wrong offset, an old record could replace the newest one of its key.
+        """
+        for at, header in iter_batches(chunk):
+            if header.base_offset < self._next_offset or header.next_offset > self._next_base:
+                raise CorruptLogError(
+                    self.path,
+                    self.chunk_position + at,
+                    f"offsets {header.base_offset} to {header.last_offset} are not within "
+                    f"{self._next_offset} to {self._next_base - 1}",
+                )
+            self._next_offset = header.next_offset
 
     def close(self) -> None:
         if self._file is not None:
