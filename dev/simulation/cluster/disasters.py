@@ -243,7 +243,7 @@ DISASTERS: dict[str, tuple[int, Callable[[DisasterSite], None]]] = {
     "power-groups-alone": (1, power_cuts.group_is_beyond_the_end),
     "power-queue": (3, power_cuts.queue_is_beyond_the_end),
     "power-orphan": (3, partial(power_cuts.coordinator_forgets_transaction, is_back_at_once=False)),
-    "power-repeat": (3, partial(power_cuts.coordinator_forgets_transaction, is_back_at_once=True)),
+    "power-repeat": (5, partial(power_cuts.coordinator_forgets_transaction, is_back_at_once=True)),
     "power-synced": (3, power_cuts.only_the_topic_is_synced),
     "power-markers": (3, partial(power_cuts.markers_are_lost, version=2)),
     "power-old-markers": (3, partial(power_cuts.markers_are_lost, version=1)),

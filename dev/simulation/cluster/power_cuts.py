@@ -42,15 +42,21 @@ def _is_segment(path: str, topic: str) -> bool:
     return path.startswith(f"{LOGS}/{topic}-") and path.endswith(".log")
 
 
-def cut_power(site: DisasterSite, *, loses: str, late: int | None = None) -> None:
-    """The topic ``loses`` keeps only what was synced. All nodes but ``late`` return."""
+def cut_power(
+    site: DisasterSite, *, loses: str, late: int | None = None, spared: int | None = None
+) -> None:
+    """The topic ``loses`` keeps only what was synced. All nodes but ``late`` return.
+
+    The node ``spared`` keeps its power.
+    """
     write_back(site, except_for=loses)
-    for machine in site.nodes.values():
+    hit = sorted(site.nodes.keys() - {spared})
+    for machine in (site.nodes[n] for n in hit):
         for file in machine.disk.files.values():
             del file.data[len(file.durable) :]
         machine.down = 1
         machine.power_off()
-    for n in site.random.sample(sorted(site.nodes), len(site.nodes)):
+    for n in site.random.sample(hit, len(hit)):
         site.wait(site.random.random())
         if n != late:
             site.switch_on(n)
@@ -138,15 +144,22 @@ def queue_is_beyond_the_end(site: DisasterSite) -> None:
 
 
 def coordinator_forgets_transaction(site: DisasterSite, *, is_back_at_once: bool) -> None:
-    """Half of a transaction is in the topic, and its coordinator has lost its note of that."""
+    """Half of a transaction is in the topic, and its coordinator has lost its note of that.
+
+    If the producer is back at once, a replica of the topic has kept its power. No unclean election
+    then points to the orphan, and only the producer's next transaction does.
+    """
     _start(site)
     teller = Teller(site, "bank", 600.0)
+    spared = None
+    if is_back_at_once:
+        partitions = site.cluster.image().topics_by_name[_TRANSACTIONS].partitions
+        replicas = partitions[partition_for("bank", len(partitions))].replicas
+        spared = min(site.nodes.keys() - replicas)
     write_back(site)
     teller.write(b"half", commits=False)
     teller.die()
-    cut_power(site, loses=_TRANSACTIONS)
-    if is_back_at_once:
-        delay_orphan_checks(site)
+    cut_power(site, loses=_TRANSACTIONS, spared=spared)
     site.until_healthy()
     if is_back_at_once:
         Teller(site, "bank", 600.0).write(b"whole", commits=True)
@@ -198,6 +211,9 @@ def markers_are_lost(site: DisasterSite, *, version: int) -> None:
     cut_power(site, loses=TOPIC)
     delay_orphan_checks(site)
     site.until_healthy()
+    if version < 2:  # The next transaction has the orphan's epoch.
+        idle.write(b"aborted", commits=False)
+        idle.abort()
     Teller(site, "busy", 600.0).write(b"new", commits=True)
     site.wait(15.0)
     wanted = [*site.acknowledged, b"paid", b"paid too", b"new"]

@@ -589,6 +589,8 @@ BY_TESTS = {
     "a transaction that its coordinator knows is not aborted": f"{_DISASTER}[power-synced]",
     "of evenly split clocks, the earlier ones delete": f"{_DISASTER}[split-ahead]",
     "a commit whose marker is lost stays a commit": f"{_DISASTER}[power-markers]",
+    "abort markers are synced": f"{_DISASTER}[power-markers]",
+    "later records do not join an orphan": f"{_DISASTER}[power-old-markers]",
     "a later marker does not end an orphan": f"{_DISASTER}[power-markers]",
     "after a power cut, offsets wait for their partitions' leaders": f"{_DISASTER}[power-late]",
     "transactions are synced if a topic is": f"{_DISASTER}[power-synced]",

@@ -192,6 +192,18 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "commits=False",
     ),
     (
+        "abort markers are synced",
+        "pegel_broker.log.partition_log:PartitionLog._end_transaction",
+        "self._writer.sync_soon()",
+        "pass",
+    ),
+    (
+        "later records do not join an orphan",
+        "pegel_broker.coordinator.transaction_verification:TransactionVerification.ask",
+        "self._coordinators.orphans.is_unchecked(replica, producer_id)",
+        "False",
+    ),
+    (
         "a later marker does not end an orphan",
         "pegel_broker.handlers.markers:_write",
         "broker.coordinators.orphans.must_wait(replica, marker, retries=is_from_coordinator)",

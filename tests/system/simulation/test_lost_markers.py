@@ -128,12 +128,18 @@ def test_a_step_of_the_brokers_clock_does_not_change_the_outcome(site: DisasterS
     _check_after_power_cut(site, TOPIC)
 
 
-def test_the_next_transaction_does_not_take_a_commit_with_it(site: DisasterSite) -> None:
+@pytest.mark.parametrize("begins_before", [True, False])
+def test_the_next_transaction_does_not_take_a_commit_with_it(
+    site: DisasterSite, begins_before: bool
+) -> None:
     teller = Teller(site, "bank", 600.0)
     _transact(site, teller, b"unmarked", commits=True)
+    if begins_before:
+        teller.write(b"lost", commits=False)
     cut_power(site, loses=TOPIC)
     delay_orphan_checks(site)
-    teller.write(b"aborted", commits=False)
+    if not begins_before:
+        teller.write(b"aborted", commits=False)
     teller.abort()
     site.wait(4.0)
     assert read(site) == site.acknowledged
