@@ -33,6 +33,7 @@ async def describe_nodes(request: Request) -> DescribeNodesResponse:
             error_message=f"the active controller does not answer: {error}",
         )
     assert isinstance(found, NodesResponse)
+    broker = request.broker
     return DescribeNodesResponse(
         nodes=[
             DescribedNode(
@@ -48,6 +49,7 @@ async def describe_nodes(request: Request) -> DescribeNodesResponse:
                 expiry_held_back_ms=node.precautions.expiry_held_back_ms,
                 correction_count=node.precautions.correction_count,
                 corrections=list(node.precautions.corrections),
+                wall_ms=broker.world.clock.wall_ms() if node.node_id == broker.node_id else -1,
             )
             for node in found.nodes
         ]

@@ -755,6 +755,10 @@ class PartitionLog:
         """Like ``retention``, except that nothing is removed because of its age."""
         self._log_start.apply_retention(0, by_time=False, by_size=leads)
 
+    def hide_excess(self) -> None:
+        """Apply ``retention.bytes`` within the oldest segment; see ``LogStart.hide_excess``."""
+        self._log_start.hide_excess()
+
     def may_have_forgotten(self, now_ms: int) -> bool:
         """Whether this log may have forgotten a producer.
 

@@ -416,7 +416,7 @@ class BrokerPart:
         self.peers.on_metadata(delta)
         self.broker.coordinators.apply(delta, image)
         if delta.configs_changed:
-            self.maintenance.cleaner.on_configs_changed()
+            self.maintenance.on_configs_changed()
 
     def _on_address_checked(self, problem: str) -> None:
         self.obstacle = problem

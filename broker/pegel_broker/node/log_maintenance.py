@@ -65,6 +65,20 @@ class LogMaintenance:
             if held_back_ms := self._clock.held_back_ms():
                 _log.warning(Event("expiry_held_back", by_ms=held_back_ms))
             self._logs.retention(now_ms, self._leads)
+            self._relieve_full_followers()
+
+    def on_configs_changed(self) -> None:
+        self.cleaner.on_configs_changed()
+        self._relieve_full_followers()
+
+    def _relieve_full_followers(self) -> None:
+        if self._broker.replicas.follower_links.full:
+            self._check_all_soon()
+
+    def _has_full_follower(self, log: PartitionLog) -> bool:
+        state = self._broker.image.partition(log.topic, log.partition)
+        full = self._broker.replicas.follower_links.full
+        return state is not None and not full.isdisjoint(state.replicas)
 
     def _leads(self, log: PartitionLog) -> bool:
         """Only a leader applies retention. Its followers remove what is below its log start."""
@@ -92,6 +106,8 @@ class LogMaintenance:
             for key in grown:
                 if (log := self._logs.get(*key)) is not None:
                     log.remove_excess(leads=self._leads(log))
+                    if self._has_full_follower(log) and self._leads(log):
+                        log.hide_excess()
 
     def _check_soon(self, topic: str, partition: int) -> None:
         log = self._logs.get(topic, partition)

@@ -113,6 +113,7 @@ class ReplicaManager:
             pending_replicas = PendingReplicas()
         self.pending_replicas = pending_replicas
         links = FollowerLinks(min(options.silence_max, options.lag_time_max), options.lag_time_max)
+        self.follower_links = links
         self._send_heartbeat = send_heartbeat
         self._pace = ReplicaPace(
             clock=clock,

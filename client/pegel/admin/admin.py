@@ -614,6 +614,7 @@ class Admin(
             BrokerError: the active controller does not respond.
         """
         wait = self._timeout(timeout)
+        asked_ms = self._cluster.clock.wall_ms()
         try:
             response = await self._cluster.ask_any(
                 DescribeNodesRequest(),
@@ -641,6 +642,7 @@ class Admin(
                 node.expiry_held_back_ms,
                 node.correction_count,
                 tuple(node.corrections),
+                max(asked_ms - node.wall_ms, 0) if node.wall_ms >= 0 else 0,
             )
             for node in response.nodes
         ]

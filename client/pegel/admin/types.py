@@ -442,6 +442,9 @@ class NodeDescription:
     ``expiry_held_back_ms`` later while the broker doubts the time. ``correction_count`` is the
     number of offsets and transactions that the broker has recently corrected because a log lost its
     end; ``corrections`` describes the last five.
+
+    ``behind_client_ms`` is a lower bound on how far the node's time is behind this client's clock.
+    It is 0 for all nodes but the one that has responded.
     """
 
     node_id: int
@@ -456,6 +459,7 @@ class NodeDescription:
     expiry_held_back_ms: int = 0
     correction_count: int = 0
     corrections: tuple[str, ...] = ()
+    behind_client_ms: int = 0
 
 
 @dataclass(frozen=True, slots=True, order=True)

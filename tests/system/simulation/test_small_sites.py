@@ -9,7 +9,7 @@ import pytest
 
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
 from dev.simulation.cluster.power_cuts import cut_power, write_back
-from dev.simulation.cluster.site_clients import PLACE, commit, committed, start_with
+from dev.simulation.cluster.site_clients import PLACE, commit, committed, read, start_with
 from dev.simulation.cluster.wrong_clocks import YEAR_MS
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
@@ -148,3 +148,42 @@ def test_a_valid_offset_does_not_wait_for_an_open_transaction(site: DisasterSite
     write_back(site)
     cut_power(site, loses=TOPIC)
     assert committed(site, "billing") == 1
+
+
+def test_health_names_an_only_clock_that_is_behind(site: DisasterSite) -> None:
+    start_with(site, {})
+    assert "clock off" not in _problems(site)
+    site.nodes[1].clock.wall_offset_ms = -400 * 86_400_000
+    site.wait(1.0)
+    with pytest.raises(PegelError, match="out of range"):
+        site.write()
+    assert _problems(site)["clock off"].health is Health.DEGRADED
+
+
+@pytest.mark.parametrize("loses_power", [False, True])
+def test_deleted_records_stay_deleted_after_a_crash(site: DisasterSite, loses_power: bool) -> None:
+    start_with(site, {})
+    write_back(site)
+    site.do(site.client.admin.delete_records({PLACE: 1}))
+    if loses_power:
+        cut_power(site, loses=TOPIC)
+    else:
+        site.switch_off(1)
+        site.switch_on(1)
+    site.until_healthy()
+    assert read(site) == site.acknowledged[1:]
+
+
+def test_retention_by_size_frees_a_follower_with_a_smaller_disk() -> None:
+    site = DisasterSite(seed=1, nodes=3)
+    for n, machine in site.nodes.items():
+        machine.disk.capacity = DISK_BYTES if n == 3 else 10**12
+    site.start({0: [1, 2, 3]})
+    _configure(site, "segment.bytes", 1 << 30)
+    _write(site, DISK_BYTES + RECORD_BYTES)
+    site.until("a full follower", lambda: 3 not in site.partition.isr)
+    _configure(site, "retention.bytes", 4 * RECORD_BYTES)
+    site.until("the follower's return", lambda: 3 in site.partition.isr)
+    assert len(read(site)) == 4
+    assert not site.cluster.problems()
+    site.cluster.close()

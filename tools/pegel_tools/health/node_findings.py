@@ -12,6 +12,8 @@ from pegel_tools.health.problem import Health, Problem
 
 # The default retention. Smaller jumps are everyday events, such as a laptop that wakes up.
 _LARGE_JUMP_SECONDS = 7 * 86_400
+# The default of message.timestamp.after.max.ms.
+_REFUSES_FROM_MS = 3_600_000
 
 
 def second_process_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
@@ -74,6 +76,22 @@ def held_expiry_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
             about = {"broker": node.node_id, "seconds": seconds}
             found.append(Problem(health, text, command, "expiry held", about))
     return found
+
+
+def late_clock_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
+    """A cluster that is far behind this host. Its nodes cannot notice that among themselves."""
+    return [
+        Problem(
+            Health.DEGRADED,
+            f"the clock of node {node.node_id} is {span(node.behind_client_ms / 1000)} behind this "
+            "host's: by default, records from here are refused with INVALID_TIMESTAMP",
+            "run timedatectl here and on the nodes' hosts",
+            "clock off",
+            {"node": node.node_id, "seconds": -node.behind_client_ms / 1000},
+        )
+        for node in nodes
+        if node.behind_client_ms > _REFUSES_FROM_MS
+    ]
 
 
 def correction_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:

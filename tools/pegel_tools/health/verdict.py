@@ -38,6 +38,7 @@ from pegel_tools.health.losses import Loss, among_live, foresee
 from pegel_tools.health.node_findings import (
     correction_problems,
     held_expiry_problems,
+    late_clock_problems,
     second_process_problems,
     set_aside_problems,
 )
@@ -167,6 +168,7 @@ def judge(facts: ClusterFacts) -> HealthVerdict:
         found += [*held_expiry_problems(facts.nodes), *correction_problems(facts.nodes)]
         found += link_problems(facts.live_nodes, suspected)
         found += clock_problems([node for node in facts.nodes if node.node_id in known])
+        found += late_clock_problems(facts.nodes)
         found += [*shared_rack_problems(cluster, topics), *settings_problems(facts.settings)]
         found += facts.addon_problems
         # Without a controller, a coordinator may be missing: no reason to abort a transaction.

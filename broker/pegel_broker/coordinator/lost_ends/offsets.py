@@ -141,14 +141,19 @@ class OffsetCheck:
         that is being checked.
         """
         image = self._image()
-        for topic, partition, new in offsets:
-            state = image.partition(topic, partition)
-            if state is None or not state.unclean_epochs:
-                continue
-            number = self._partition_of(group_id)
-            if error := self._groups.check(number):
-                return error
-            stored = self._groups.machine(number).offset(group_id, topic, partition)
+        affected = []
+        for one in offsets:
+            state = image.partition(one.topic, one.partition)
+            if state is not None and state.unclean_epochs:
+                affected.append((one, state))
+        if not affected:
+            return ErrorCode.NONE
+        number = self._partition_of(group_id)
+        if error := self._groups.check(number):
+            return error
+        shard = self._groups.machine(number)
+        for (topic, partition, new), state in affected:
+            stored = shard.offset(group_id, topic, partition)
             if stored is None:
                 continue
             if self._is_being_checked(topic, partition, stored):

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import logging
+from bisect import bisect_right
 from collections.abc import Callable, Sequence
+from functools import partial
 from itertools import groupby
 
-from pegel.protocol.record_batch.batch import HEADER_SIZE
+from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
+from pegel.runtime.disk import Disk
 from pegel.runtime.log_events import Event
 from pegel_broker.log.checkpoint_files import LOG_START_FILE
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
@@ -16,6 +19,7 @@ from pegel_broker.log.segments.reading import newest_in_file
 from pegel_broker.log.segments.retention import SegmentFacts, expired_segments, removal_reason
 from pegel_broker.log.segments.segment import (
     Segment,
+    indexed_position,
     open_batches,
     remove_segment_files,
     remove_snapshots,
@@ -109,6 +113,37 @@ class LogStart:
             self._raise_start(new_start)
         self._remove_oldest(count)
         return count
+
+    def hide_excess(self) -> None:
+        """Raise the start offset within the oldest segment, as far as ``retention.bytes`` allows.
+
+        This frees nothing here, but a follower with smaller segments can then remove some of them.
+        """
+        state, config = self._state, self._state.config
+        segments = state.segments.all
+        oldest, excess = segments[0], sum(s.size for s in segments) - config.retention_bytes
+        if not config.delete_policy or config.retention_bytes < 0 or excess <= 0:
+            return
+        end = segments[1].base_offset if len(segments) > 1 else state.log_end_offset
+        offsets = range(oldest.base_offset, min(end, state.high_watermark))
+
+        def found(offset: int) -> None:
+            is_usable = state.offline is None and not state.deleted and state.truncation is None
+            is_same = state.config is config and state.segments.has(oldest)
+            if is_usable and is_same and state.log_start_offset < offset <= offsets.stop:
+                _log.info(
+                    Event(
+                        "records_deleted",
+                        partition=f"{state.topic}-{state.partition}",
+                        reason="retention_size",
+                        first_offset=state.log_start_offset,
+                        last_offset=offset - 1,
+                    )
+                )
+                self._raise_start(offset)
+
+        find = partial(_offset_before, self._directory.disk, oldest, offsets, excess)
+        self._directory.run("background", find, found)
 
     def _report(self, reasons: Sequence[str]) -> None:
         """Count and log the removal of the oldest segments, given the reason for each."""
@@ -231,6 +266,22 @@ class LogStart:
             lambda _result: directory.run("background", remove, removed, makes_room=True),
             makes_room=True,
         )
+
+
+def _offset_before(disk: Disk, segment: Segment, offsets: range, position_max: int) -> int:
+    """Return the base offset of the last indexed batch that begins by ``position_max``, or -1.
+
+    Only batches within ``offsets`` count. This function blocks.
+    """
+    position_of = partial(indexed_position, disk, segment)
+    try:
+        offset = offsets.start + bisect_right(offsets, position_max, key=position_of) - 1
+        with open_batches(disk, segment) as file:
+            data = file.read(position_of(offset), HEADER_SIZE)
+    except FileNotFoundError:
+        return -1
+    # The index limits the result, because no checksum covers a base offset.
+    return min(read_header(data).base_offset, offset) if len(data) == HEADER_SIZE else -1
 
 
 def _facts(segments: Sequence[Segment], log_end_offset: int, now_ms: int) -> list[SegmentFacts]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from functools import partial
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Clock
@@ -35,6 +36,8 @@ class RecordDeletion:
         self._lease = lease
         # The replicas for which a DeleteRecords request is waiting.
         self._waited_for: dict[LocalReplica, None] = {}
+        # The log start offset before each deletion that is not checkpointed yet, oldest first.
+        self._former_starts: dict[LocalReplica, list[int]] = {}
 
     def delete_records(
         self, topic: str, partition: int, offset: int, timeout_ms: int
@@ -78,6 +81,8 @@ class RecordDeletion:
                 )
             )
             replica.announce_log_start()
+            self._former_starts.setdefault(replica, []).append(before)
+            log.checkpoints.when_written(partial(self._on_saved, replica))
         reached = self._low_watermark(replica)
         if reached >= offset:
             return DeleteRecordsResult(ErrorCode.NONE, reached)
@@ -85,6 +90,15 @@ class RecordDeletion:
         replica.wait_for_delete_records(operation)
         self._waited_for[replica] = None
         return operation.future
+
+    def _on_saved(self, replica: LocalReplica) -> None:
+        """Note that a crash of this broker no longer undoes the replica's oldest deletion."""
+        starts = self._former_starts[replica]
+        del starts[0]
+        if not starts:
+            del self._former_starts[replica]
+        if isinstance(replica.core.state, Leader):
+            self.on_progress(replica)
 
     def on_progress(self, replica: LocalReplica) -> None:
         """Check a waiting request again, because a follower has deleted records or is gone."""
@@ -99,10 +113,10 @@ class RecordDeletion:
                 del self._waited_for[replica]
 
     def _low_watermark(self, replica: LocalReplica) -> int:
-        """The smallest log start offset of the leader and its followers on live brokers."""
+        """The smallest log start offset of the leader's disk and of followers on live brokers."""
         state = replica.core.state
         assert isinstance(state, Leader)
-        starts = [replica.log.log_start_offset]
+        starts = [replica.log.log_start_offset, *self._former_starts.get(replica, ())]
         for replica_id, progress in state.followers.items():
             broker = self._metadata.image.brokers.get(replica_id)
             if broker is not None and not broker.fenced:

@@ -34,6 +34,8 @@ class DescribedNode(Struct):
     # How many offsets and transactions it has recently corrected, and the latest corrections.
     correction_count: int = int32("0+", tag=7)
     corrections: list[str] = array("string", "0+", tag=8)
+    # The time by which it judges timestamps. Only the broker that responds has this field.
+    wall_ms: int = int64("0+", -1, tag=9)
 
 
 class DescribeNodesResponse(Message):
