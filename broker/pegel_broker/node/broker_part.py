@@ -440,10 +440,9 @@ class BrokerPart:
         # The session started together with the lease, and the controller notices its end up to one
         # tick later.
         over_after = session_timeout - number("broker.lease.ms") / 1000 + TICK
-        if (
-            self.replicas.authority.lease_lapsed_for(self._context.world.clock.monotonic())
-            > over_after
-        ):
+        lapsed_for = self.replicas.authority.lease_lapsed_for(self._context.world.clock.monotonic())
+        # A broker that has heard of its fencing has no lease that could lapse.
+        if lapsed_for > over_after or self.session.unanswered_for() > session_timeout + TICK:
             self.listener.send_refused_away(session_timeout)
 
     # -- what the components ask each other

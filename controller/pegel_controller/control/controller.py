@@ -238,7 +238,9 @@ class Controller:
             if topic_id in known and 0 <= number < len(known[topic_id].partitions)
         ]
         handicaps = self.brokers.handicaps(self.proposed.image, request.shortfalls)
-        records = self.handovers.resigned(self.proposed, request.broker_id, partitions, handicaps)
+        records = self.handovers.resigned(
+            now, self.proposed, request.broker_id, partitions, handicaps
+        )
         for key, _ in partitions:
             records += reassignment.advance(self.proposed, self.handovers, key)
         return ControllerResult(tuple(records), m.ResignResponse())

@@ -7,11 +7,12 @@ resigns. Only after that is its successor elected.
 
 With its resignation, the leader reports the followers that lack records which it has acknowledged.
 None of them is elected. If that leaves no reason to move, the hand-over is called off: the leader
-goes on in a new epoch, and is asked again later.
+goes on in a new epoch, and is asked again later. A leader that has to go waits for its followers
+first, because distant ones would lack the newest records at every attempt.
 """
 
 from collections.abc import Iterable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from pegel.monitoring.reasons import Reason
 from pegel_controller.control.partitions import change_to, next_partition
@@ -23,6 +24,16 @@ from pegel_controller.rpc import messages as m
 
 # One heartbeat response asks for at most this many handovers. Later responses ask for the rest.
 HAND_OVERS_PER_HEARTBEAT_MAX = 1_000
+# Seconds for which a leader that is impaired or moves away stays resigned while its successor
+# catches up. The partition accepts no writes meanwhile.
+CATCH_UP_MAX = 2.0
+
+
+@dataclass(slots=True)
+class _Request:
+    leader_epoch: int
+    # When the leader first reported its resignation.
+    resigned_at: float = float("inf")
 
 
 class Handovers:
@@ -34,7 +45,7 @@ class Handovers:
     """
 
     def __init__(self) -> None:
-        self._asked: dict[PartitionKey, int] = {}
+        self._asked: dict[PartitionKey, _Request] = {}
 
     def __len__(self) -> int:
         return len(self._asked)
@@ -48,13 +59,14 @@ class Handovers:
         self._asked.clear()
 
     def ask(self, key: PartitionKey, leader_epoch: int) -> None:
-        self._asked[key] = leader_epoch
+        if key not in self._asked or self._asked[key].leader_epoch != leader_epoch:
+            self._asked[key] = _Request(leader_epoch)
 
     def of(self, proposed: ProposedState, broker: int) -> tuple[tuple[PartitionKey, int], ...]:
         """Return the partitions that ``broker`` should hand over. Forget the finished handovers."""
         found: list[tuple[PartitionKey, int]] = []
-        for key, epoch in list(self._asked.items()):
-            state = proposed.find(key)
+        for key, request in list(self._asked.items()):
+            state, epoch = proposed.find(key), request.leader_epoch
             if state is None or state.leader_epoch != epoch or state.leader == NO_LEADER:
                 del self._asked[key]
             elif state.leader == broker and len(found) < HAND_OVERS_PER_HEARTBEAT_MAX:
@@ -63,6 +75,7 @@ class Handovers:
 
     def resigned(
         self,
+        now: float,
         proposed: ProposedState,
         broker: int,
         partitions: Iterable[tuple[PartitionKey, int]],
@@ -75,9 +88,13 @@ class Handovers:
         """
         records: list[Record] = []
         for key, epoch in partitions:
-            self._asked.pop(key, None)
             old = proposed.find(key)
             if old is None or old.leader != broker or old.leader_epoch != epoch:
+                continue
+            request = self._asked.pop(key, None) or _Request(epoch)
+            resigned_at = min(request.resigned_at, now)
+            if now < resigned_at + CATCH_UP_MAX and _awaits_successor(proposed, key, handicaps):
+                self._asked[key] = _Request(epoch, resigned_at)
                 continue
             min_isr, _ = proposed.policy(key[0])
             change = next_partition(
@@ -98,6 +115,16 @@ class Handovers:
             proposed.apply([change])
             records.append(change)
         return records
+
+
+def _awaits_successor(proposed: ProposedState, key: PartitionKey, handicaps: Handicaps) -> bool:
+    """Whether the leader has to go, and only missing records keep a follower from taking over."""
+    old = proposed.partition(key)
+    return (
+        _why(old, handicaps) is not Reason.PREFERRED
+        and _successor(proposed, key, old, handicaps) == old.leader
+        and _successor(proposed, key, old, replace(handicaps, missing={})) != old.leader
+    )
 
 
 def _successor(

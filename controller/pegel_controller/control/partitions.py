@@ -153,8 +153,8 @@ def next_partition(
     Args:
         lost: a replica that has lost its page cache, and therefore leaves the ELR too.
         emptied: whether that same replica has lost its disk as well.
-        prefer: the requested leader, which is elected if it is in the ISR. Otherwise the current
-            leader is kept if possible.
+        prefer: the requested leader, which is elected if it is in the ISR, or in the ELR while the
+            ISR is empty. Otherwise the current leader is kept if possible.
         ranking: the order of candidates for an unclean election, if their log ends are known.
     """
     trusted = tuple(
@@ -238,7 +238,7 @@ def _elect(
     prefer: int,
 ) -> tuple[int, bool]:
     """Return the new leader, and whether that leader may lack acknowledged records."""
-    if prefer in isr and eligible(prefer):
+    if prefer in (isr or trusted) and eligible(prefer):
         return prefer, False
     if old.leader in isr and eligible(old.leader):
         return old.leader, False

@@ -15,9 +15,7 @@ from pegel_controller.metadata.image import (
     PartitionState,
     changed_partition,
 )
-from pegel_controller.metadata.quorum_recovery import (
-    awaits_first_leader,
-)
+from pegel_controller.metadata.quorum_recovery import awaits_first_leader
 from pegel_controller.metadata.records import (
     BrokerFencedRecord,
     BrokerRegisteredRecord,
@@ -192,6 +190,12 @@ class ProposedState:
         assert isinstance(min_isr, int)
         return min_isr, bool(unclean)
 
+    def successors(self, key: PartitionKey) -> list[int]:
+        """Return the live followers in the ISR or, if there are none, those in the ELR."""
+        state, eligible = self.partition(key), self.eligible_for(key)
+        live = [r for r in state.replicas if r != state.leader and eligible(r)]
+        return [r for r in live if r in state.isr] or [r for r in live if r in state.elr]
+
     def without(
         self,
         broker: int,
@@ -209,7 +213,7 @@ class ProposedState:
 
         The flag ``lost`` is true if the broker has lost its page cache. The flag ``emptied`` is
         true if the broker has lost a log directory as well. Where the broker led, its successor is
-        the in-sync replica with the smallest of the ``handicaps``.
+        the candidate with the smallest of the ``handicaps``.
         """
         changes: list[Record] = []
         cause = _Cause(self, reason, lost=broker if lost else NO_LEADER, emptied=emptied)
@@ -230,7 +234,7 @@ class ProposedState:
             isr = tuple([r for r in old.isr if r in stay])
             prefer = NO_LEADER
             if old.leader == broker and handicaps:
-                prefer = handicaps.best(key, (r for r in old.replicas if r in isr))
+                prefer = handicaps.best(key, self.successors(key))
             change = cause.change(key, old, isr, prefer)
             if change is not None:
                 changes.append(_with_who_is_needed(change) if lost else change)

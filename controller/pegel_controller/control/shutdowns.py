@@ -44,9 +44,7 @@ class Shutdowns:
 
 def _lacks_successor(proposed: ProposedState, key: PartitionKey, incomplete: set[int]) -> bool:
     """Whether other replicas than the leader can be elected, and all of them are incomplete."""
-    state, eligible = proposed.partition(key), proposed.eligible_for(key)
-    in_sync = {r for r in state.isr if r != state.leader and eligible(r)}
-    candidates = in_sync or set(filter(eligible, state.elr))
+    candidates = set(proposed.successors(key))
     return bool(candidates) and candidates <= incomplete
 
 

@@ -1,6 +1,6 @@
 """Ranks the replicas that could take over from a leader.
 
-Hand-overs, shutdowns and fencing all choose among the in-sync replicas here. Every in-sync replica
+Hand-overs, shutdowns and fencing all choose from the ISR or the ELR here. Each of these replicas
 has the committed records, but not necessarily those that the leader acknowledged with acks=1. Only
 the leader knows who lacks such records, so it reports that when it gives up its partitions.
 """

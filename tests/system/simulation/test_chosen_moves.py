@@ -112,3 +112,45 @@ def test_a_stopping_leader_does_not_rely_on_a_follower_that_stops_too():
         told.cluster.nodes[5].stop()
         told.pass_time(3.0)
         assert state(told).leader == 4
+
+
+def test_a_move_to_distant_brokers_ends_while_writes_with_acks_1_go_on():
+    """The followers need longer for the newest record than a heartbeat can wait."""
+    with story(shape=Shape(lag_ms=30_000, nodes=5)) as told:
+        told.run(told.client.admin.create_topic("u", assignment={0: [4, 5]}))
+        network, near = told.cluster.network, told.cluster.network.delay
+        network.delay = lambda a, b: near(a, b) + 0.2 * ({a, b} == {"n4", "n5"})
+        move = told.client.admin.alter_reassignments({PARTITION: [5]})
+        told.loop.call_later(1.0, told.loop.start, move)
+        written = len(told.waits_for_writes(4.0, acks=1, topic="u"))
+        assert state(told).replicas == (5,)
+        assert told.cluster.nodes[5].node.replicas.replica(*PARTITION).log.log_end_offset == written
+
+
+def test_a_stopping_leader_without_in_sync_followers_is_followed_by_the_longest_log():
+    with story(shape=Shape(lag_ms=1_000, nodes=5)) as told:
+        config = {"min.insync.replicas": 3}
+        told.run(told.client.admin.create_topic("u", assignment={0: [1, 4, 5]}, config=config))
+        told.waits_for_writes(0.1, topic="u")
+        for follower in ("n4", "n5"):
+            cut_for(told.cluster, [(follower, "n1")], 30.0, CLIENT_PORT)
+            told.waits_for_writes(0.3, acks=1, topic="u")
+        told.pass_time(2.0)
+        assert state(told).elr == (4, 5)
+        told.cluster.nodes[1].down = 1
+        told.cluster.nodes[1].stop()
+        told.pass_time(4.0)
+        assert state(told).leader == 5
+
+
+def test_hand_overs_that_are_called_off_do_not_keep_a_silent_follower_in_sync():
+    """Each of them begins a leader epoch, which must not restart the time that the follower has."""
+    with story(shape=Shape(lag_ms=30_000, nodes=5)) as told:
+        config = {"min.insync.replicas": 1}
+        told.run(told.client.admin.create_topic("u", assignment={0: [4, 5]}, config=config))
+        told.waits_for_writes(0.1, topic="u")
+        cut_for(told.cluster, [("n5", "n4")], 100.0, CLIENT_PORT)
+        told.waits_for_writes(0.3, acks=1, topic="u")
+        reassign(told, [5])
+        assert max(told.waits_for_writes(0.1, topic="u")) < 5.0
+        assert state(told).isr == (4,)

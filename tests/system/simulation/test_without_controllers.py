@@ -206,19 +206,25 @@ def test_an_isolated_leader_sends_its_producers_away(cut, acks):
         assert told.leader != old
 
 
+def keep_reading(told, topic):
+    """Start a consumer, and return the growing list of the offsets that it has read."""
+    loop, client, _ = told.cluster.client("reader")
+    read = []
+
+    async def consume():
+        async with client.consumer(topic, offset_reset="earliest") as consumer:
+            while True:
+                if found := await consumer.next_batch(timeout=1.0):
+                    read.extend(found.offsets)
+
+    loop.start(consume())
+    return read
+
+
 @pytest.mark.parametrize("cut", PORTS)
 def test_an_isolated_leader_sends_its_consumers_away(cut):
     with story() as told:
-        loop, client, _ = told.cluster.client("reader")
-        read = []
-
-        async def keep_reading():
-            async with client.consumer("t", offset_reset="earliest") as consumer:
-                while True:
-                    if found := await consumer.next_batch(timeout=1.0):
-                        read.extend(found.offsets)
-
-        loop.start(keep_reading())
+        read = keep_reading(told, "t")
         written = len(told.waits_for_writes(2.5))
         old = told.leader
         cut_off(told, old, PORTS[cut])
@@ -227,6 +233,26 @@ def test_an_isolated_leader_sends_its_consumers_away(cut):
         assert read == list(range(written))
         end = told.cluster.nodes[old].node.replicas.list_offset("t", 0, LATEST)
         assert end.error is ErrorCode.NOT_LEADER_OR_FOLLOWER
+
+
+def test_a_leader_that_hears_of_its_fencing_but_not_of_its_successor_sends_clients_away(caplog):
+    with story(shape=Shape(nodes=4)) as told:
+        told.run(told.client.admin.create_topic("u", assignment={0: [4, 1, 2]}))
+        read = keep_reading(told, "u")
+        written = len(told.waits_for_writes(2.5, topic="u"))
+        old = told.cluster.nodes[4]
+        old.node.session._adopt = lambda _image: None  # the cut comes before the metadata
+        old.pause()
+        while not told.cluster.image().brokers[4].fenced:
+            told.pass_time(0.05)
+        old.resume()
+        while not old.node.session.fenced:
+            told.pass_time(0.001)
+        cut_off(told, 4)
+        written += len(told.waits_for_writes(6.0, topic="u"))
+        told.pass_time(0.5)
+        assert read == list(range(written))
+        assert "of clients: no controller answers" in caplog.text
 
 
 def test_a_client_leaves_an_isolated_leader_for_brokers_that_it_once_could_not_reach():

@@ -71,6 +71,7 @@ class WithoutLease:
         ask: AskBroker,
     ) -> None:
         # Whether the lease has expired, and some broker is silent or says that this one is fenced.
+        # A broker that knows of its fencing has doubts whenever no controller answers.
         self.has_doubts = False
         self._clock = clock
         self._network = network
@@ -110,6 +111,8 @@ class WithoutLease:
         """
         if not self.has_doubts or self.may_go_on(replica):
             return False
+        if self._is_replaced():
+            return True
         state = replica.core.state
         leaders = set(state.replicas) if isinstance(state, Leader) else {replica.leader_hint[0]}
         return self._witnesses.doubt(leaders - self._witnesses.dead if trusts_ports else leaders)
@@ -157,9 +160,14 @@ class WithoutLease:
     def begin_asking(self) -> None:
         """Begin to ask the other brokers whether their metadata still lists this broker as live.
 
-        This is called when the lease has expired or soon will.
+        This is called when the lease has expired or soon will. A broker that knows the answer
+        sends its readers away instead, because it may never hear who its successors are.
         """
-        if self._rounds is None and not self._is_replaced():
+        if self._is_replaced():
+            if not self.has_doubts:
+                self.has_doubts = True
+                self._fail_stuck_requests()
+        elif self._rounds is None:
             self._rounds = self._spawn(self._run_rounds(), "witnesses")
 
     def stop_asking(self, *, has_lease: bool) -> None:
@@ -168,6 +176,7 @@ class WithoutLease:
         A renewal (``has_lease``) proves that no other broker has taken over, so all waiting
         confirmations succeed. After a revocation they fail.
         """
+        self.has_doubts = False
         if self._rounds is None:
             return
         for task in self._tasks:
@@ -175,7 +184,6 @@ class WithoutLease:
         self._rounds = None
         self._witnesses = Witnesses(self._metadata.node_id)
         self._doubted = frozenset(), frozenset()
-        self.has_doubts = False
         while self._waiting:
             _settle(self._waiting.popleft(), is_confirmed=has_lease)
 

@@ -143,6 +143,12 @@ class Partition:
                 leader.left_isr_at = state.left_isr_at
                 leader.left_isr_at.update((r, now) for r in state.isr if r not in metadata.isr)
                 leader.new_until = state.new_until
+                # A follower's lag goes on, or repeated hand-overs would keep it in the ISR.
+                leader.followers = {
+                    r: ReplicaProgress(caught_up_at=state.followers[r].caught_up_at)
+                    for r in self.behind(log_end_offset)
+                    if epoch == state.epoch + 1
+                }
             elif epoch > 0 and len(metadata.replicas) > 1 and not metadata.leader_recovery_state:
                 leader.new_until = now + NEW_SECONDS
             self._track_followers(now, leader)
