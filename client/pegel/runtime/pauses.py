@@ -32,5 +32,6 @@ class Pauses:
         if seconds := paused_for(now, due, self._tolerance):
             self.awake_since, self.lasted = now, seconds
 
-    def ended_within(self, now: float, seconds: float) -> bool:
-        return now < self.awake_since + seconds
+    def recent(self, now: float, seconds: float) -> float:
+        """Return the length of the latest pause if it ended within ``seconds``, or else 0."""
+        return self.lasted if now < self.awake_since + seconds else 0.0

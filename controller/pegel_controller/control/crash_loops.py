@@ -37,9 +37,8 @@ class CrashLoops:
         if lasted >= STABLE_AFTER:
             self._probations.pop(broker_id, None)
         elif not planned:
-            probation = self._probations.setdefault(broker_id, Probation(0.0, WAIT_MIN, WAIT_MIN))
-            probation.second = probation.longest = max(WAIT_MIN, 2 * lasted)
-            probation.begin(now)
+            probation = self._probations.setdefault(broker_id, Probation())
+            probation.begin(now, first=0.0, relapse=max(WAIT_MIN, 2 * lasted))
 
     def waiting(self, now: float) -> frozenset[int]:
         """Brokers that should not be given leadership yet."""

@@ -8,27 +8,19 @@ FORGIVEN_AFTER = 600.0
 
 @dataclass(slots=True)
 class Probation:
-    """Lasts for ``first`` seconds after a failure, and for ``second`` after a relapse.
+    """One broker's latest probation, which ends at ``until`` and is ``seconds`` long."""
 
-    Each further relapse doubles the time, up to ``longest``.
-    """
-
-    first: float
-    second: float
-    longest: float
     until: float = float("-inf")
-    _seconds: float = 0.0
+    seconds: float = 0.0
 
-    def begin(self, now: float) -> None:
-        """Begin a probation for a new failure."""
-        is_relapse = now - self.until < FORGIVEN_AFTER
-        longer = min(max(2 * self._seconds, self.second), self.longest)
-        self._seconds = longer if is_relapse else self.first
+    def begin(self, now: float, *, first: float, relapse: float) -> None:
+        """Begin a probation of ``first`` seconds, or of ``relapse`` seconds after a recent one."""
+        self.seconds = relapse if now - self.until < FORGIVEN_AFTER else first
         self.prolong(now)
 
     def prolong(self, now: float) -> None:
         """Restart the current probation, because the same failure goes on."""
-        self.until = now + self._seconds
+        self.until = now + self.seconds
 
     def end(self, now: float) -> None:
         """End the probation early. The next failure still counts as a relapse."""

@@ -58,7 +58,7 @@ def test_a_broker_that_stutters_leaves_once_and_returns_when_it_is_steady(slow):
         assert f"broker {slow} is slow: it held up writes" in " ".join(explained.outlook.sentences)
         left = [event for event in changes(told) if slow in event.old_isr and slow not in event.isr]
         assert len(left) == 3
-        assert all(event.detail.startswith(f"{slow} held up writes") for event in left)
+        assert all(event.detail.startswith(f"broker {slow} held up writes") for event in left)
         assert [e.reason for e in changes(told) if e.leader != e.old_leader] == [
             "the leader is slow"
         ]

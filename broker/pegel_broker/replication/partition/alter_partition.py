@@ -6,7 +6,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
-from itertools import islice
+from itertools import chain, islice
 from typing import TypeVar
 
 from pegel.protocol.errors import ErrorCode
@@ -115,14 +115,7 @@ class AlterPartitionManager:
             now_ms = self._clock.wall_ms()
             for replica in self._partitions.unsorted():
                 if replica.is_in_use(now_ms):
-                    self._consider_gone(replica)
-
-    def _consider_gone(self, replica: LocalReplica) -> None:
-        known = self._metadata.image.partition(*replica.key)
-        if known is None or known.leader != self._metadata.node_id:
-            return
-        if not self._gone.isdisjoint(known.isr):
-            self.consider(replica)
+                    self._consider_if_waiting(replica)
 
     def on_room(self, follower: int, *, has_room: bool) -> None:
         """Record whether a follower's disk has room.
@@ -142,19 +135,18 @@ class AlterPartitionManager:
             self._consider_if_waiting(replica)
 
     def _consider_if_waiting(self, replica: LocalReplica) -> None:
-        links, end = self._links, replica.log.log_end_offset
-        if replica.core.behind(end) & {*links.silent, *links.full, *links.slow}:
+        """Check the ISR if it has a broker that is gone, silent, full or slow."""
+        known, links = self._metadata.image.partition(*replica.key), self._links
+        if known is None or known.leader != self._metadata.node_id:
+            return
+        if any(b in known.isr for b in chain(self._gone, links.silent, links.full, links.slow)):
             self.consider(replica)
 
     def watch_lag(self, replica: LocalReplica) -> None:
         """Start watching this partition, to remove followers from its ISR if they lag too long."""
-        if self._gone:
-            self._consider_gone(replica)
-        if self._links.full or self._links.slow:
+        if self._gone or self._links.full or self._links.slow:
             self._consider_if_waiting(replica)
-        self._pace.written[replica] = None
-        if not self._pace.is_sampling:
-            self._pace.begin()
+        self._pace.on_written(replica)
         if not self._lagging:
             self._lag_check_at = self._clock.monotonic() + self._lag_time_max / 2
         self._lagging[replica] = None

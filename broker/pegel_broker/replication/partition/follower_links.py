@@ -42,19 +42,14 @@ class FollowerLinks:
     def __init__(self, silence_max: float, pause_max: float) -> None:
         """Create the links. A follower is silent after ``silence_max`` seconds without a fetch."""
         self.silence_max = silence_max
-        self._probations: defaultdict[int, Probation] = defaultdict(
-            lambda: Probation(0.0, REJOIN_PAUSE_MIN, pause_max)
-        )
+        self._pause_max = pause_max
+        self._probations: defaultdict[int, Probation] = defaultdict(Probation)
         self._given_up: set[int] = set()  # The silent followers that were removed from an ISR.
         self.silent: set[int] = set()
         self.pauses = Pauses(TICK)  # of the leader's own process
         self.full: set[int] = set()  # The followers whose disk was full at their last fetch.
         # The slow followers, each with a description of the delays that it caused.
         self.slow: dict[int, str] = {}
-
-    def excused_lag(self, now: float, lag_max: float) -> float:
-        """Return how many seconds of a follower's lag may be due to a pause of this process."""
-        return self.pauses.lasted if self.pauses.ended_within(now, lag_max) else 0.0
 
     def look(self, now: float, heard_at: Mapping[int, float]) -> None:
         """Update the set of silent followers.
@@ -65,7 +60,9 @@ class FollowerLinks:
         awake = self.pauses.awake_since
         self.silent = {f for f, at in heard_at.items() if now - max(at, awake) > self.silence_max}
         for follower in self._given_up - self.silent:
-            self._probations[follower].begin(now)
+            probation = self._probations[follower]
+            doubled = max(2 * probation.seconds, REJOIN_PAUSE_MIN)
+            probation.begin(now, first=0.0, relapse=min(doubled, self._pause_max))
         self._given_up &= self.silent
 
     def on_removed(self, followers: set[int]) -> None:

@@ -54,9 +54,7 @@ class _Record:
 
     hold_ups: deque[_HoldUp] = field(default_factory=deque)
     watched_at: float = float("-inf")
-    probation: Probation = field(
-        default_factory=lambda: Probation(STEADY_MIN, 2 * STEADY_MIN, STEADY_MAX)
-    )
+    probation: Probation = field(default_factory=Probation)
     evidence: str = ""
 
 
@@ -99,7 +97,8 @@ class HoldUps:
             if record.probation.lasts(now):
                 record.probation.prolong(now)
             else:
-                record.probation.begin(now)
+                doubled = min(2 * record.probation.seconds, STEADY_MAX)
+                record.probation.begin(now, first=STEADY_MIN, relapse=doubled)
             record.evidence = evidence
 
     def on_gone(self, now: float, broker: int) -> None:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator
 from itertools import islice
+from math import inf
 from typing import NamedTuple
 
 from pegel.runtime import Clock
@@ -48,9 +49,6 @@ class ReplicaPace:
         on_found: called when a broker has become slow.
 
     Attributes:
-        written: the partitions with appends since the last sample. After an append, the caller must
-            add the partition here and, if no sample is scheduled yet (``is_sampling``), call
-            ``begin``.
         held_up_by: for how many seconds each slow broker has recently held up writes here. The
             dictionary is replaced and never changed, so other threads may read it.
     """
@@ -64,8 +62,7 @@ class ReplicaPace:
         round_trip: Callable[[int], float],
         on_found: Callable[[], None],
     ) -> None:
-        self.written: dict[LocalReplica, None] = {}
-        self.is_sampling = False
+        self._written: dict[LocalReplica, None] = {}  # since the last sample
         self.held_up_by: dict[int, float] = {}
         self._clock = clock
         self._metadata = metadata
@@ -78,11 +75,14 @@ class ReplicaPace:
         self._reported_by_others: dict[int, str] = {}
         self._timer: asyncio.TimerHandle | None = None
 
-    def begin(self) -> None:
-        """Take the next sample soon."""
-        threshold = self._threshold()
-        interval = max(threshold / 2, INTERVAL_MIN) if threshold else TICK
-        self.is_sampling = True
+    def on_written(self, replica: LocalReplica) -> None:
+        """Include this partition in the next sample."""
+        self._written[replica] = None
+        if self._timer is None:
+            self._sample_soon()
+
+    def _sample_soon(self) -> None:
+        interval = min(max(self._threshold() / 2, INTERVAL_MIN), TICK)
         self._timer = asyncio.get_running_loop().call_later(
             interval, self._sample, interval, self._clock.monotonic()
         )
@@ -111,14 +111,14 @@ class ReplicaPace:
         self._hold_ups.on_gone(self._clock.monotonic(), broker)
 
     def _threshold(self) -> float:
-        """Return ``replica.slow.threshold.ms`` in seconds. If it is 0, no broker counts as slow."""
-        return self._metadata.number_now(THRESHOLD_KEY) / 1000
+        """Return ``replica.slow.threshold.ms`` in seconds; infinity if the setting is 0."""
+        return self._metadata.number_now(THRESHOLD_KEY) / 1000 or inf
 
     def _update(self) -> None:
         now, own, before = self._clock.monotonic(), self._metadata.node_id, self._found
         self._found = self._hold_ups.slow(now)
         slow = self._reported_by_others | self._found
-        if slow and not self._threshold():
+        if slow and self._threshold() == inf:
             self._found, slow = {}, {}
         self.held_up_by = {broker: self._hold_ups.held_up_by(now, broker) for broker in slow}
         slow.pop(own, None)
@@ -129,12 +129,8 @@ class ReplicaPace:
 
     def _sample(self, interval: float, began: float) -> None:
         now, threshold = self._clock.monotonic(), self._threshold()
-        written, self.written = self.written, {}
-        self.is_sampling = False
-        if not threshold:
-            self._samples.clear()
-            return
-        awaited = [r for r in islice(written, SAMPLED_MAX) if r.is_last_write_awaited]
+        written, self._written = self._written, {}
+        self._timer = None
         if written or self._samples:
             self._hold_ups.on_busy(now - began)
         if late := paused_for(now, began + interval, threshold):
@@ -144,10 +140,10 @@ class ReplicaPace:
             self._hold_ups.on_paused(now, late)
         else:
             self._check_samples(now, threshold)
-            for replica in awaited:
+            for replica in islice(written, SAMPLED_MAX):
                 self._take_samples(now, replica)
         if self._samples or written:
-            self.begin()
+            self._sample_soon()
 
     def _check_samples(self, now: float, threshold: float) -> None:
         for broker, sample in list(self._samples.items()):
@@ -166,7 +162,7 @@ class ReplicaPace:
 
     def _take_samples(self, now: float, replica: LocalReplica) -> None:
         leader, end = replica.core.state, replica.log.log_end_offset
-        if not isinstance(leader, Leader):
+        if not isinstance(leader, Leader) or not replica.is_last_write_awaited:
             return
         for broker in self._watched(replica, leader):
             self._hold_ups.on_watched(now, broker)

@@ -353,7 +353,7 @@ class Partition:
             return None
         if state.reported_partition_epoch < state.partition_epoch:
             return None
-        lag_max += links.excused_lag(now, lag_max)
+        lag_max += links.pauses.recent(now, lag_max)
         wanted, gone = {self.node_id}, set()
         for replica, progress in state.followers.items():
             if progress.lags(now, leader_end, lag_max):
@@ -411,12 +411,12 @@ class Partition:
         for replica in state.isr:
             progress = state.followers.get(replica)
             if replica not in isr and replica in links.slow:
-                reported.append(f"{replica} {links.slow[replica]}")
+                reported.append(f"broker {replica} {links.slow[replica]}")
             elif replica not in isr and progress is not None:
                 records = leader_end - max(progress.log_end_offset, 0)
                 seconds = now - progress.caught_up_at
                 reported.append(
-                    f"{replica} was {counted(records, 'record')} and {seconds:.1f} s behind"
+                    f"broker {replica} was {counted(records, 'record')} and {seconds:.1f} s behind"
                     + (" with a full disk" if replica in links.full else "")
                 )
         return ", ".join(reported)
