@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 from uuid import UUID
 
 from pegel_controller.metadata.image import NO_LEADER, PartitionState
+from pegel_controller.metadata.quorum_recovery import awaits_first_leader
 from pegel_controller.metadata.records import PartitionChangeRecord
 
 # The maximum length of a change's explanation (``detail``), which is stored in the history.
@@ -44,7 +45,8 @@ def change_to(
     # As in Kafka, removing a replica starts a new leader epoch, so that the leader forgets that
     # replica's fetch position. Otherwise the replica could be removed and added back with an empty
     # log before the leader hears of either change, and the leader would keep a stale position.
-    goes = not set(old.replicas) <= set(new.replicas)
+    # After a recovery of the quorum, the epoch has to stay until the first leader is elected.
+    goes = not set(old.replicas) <= set(new.replicas) and not awaits_first_leader(old)
     return PartitionChangeRecord(
         topic_id=topic_id,
         partition=number,

@@ -8,10 +8,12 @@ from uuid import UUID
 
 import pytest
 
+from pegel_controller.control.partitions import change_to
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.log_id import is_damaged, is_older, new_log_id
 from pegel_controller.metadata.quorum_recovery import (
+    awaits_first_leader,
     first_epoch,
     is_part_of,
     predates_recovery,
@@ -88,3 +90,10 @@ def test_two_recoveries_from_one_copy_are_different_histories() -> None:
     assert second.next_producer_id >= first.next_producer_id + 1_000_000
     assert is_part_of(second, recovery_of(second), recovery_time_of(second))
     assert not is_part_of(first, recovery_of(second), recovery_time_of(second))
+
+
+def test_a_move_that_is_cancelled_after_a_recovery_does_not_skip_the_choice_of_an_epoch() -> None:
+    image = _recovered(_image())
+    old = image.partition("t", 0)
+    cancelled = change_to(TOPIC_ID, 0, old, replace(old, replicas=(2,)))
+    assert awaits_first_leader(image.apply([cancelled], image.index + 1).partition("t", 0))
