@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from contextvars import ContextVar
 
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.shared_state import FENCED
+from pegel.protocol.fixed_texts import is_unnamed_denial, missing_right, why_fenced
 
 
 class PegelError(Exception):
@@ -306,9 +306,6 @@ _BY_CODE: dict[int, type[BrokerError]] = {
 }
 
 
-# The message may be about one of several records.
-_LATE = re.compile(rf"(?:One or more records have been rejected: )?{FENCED}")
-
 # The command that grants a missing right.
 ALLOW = "pegel rights allow"
 # The user of the client that this task used last; "" if only the brokers know the user.
@@ -320,14 +317,6 @@ _RESOURCES = {
     ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED: ("--transaction ", "ID"),
     ErrorCode.CLUSTER_AUTHORIZATION_FAILED: ("--cluster", ""),
 }
-# The wording of Pegel's brokers, if the response has a field for a message.
-_LACKS = re.compile(
-    r"(?:User:(?P<user>.+)|The client) lacks the right: (?P<operation>\w+) on "
-    r"(?:Topic|Group|Cluster|TransactionalId) (?P<name>.*)",
-    re.DOTALL,
-)
-# The wording of Apache Kafka's brokers, which print the whole request instead of its name.
-_NOT_AUTHORIZED = re.compile(r"Request .* is not authorized", re.DOTALL)
 
 # Clearer texts for errors whose Kafka wording addresses authors of clients rather than users.
 _PLAINLY = {
@@ -387,8 +376,8 @@ def broker_error(
     text = (detail or meaning(code)).removesuffix(".")
     if known in _RESOURCES:
         return _denied(known, what, text, needs, name)
-    if known is ErrorCode.INVALID_RECORD and (late := _LATE.match(text)):
-        text = f"this came too late, and was not written: {text[late.end() :]}"
+    if known is ErrorCode.INVALID_RECORD and (why := why_fenced(text)) is not None:
+        text = f"this came too late, and was not written: {why}"
         return RecordFencedError(f"{what}: {text} ({error_name(code)})", known)
     return _BY_CODE.get(known, BrokerError)(f"{what}: {text} ({error_name(code)})", known)
 
@@ -403,11 +392,11 @@ def _denied(code: ErrorCode, what: str, text: str, needs: str, name: str) -> Aut
     """Build an error that names the missing right and the command that grants it."""
     option, placeholder = _RESOURCES[code]
     user, lacks_right = "", True
-    if told := _LACKS.fullmatch(text):
-        user = told["user"] or user
-        needs = needs or re.sub(r"\B(?=[A-Z])", "-", told["operation"]).lower()
-        name = name or told["name"]
-    elif text != meaning(code).removesuffix(".") and not _NOT_AUTHORIZED.fullmatch(text):
+    if told := missing_right(text):
+        user = told.user
+        needs = needs or re.sub(r"\B(?=[A-Z])", "-", told.operation).lower()
+        name = name or told.name
+    elif text != meaning(code).removesuffix(".") and not is_unnamed_denial(text):
         # There is another reason, such as brokers that are being upgraded.
         needs, lacks_right = "", False
     if needs:

@@ -8,6 +8,7 @@ from typing import Any
 
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.fixed_texts import other_group_type_text
 from pegel.protocol.messages.delete_groups import (
     DeletableGroupResult,
     DeleteGroupsRequest,
@@ -131,7 +132,7 @@ def _describe(broker: Broker, group_id: str, operations: int, version: int) -> D
 def _why_not_described(group_id: str, group: Group | None) -> str:
     if group is None:
         return f"Group {group_id} not found."
-    return f"Group {group_id} is not a classic group."
+    return other_group_type_text(group_id, "classic")
 
 
 @handles(ApiKey.DELETE_GROUPS)

@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.fixed_texts import other_group_type_text
 from pegel.protocol.messages.heartbeat import HeartbeatRequest, HeartbeatResponse
 from pegel.protocol.messages.join_group import JoinGroupRequest
 from pegel.protocol.messages.leave_group import (
@@ -67,7 +68,7 @@ def modern_group(broker: Broker, group_id: str, kind: type[G]) -> G | tuple[Erro
         return group
     why = f"Group {group_id} not found."
     if group is not None:
-        why = f"Group {group_id} is not a {kind.group_type} group."
+        why = other_group_type_text(group_id, kind.group_type)
     return ErrorCode.GROUP_ID_NOT_FOUND, why
 
 

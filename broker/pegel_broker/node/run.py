@@ -60,6 +60,7 @@ def real_world() -> World:
         ThreadDiskQueue,
         chance,
         time.thread_time,
+        time.process_time,
     )
 
 

@@ -21,6 +21,9 @@ from pegel.protocol.messages.describe_topic_partitions import (
 PARTITION_CHANGED = "partition changed"
 BROKER_FENCED = "broker fenced"
 BROKER_REGISTERED = "broker registered"
+BROKER_SHUTTING_DOWN = "broker shutting down"
+BROKER_UNFENCED = "broker unfenced"
+BROKER_UNREGISTERED = "broker unregistered"
 REPLICA_FAILED = "replica failed"
 TOPIC_CREATED = "topic created"
 

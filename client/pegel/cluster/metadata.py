@@ -457,14 +457,7 @@ class Metadata:
     async def ask_hedged(self, ask: Callable[[Endpoint], Coroutine[None, None, T]]) -> T:
         """The first response (see ``hedge``); only for requests without effects."""
         self._pool.check_loop()
-        # Even brokers whose last connection failed come before a doubted one: they may be back.
-        doubted = self._doubted()
-        endpoints = sorted(self.endpoints(), key=lambda e: (e.host, e.port) == doubted)
-        return await ask_hedged(endpoints, ask)
-
-    def _doubted(self) -> tuple[str, int] | None:
-        """Return the address of a broker whose metadata has been of no help for a while."""
-        return self._told_by if self._in_vain_until - self._in_vain_since > _DOUBT else None
+        return await ask_hedged(self.endpoints(is_hedged=True), ask)
 
     async def _ask_one(
         self, endpoint: Endpoint, request: MetadataRequest
@@ -500,16 +493,17 @@ class Metadata:
         broker = self.view.brokers.get(self.view.controller_id)
         return None if broker is None or self.is_suspected(broker) else broker
 
-    def endpoints(self, purpose: str = CONTROL) -> list[Endpoint]:
+    def endpoints(self, purpose: str = CONTROL, *, is_hedged: bool = False) -> list[Endpoint]:
         """All brokers, in the order in which to ask them: connected, untried, then those that fail.
 
         Brokers with an idle connection for ``purpose`` come first. If a connection has unanswered
         requests, its broker may be hanging.
 
         If the metadata has been of no help for a while, the broker that sent it last is not asked
-        first: one that is cut off from the others keeps returning old metadata.
+        first: one that is cut off from the others keeps returning old metadata. A hedged request
+        loses little time on a dead broker, so it even prefers those that failed: they may be back.
         """
-        doubted = self._doubted()
+        doubted = self._told_by if self._in_vain_until - self._in_vain_since > _DOUBT else None
         known = [self.view.brokers[n] for n in sorted(self.view.brokers)]
         self._random.shuffle(known)
         addresses = {(e.host, e.port) for e in known}
@@ -523,7 +517,9 @@ class Metadata:
         pool = self._pool
 
         def rank(endpoint: Endpoint) -> int:
-            if (endpoint.host, endpoint.port) == doubted or self.is_suspected(endpoint):
+            if (endpoint.host, endpoint.port) == doubted:
+                return 5 if is_hedged else 3
+            if self.is_suspected(endpoint):
                 return 3
             connection = pool.ready(endpoint, purpose)
             if connection is not None:

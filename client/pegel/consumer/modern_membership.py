@@ -26,6 +26,7 @@ from pegel.consumer.member_steps import (
 )
 from pegel.errors import GroupError, PegelError, broker_error, to_error_code
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.fixed_texts import is_of_other_type
 from pegel.types import TopicPartition
 
 _FENCED = {ErrorCode.FENCED_MEMBER_EPOCH, ErrorCode.UNKNOWN_MEMBER_ID}
@@ -208,7 +209,7 @@ class ModernMembership:
 
 def _error(group: str, code: int, message: str | None) -> PegelError:
     """The reader's error, with what to do where Kafka's text does not say it."""
-    if message == f"Group {group} is not a consumer group.":
+    if is_of_other_type(message, group, "consumer"):
         return not_for_consumers(group, ErrorCode.GROUP_ID_NOT_FOUND)
     advice = {
         ErrorCode.UNSUPPORTED_VERSION: "the brokers do not offer the consumer protocol (Kafka has "

@@ -5,7 +5,6 @@ Pure: all information is passed in as arguments, and times are returned as milli
 
 from __future__ import annotations
 
-import re
 import shlex
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
@@ -13,6 +12,9 @@ from dataclasses import asdict, dataclass
 from pegel.admin.events import (
     BROKER_FENCED,
     BROKER_REGISTERED,
+    BROKER_SHUTTING_DOWN,
+    BROKER_UNFENCED,
+    BROKER_UNREGISTERED,
     PARTITION_CHANGED,
     REPLICA_FAILED,
     TOPIC_CREATED,
@@ -21,6 +23,7 @@ from pegel.admin.events import (
 from pegel.admin.types import HeldBack, PartitionDescription
 from pegel.monitoring.accepted import Accepted, accepted
 from pegel.monitoring.reasons import Election, Reason
+from pegel.protocol.fixed_texts import tells_of_lost_disk, with_brokers_named
 from pegel.runtime.plurals import counted
 
 # Explanations of the controller's keywords for causes. Unknown ones are shown as they are.
@@ -69,8 +72,6 @@ LAST_REPLICA_DAMAGED = (
     "stop the broker and restore that file from a backup, or cut it at the damage and lose what "
     "follows (docs/runbook.md, PegelLogCorruption)"
 )
-# Leaders name each replica that fell behind by its bare number.
-_REPLICA_IN_DETAIL = re.compile(r"(?:^|(?<=, ))(?=\d+ (?:was|held up) )")
 # Causes with the same keyword for a broker and for the resulting partition changes.
 _OF_A_BROKER = {
     Reason.KILLED,
@@ -79,6 +80,13 @@ _OF_A_BROKER = {
     Reason.SHUTDOWN,
     Reason.UNREGISTERED,
     Reason.PAGE_CACHE_LOST,
+}
+_BROKER_EVENTS = {
+    BROKER_REGISTERED: "was registered",
+    BROKER_FENCED: "was fenced",
+    BROKER_UNFENCED: "was unfenced",
+    BROKER_SHUTTING_DOWN: "is shutting down",
+    BROKER_UNREGISTERED: "was unregistered",
 }
 _PAST: Mapping[str, str] = {
     Reason.KILLED: "was killed",
@@ -297,9 +305,8 @@ def _why(
 def _has_lost_disk(elected: ClusterEvent, own: Sequence[ClusterEvent]) -> bool:
     if elected.election:
         return elected.has_lost_disk
-    # Earlier releases have stored this only in words, and their wording is fixed.
     before = [e for e in own if e.kind == PARTITION_CHANGED and e.sequence < elected.sequence]
-    return bool(before) and "has lost its disk" in before[-1].detail
+    return bool(before) and tells_of_lost_disk(before[-1].detail)
 
 
 def _how_chosen(elected: ClusterEvent, replicas: Sequence[int]) -> str:
@@ -451,13 +458,8 @@ def describe_event(e: ClusterEvent) -> str:
     if e.kind == REPLICA_FAILED:
         return f"{e.topic}-{e.partition}: the replica on broker {e.broker} is damaged: {e.detail}"
     if e.broker >= 0:
-        what = e.kind.removeprefix("broker ")
-        verb = "was " if what in {"fenced", "unfenced", "registered", "unregistered"} else "is "
-        told = (
-            f"broker {e.broker} {verb}{what}"
-            if e.kind.startswith("broker ")
-            else (f"broker {e.broker}: {e.kind}")
-        )
+        what = _BROKER_EVENTS.get(e.kind)
+        told = f"broker {e.broker} {what}" if what else f"broker {e.broker}: {e.kind}"
         more = e.detail or cause
         return f"{told} ({more})" if more else told
     return f"{e.topic or 'cluster'}: {e.kind}" + (f" ({e.detail})" if e.detail else "")
@@ -494,9 +496,7 @@ def _change(e: ClusterEvent) -> str:
         told.append(f"epoch {e.leader_epoch}")
     cause = CAUSES.get(e.reason, e.reason)
     if e.detail:
-        detail = (
-            _REPLICA_IN_DETAIL.sub("broker ", e.detail) if e.reason == Reason.TOO_SLOW else e.detail
-        )
+        detail = with_brokers_named(e.detail) if e.reason == Reason.TOO_SLOW else e.detail
         cause = f"{cause}: {detail}" if cause else detail
     after = f"; in sync: {_numbers(e.isr) or 'none'}"
     if e.eligible_leader_replicas:

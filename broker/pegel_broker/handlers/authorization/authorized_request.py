@@ -14,6 +14,7 @@ from uuid import UUID
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.error_responses import can_fail, refusal
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.fixed_texts import missing_right_text
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.schema import Message, StructType
 from pegel.security.acl.rules import (
@@ -124,7 +125,7 @@ class AuthorizedRequest:
             # There is no response to Produce with acks=0, so close the connection.
             raise CloseConnectionError(f"a write with acks=0 was refused, {error.name}")
         who = self.request.principal
-        text = f"{who} lacks the right: {words(operation)} on {words(resource)} {name}"
+        text = missing_right_text(str(who), words(operation), words(resource), name)
         return refusal(self.message, error, text)
 
     def without(self, field: str, refused: Iterable[Any], error: ErrorCode) -> list[Any]:

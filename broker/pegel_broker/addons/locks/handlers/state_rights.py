@@ -11,6 +11,7 @@ from functools import partial
 
 from pegel.protocol.api_keys import APIS
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.fixed_texts import missing_right_text
 from pegel.protocol.shared_state import OperationKind, resource_of
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Resource, Right, words
 from pegel_broker.handlers.context import Request
@@ -89,5 +90,5 @@ def refuse(operation: Operation, name: str | None) -> None:
     if name is not None:
         raise StateError(
             ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
-            f"The client lacks the right: {words(operation)} on TransactionalId {name}",
+            missing_right_text("The client", words(operation), "TransactionalId", name),
         )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.fixed_texts import other_group_type_text
 
 
 class GroupRequestError(Exception):
@@ -24,7 +25,7 @@ def missing_group(group_id: str, kind: str, *, exists: bool) -> GroupRequestErro
     """
     why = f"{kind.capitalize()} group {group_id} not found."
     if exists:
-        why = f"Group {group_id} is not a {kind} group."
+        why = other_group_type_text(group_id, kind)
     return GroupRequestError(ErrorCode.GROUP_ID_NOT_FOUND, why)
 
 
