@@ -7,17 +7,18 @@ millisecond of a heartbeat. The seed chooses the latencies, the clock rates and 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Coroutine
 from contextlib import suppress
 from random import Random
 from unittest.mock import patch
 
-from dev.simulation.cluster.cluster import CLIENT_PORT, Shape
+from dev.simulation.cluster.cluster import CLIENT_PORT, CONTROLLER_PORT, Shape
 from dev.simulation.cluster.faults import cut_for
 from dev.simulation.cluster.kernel import SpinningError, running_loops_are_known
 from dev.simulation.cluster.logged_exceptions import logged_exceptions
 from dev.simulation.cluster.story import Story, unjudged_story
 from dev.simulation.cluster.workload import coordinator_of
+from dev.support.replicas import batch
 from pegel import TopicPartition
 from pegel.errors import PegelError
 from pegel.protocol.messages.offset_fetch import (
@@ -28,12 +29,15 @@ from pegel.protocol.messages.offset_fetch import (
 from pegel_broker.handlers.confirmed import UnconfirmedError
 from pegel_broker.handlers.registry import answer_here
 from pegel_broker.node.node import Node
+from pegel_broker.replication.results import DeleteRecordsResult
 
 # Of so many seeds in a row, one has each trial.
 PERIOD = 10
 # Simulated seconds after which a broker that is cut off has been replaced.
 REPLACED_AFTER = 4.0
 FOR_EVER = 1e6
+# So many resets of random connections between two nodes hit all of them.
+RESETS = 200
 # The replicas and the config of topics that broker 4 must give up if it reaches only broker 5.
 _TOPICS: dict[str, tuple[list[int], dict[str, str]]] = {
     "plain": ([4, 5, 2], {}),
@@ -60,6 +64,13 @@ def _leader_keeps_a_follower(told: Story, random: Random) -> None:
         assert replica is not None
         if manager.accepts_writes(replica):
             told.cluster.fail(f"a replaced leader accepts writes: {name}")
+
+    async def delete() -> None:
+        result = manager.delete_records("plain", 0, 0, 1_000)
+        if not isinstance(result, DeleteRecordsResult) or not result.error:
+            told.cluster.fail("a replaced leader deletes records")
+
+    _run_at(told, 4, delete())
 
 
 def _coordinator_wakes_up(told: Story, random: Random) -> None:
@@ -89,8 +100,7 @@ def _coordinator_wakes_up(told: Story, random: Random) -> None:
             if not response.groups[0].error_code:
                 cluster.fail("a replaced coordinator returns outdated offsets")
 
-    assert machine.loop is not None
-    cluster.complete(machine.loop, ask(), 10.0)
+    _run_at(told, state.leader, ask())
 
 
 def _leader_hands_over_under_load(told: Story, random: Random) -> None:
@@ -135,6 +145,58 @@ def _leader_reads_old_responses(told: Story, random: Random) -> None:
         told.pass_time(2.0)
 
 
+def _firewall_rejects_leader(told: Story, random: Random) -> None:
+    """A leader looks dead while it has a lease. ``Observer`` sees if it acknowledges alone."""
+    cluster, manager = told.cluster, _node(told, 4).replicas
+    assert manager is not None
+    told.run(told.client.admin.create_topic("rejected", assignment={0: [4, 5, 1]}))
+    told.waits_for_writes(random.uniform(0.2, 1.0), topic="rejected")
+    cut_for(cluster, [("n4", f"n{n}") for n in cluster.nodes], FOR_EVER, CONTROLLER_PORT)
+    del cluster.network.listeners["n4", CLIENT_PORT]
+    for _ in range(RESETS):
+        cluster.network.reset_one("n4", f"n{cluster.active_controller()}", both=True)
+
+    async def write() -> None:
+        manager.produce("rejected", 0, batch(b"value"), 1, 1_000)
+
+    # Two leases are valid here, as the guarantees admit. The old one must not be used.
+    with patch.object(told.checker, "_one_writer"):
+        told.pass_time(random.uniform(0.2, 0.4))
+        _run_at(told, 4, write())
+        told.pass_time(2.0)
+
+
+def _leader_leaves_lagging_followers(told: Story, random: Random) -> None:
+    """A leader is moved or stopped while in-sync followers lack records that it acknowledged."""
+    cluster, admin, place = told.cluster, told.client.admin, TopicPartition("left", 0)
+    told.run(admin.create_topic(place.topic, assignment={0: [4, 5, 1]}))
+    written = len(told.waits_for_writes(random.uniform(0.1, 0.5), topic=place.topic))
+    lagging = random.choice([["n5"], ["n5", "n1"]])
+    cut_for(cluster, [(name, "n4") for name in lagging], random.uniform(1.0, 1.4), CLIENT_PORT)
+    written += len(told.waits_for_writes(0.2, acks=1, topic=place.topic))
+    if random.random() < 0.5:
+        told.run(admin.alter_reassignments({place: [5, 1]}))
+    else:
+        cluster.nodes[4].down = 1
+        cluster.nodes[4].stop()
+    told.pass_time(2 * REPLACED_AFTER)
+    state = cluster.image().partition(*place)
+    assert state is not None
+    if state.leader not in {5, 1}:
+        cluster.fail("a leader does not leave")
+        return
+    manager = _node(told, state.leader).replicas
+    replica = manager.replica(*place) if manager else None
+    if replica is None or replica.log.log_end_offset < written:
+        cluster.fail("a chosen move loses records")
+
+
+def _run_at(told: Story, node_id: int, work: Coroutine[None, None, None]) -> None:
+    loop = told.cluster.nodes[node_id].loop
+    assert loop is not None
+    told.cluster.complete(loop, work, 10.0)
+
+
 def _node(told: Story, node_id: int) -> Node:
     return dict(told.cluster.running())[node_id]
 
@@ -149,6 +211,9 @@ _TRIALS: dict[int, Callable[[Story, Random], None]] = {
     1: _coordinator_wakes_up,
     2: _leader_hands_over_under_load,
     4: _leader_reads_old_responses,
+    6: _firewall_rejects_leader,
+    7: _leader_leaves_lagging_followers,
+    8: _leader_leaves_lagging_followers,
 }
 
 

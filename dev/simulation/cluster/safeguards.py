@@ -253,6 +253,12 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "",
     ),
     (
+        "DeleteRecords needs a lease",
+        "pegel_broker.replication.leader.delete_records:RecordDeletion.delete_records",
+        "may_write(replica.core.state, now)",
+        "may_write(replica.core.state, -1e9)",
+    ),
+    (
         "fenced topics need a lease",
         "pegel_broker.replication.leader.appending:Appender._may_append_without_lease",
         "not has_rule and ",
