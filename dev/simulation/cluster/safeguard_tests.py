@@ -148,6 +148,7 @@ BY_TESTS = {
     "a leader that was asked to resign does not go on without a lease": (
         f"{_WRITERS}::test_a_leader_that_was_asked_to_resign_rejects_writes"
     ),
+    "DeleteRecords needs a lease": f"{_NO_LEASE}::test_deleting_records_needs_the_lease",
     "fenced topics need a lease": (f"{_NO_LEASE}::test_a_fenced_topic_needs_the_lease"),
     "a coordinator without a lease responds only once other brokers have confirmed it": (
         f"{_NO_LEASE}::test_a_replaced_coordinator_tells_no_outdated_offsets[controllers]"

@@ -430,6 +430,16 @@ def test_a_fenced_topic_needs_the_lease():
         assert produce_at(told, told.leader, acks=1).error is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
+def test_deleting_records_needs_the_lease():
+    with story() as told:
+        told.write(b"kept")
+        replicas = told.cluster.nodes[told.leader].node.replicas
+        separate_controllers(told.cluster, FOR_EVER)
+        told.pass_time(3.0)
+        assert replicas.delete_records("t", 0, 1, 1_000).error is ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert replicas.replica("t", 0).log.log_start_offset == 0
+
+
 def test_health_says_which_partitions_go_on():
     with story() as told:
         config = {"fencing.lock": "l"}
