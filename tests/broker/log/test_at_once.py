@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -59,6 +60,7 @@ async def test_a_small_write_is_on_disk_at_once() -> None:
     assert len(await read_all(log)) == log.size_bytes
 
 
+@patch.object(log_directory, "LONG_WRITE", math.inf)  # The safeguards' check uses no fixtures.
 async def test_queued_writes_come_first() -> None:
     """Even those of other logs: the queue may close any file to open another."""
     harness = Harness()
