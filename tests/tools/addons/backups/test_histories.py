@@ -136,11 +136,12 @@ class History:
         await self.harm()
         await self.back_up()
         await self.site.repair()
-        async with self.site.client() as client:  # a killed broker forgets its latest deletions
+        async with self.site.client() as client:
             topic = await client.admin.describe_topic("t", offsets=True)
-        self.starts = [partition.start_offset for partition in topic.partitions]
+        assert self.starts == [partition.start_offset for partition in topic.partitions]
 
     async def back_up(self) -> None:
+        has_moment = any(moments(self.store, on_damage=lambda _: None))
         with self.store.killed_after(self.random.choice([None] * 12 + [0, 1, 2, 3, 4])):
             try:
                 done = await self.site.back_up(file_bytes=self.random.choice([1, 9999, 9999]))
@@ -153,7 +154,12 @@ class History:
             for number, extent in enumerate(done.moment.topics[0].partitions):
                 if ("t", number) not in done.unavailable:
                     assert (extent.start, extent.end) == (self.starts[number], len(self.keys))
-                assert [offset for offset, _ in logs[number]] == [*range(extent.start, extent.end)]
+                # If no moment can be read, an unavailable partition's extent may include offsets
+                # that were deleted before any backup could copy them.
+                offsets = [offset for offset, _ in logs[number]]
+                start = extent.start if has_moment else self.starts[number]
+                span = range(extent.start, extent.end)
+                assert offsets == [one for one in span if one >= start or one in offsets]
                 assert all(self.keys[offset] in data for offset, data in logs[number])
 
     async def harm(self) -> None:
