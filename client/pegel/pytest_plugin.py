@@ -6,6 +6,7 @@ It is loaded in every pytest run where Pegel is installed, so it imports nothing
 from __future__ import annotations
 
 import os
+import threading
 import warnings
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
     from pegel.testing.suite.home import ClusterSpec
     from pegel.testing.suite.kafka import Kafka
     from pegel.testing.suite.session import Session
+    from pegel.testing.suite.stable.entrance import Entrance
 
 T = TypeVar("T")
 # Each row is an option, its help text and its default. The option "brokers", for example, is
@@ -30,6 +32,8 @@ _OPTIONS = (
 )
 # The session of each owner, or the reason why the session could not be created.
 _SESSIONS = pytest.StashKey["dict[str, Session | str]"]()
+_STARTING = threading.Lock()  # a client of the application can start a session, in another thread
+_ENTRANCE: pytest.StashKey[Entrance] = pytest.StashKey()
 # Maps a test's name and parameters to the number of requests, by API key, in its run without
 # faults, or to None if that run failed.
 _ASKED = pytest.StashKey["dict[tuple[str, str], dict[int, int] | None]"]()
@@ -45,15 +49,40 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("kafka_settings", "Broker settings, one NAME=VALUE each.", type="linelist")
     parser.addini(
         "kafka_env",
-        "Variables of the environment that hold the bootstrap address during such a test.",
+        "Environment variables that get an address which is the same in all tests.",
         type="args",
     )
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
+    """Set the variables before pytest-django or a ``conftest.py`` imports the application."""
+    _open_entrance(early_config)
+
+
+def _open_entrance(config: pytest.Config) -> None:
+    if _ENTRANCE in config.stash or not config.getini("kafka_env"):
+        return
+    _import_as_usual(config)
+    from pegel.testing.suite.stable.entrance import Entrance
+
+    entrance = config.stash[_ENTRANCE] = Entrance(lambda: _session_or_reason(config, ""))
+    patch = pytest.MonkeyPatch()
+    config.add_cleanup(entrance.close)
+    config.add_cleanup(patch.undo)
+    _set_variables(config, patch)
+
+
+def _set_variables(config: pytest.Config, patch: pytest.MonkeyPatch) -> None:
+    for name in config.getini("kafka_env"):
+        patch.setenv(name, config.stash[_ENTRANCE].bootstrap)
 
 
 def _option(config: pytest.Config, name: str) -> str:
     """The command-line option, else the environment variable, else the ini setting."""
     default = next(default for option, _, default in _OPTIONS if option == name)
-    typed = config.getoption(f"kafka_{name}")
+    early = getattr(config.known_args_namespace, f"kafka_{name}", None)
+    typed = config.getoption(f"kafka_{name}", None) or early
     found = typed or os.environ.get(f"PEGEL_KAFKA_{name.upper()}") or config.getini(f"kafka_{name}")
     return str(found or default)
 
@@ -63,26 +92,35 @@ def _session(config: pytest.Config, owner: str = "") -> Session:
 
     If that fails, each test fails with the same message, without waiting again.
     """
-    sessions = config.stash.setdefault(_SESSIONS, {})
-    if owner not in sessions:
+    version, is_new = _option(config, "version"), owner not in config.stash.get(_SESSIONS, {})
+    if is_new and version and not _option(config, "bootstrap"):
+        _say(config, f"waiting for Apache Kafka {version}, which may take minutes to start …")
+    found = _session_or_reason(config, owner)
+    if isinstance(found, str):
+        pytest.fail(found, pytrace=False)
+    return found
+
+
+def _session_or_reason(config: pytest.Config, owner: str) -> Session | str:
+    with _STARTING:
+        sessions = config.stash.setdefault(_SESSIONS, {})
+        if owner in sessions:
+            return sessions[owner]
         _import_as_usual(config)
         from pegel.errors import PegelError
         from pegel.testing.suite.home import ClusterSpec, SharedClusterError
         from pegel.testing.suite.session import Session
 
-        version = _option(config, "version")
-        if version and not _option(config, "bootstrap"):
-            _say(config, f"waiting for Apache Kafka {version}, which may take minutes to start …")
         try:
             sessions[owner] = Session(
-                _wanted(config, ClusterSpec, owner), _option(config, "bootstrap"), pytest.skip
+                _wanted(config, ClusterSpec, owner),
+                _option(config, "bootstrap"),
+                pytest.skip,
+                entrance=config.stash.get(_ENTRANCE, None),
             )
         except (SharedClusterError, PegelError, ValueError) as error:
             sessions[owner] = f"there is no cluster for the fixture kafka: {error}"
-    found = sessions[owner]
-    if isinstance(found, str):
-        pytest.fail(found, pytrace=False)
-    return found
+        return sessions[owner]
 
 
 def _say(config: pytest.Config, text: str) -> None:
@@ -126,6 +164,7 @@ def _seed(config: pytest.Config) -> int:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    _open_entrance(config)  # if a conftest.py has loaded this plugin
     config.addinivalue_line(
         "markers",
         "kafka_faults(*names): run the test in calm, and once under each fault; all, without names",
@@ -178,7 +217,9 @@ def kafka(request: pytest.FixtureRequest, kafka_fault: str) -> Iterator[Kafka]:
     if run in known and (why := cannot_strike(kafka_fault, known[run])):
         pytest.skip(why)
     seed = within(kafka_fault, _seed(request.config), known.get(run) or {})
-    with _view(request, _owner(kafka_fault)) as found:
+    # Clients that the application keeps cannot move to another cluster.
+    owner = "" if _ENTRANCE in request.config.stash else _owner(kafka_fault)
+    with _view(request, owner) as found:
         found.arm(kafka_fault, seed)
         yield found
 
@@ -219,8 +260,7 @@ def _view(request: pytest.FixtureRequest, owner: str = "") -> Iterator[Kafka]:
     found = Kafka(session)
     try:
         with pytest.MonkeyPatch.context() as patch:
-            for name in request.config.getini("kafka_env"):
-                patch.setenv(name, found.bootstrap)
+            _set_variables(request.config, patch)  # a file such as .env may have replaced them
             yield found
     finally:
         found.close()
@@ -280,6 +320,9 @@ def pytest_runtest_makereport(
     """Add what the test's clients did to a failure; skip a test whose fault never occurred."""
     outcome = yield
     report = outcome.get_result()
+    for session in _open_sessions(item.config):
+        while session.stable is not None and session.stable.warnings:
+            _show_warning(item, session.stable.warnings.popleft())
     fault = getattr(getattr(item, "callspec", None), "params", {}).get("kafka_fault", "")
     if fault:
         report.user_properties.append((_FAULT, fault))
@@ -369,7 +412,9 @@ class _Lines:
 
 
 def _open_sessions(config: pytest.Config) -> list[Session]:
-    return [one for one in config.stash.get(_SESSIONS, {}).values() if not isinstance(one, str)]
+    with _STARTING:
+        sessions = list(config.stash.get(_SESSIONS, {}).values())
+    return [one for one in sessions if not isinstance(one, str)]
 
 
 def pytest_unconfigure(config: pytest.Config) -> None:

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
+from functools import partial
+from types import BuiltinFunctionType
 from typing import Protocol
 
 # How much faster one node's monotonic clock may run than another's. Leases leave room for that.
@@ -26,12 +29,19 @@ def give_way(seconds: float = 0.0005) -> None:
     time.sleep(seconds)
 
 
+def system_monotonic() -> Callable[[], float]:
+    """Return the system's clock, even if this module is imported while a test has frozen time."""
+    if isinstance(time.monotonic, BuiltinFunctionType):
+        return time.monotonic
+    return partial(time.clock_gettime, getattr(time, "CLOCK_UPTIME_RAW", time.CLOCK_MONOTONIC))
+
+
 class RealClock:
     """The host's monotonic clock, which the event loop also uses, and its wall clock."""
 
     # Not ``loop.time()``: uvloop reads the clock once per iteration, but a lease must be checked
     # against the current time, not the time before the process was suspended.
-    monotonic = staticmethod(time.monotonic)
+    monotonic = staticmethod(system_monotonic())
 
     def wall_ms(self) -> int:
         return time.time_ns() // 1_000_000

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import partial, wraps
-from inspect import Signature, isfunction, signature
+from inspect import Signature, iscoroutinefunction, isfunction, signature
 from typing import Any, TypeVar
 
 from pegel.runtime.arguments import check_function, check_number, check_text, check_whole
@@ -62,4 +62,8 @@ def _checking(method: Callable[..., Any], expected: Signature) -> Callable[..., 
                 CHECKS[name](name, passed[name])
         return method(*args, **kwargs)
 
-    return call
+    @wraps(method)
+    async def call_async(*args: Any, **kwargs: Any) -> Any:
+        return await call(*args, **kwargs)
+
+    return call_async if iscoroutinefunction(method) else call

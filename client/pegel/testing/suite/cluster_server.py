@@ -30,7 +30,12 @@ _CATCH_UP_TIMEOUT = 20.0
 _RETRY_SECONDS = 0.05
 # Tests do not wait for later members, few groups need few partitions, a hanging disk is to be
 # detected sooner than after ten seconds, and workers are to hear of changes soon.
-_SETTINGS = {"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "3"}
+_SETTINGS = {
+    "group.initial.rebalance.delay.ms": "0",
+    "offsets.topic.num.partitions": "3",
+    # Tests may freeze their clocks in the future. Timestamps in microseconds are still refused.
+    "log.message.timestamp.after.max.ms": str(1000 * 365 * 86_400_000),
+}
 _OWN_SETTINGS = {
     "broker.disk.timeout.ms": "2500",
     "share.coordinator.state.topic.num.partitions": "3",

@@ -19,6 +19,7 @@ from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
 from pegel.runtime.plurals import counted, span
+from pegel.testing.suite import real_time
 from pegel.testing.suite.argument_checks import checked
 from pegel.testing.suite.control import Request
 from pegel.testing.suite.events import Occasion, OnNote
@@ -233,7 +234,7 @@ class Faults:
     @property
     def is_broken(self) -> bool:
         """Whether a fault is active from which the cluster may not have recovered yet."""
-        now = time.monotonic()
+        now = real_time.monotonic()
         return any(now - since < _COPING_SECONDS for since in self._under_way.values())
 
     def heal(self) -> None:
@@ -302,7 +303,7 @@ class Faults:
                 self._on_note(text, False, Occasion.FAULT_OVER)
 
         fault = Fault(text, end)
-        self._under_way[fault] = time.monotonic()
+        self._under_way[fault] = real_time.monotonic()
         self._on_note(text, True, about)
         return fault
 

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 import dataclasses
 import secrets
 import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from os import PathLike
 from pathlib import Path
 from typing import Any, TypeVar
@@ -15,7 +16,7 @@ from pegel.errors import PegelError
 from pegel.protocol.api_keys import APIS
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import span
-from pegel.testing.suite import timeline
+from pegel.testing.suite import real_time, timeline
 from pegel.testing.suite.argument_checks import checked
 from pegel.testing.suite.contents import Contents, committed_contents, logs
 from pegel.testing.suite.data import FILE_MAX, by_partition, records
@@ -56,6 +57,13 @@ class Topic(str):
     __slots__ = ("_kafka",)
     _kafka: Kafka
 
+    def __reduce__(self) -> tuple[type[str], tuple[str]]:
+        """Pickles and deep copies are plain names, without the fixture."""
+        return str, (str(self),)
+
+    def __copy__(self) -> Topic:
+        return self
+
     def write(self, *values: bytes, key: bytes | None = None, partition: int | None = None) -> None:
         """Write records, unaffected by faults; returns when they are safely stored."""
         self._kafka.write(self, *values, key=key, partition=partition)
@@ -90,7 +98,8 @@ class Snapshot:
 class Kafka(ClientSettings, Faults):
     """Real brokers, on which a test sees only its own topics, groups, transactions and users.
 
-    ``bootstrap`` is all that a client needs to know.
+    ``bootstrap`` is all that a client needs to know. That address ends with the test; clients
+    that outlive a test get theirs from the variables in ``kafka_env``.
     """
 
     def __init__(self, session: Session) -> None:
@@ -103,7 +112,7 @@ class Kafka(ClientSettings, Faults):
         self._services: list[Service] = []
         self._reported_errors: list[str] = []  # errors that ended the test in place of its own
         names = new_names()
-        self._history = History(names.prefix, time.monotonic(), int(time.time() * 1000))
+        self._history = History(names.prefix, real_time.monotonic(), int(time.time() * 1000))
         # Warnings about things that work in this test, but would not in production.
         self.warnings: list[str] = []
         view, bootstrap = session.begin(
@@ -131,6 +140,9 @@ class Kafka(ClientSettings, Faults):
         self._made += 1
         topic = Topic(name or f"topic-{self._made}")
         topic._kafka = self
+        stable = self.session.stable
+        if stable is not None and (partitions, replication) == (1, -1) and not config:
+            exist_ok = exist_ok or topic in stable.turn.provided  # a kept client was faster
         self._run(
             self.session.client.create_topic(
                 self.names.prefix + topic,
@@ -198,14 +210,32 @@ class Kafka(ClientSettings, Faults):
         """Wait until a group has processed every record in the topics that it reads.
 
         That is, consumers have committed the records, or workers of a share group have acknowledged
-        them.
+        them. This call blocks, so an ``async def`` test awaits ``until_done`` instead.
 
         Raises:
             TimeoutError: the group is not done; the message says what is left. Also raised if no
                 client uses the group after 30 s, or a quarter of a longer ``timeout``.
             Exception: the error that finally ended a program started with ``running``.
         """
-        began = time.monotonic()
+        try:
+            for _ in self._checks_until_done(group, timeout):
+                pass
+        except TimeoutError as error:
+            with suppress(RuntimeError):  # no event loop runs in this thread
+                asyncio.get_running_loop()
+                error.add_note("this call blocks the test's tasks: use `await kafka.until_done(…)`")
+            raise
+
+    async def until_done(self, group: str, *, timeout: float = 120.0) -> None:
+        """Like ``wait_until_done``, but the test's other tasks keep running meanwhile."""
+        checks = self._checks_until_done(group, timeout)
+        while await asyncio.to_thread(next, checks, False):
+            pass
+
+    def _checks_until_done(self, group: str, timeout: float) -> Iterator[bool]:
+        """Yield after each check that finds the group not done, and after a short pause."""
+        self._run(self.session.drain())
+        began = real_time.monotonic()
         fault_comes = began + _FAULT_SECONDS
         before, since = "", 0.0
         while True:
@@ -214,16 +244,16 @@ class Kafka(ClientSettings, Faults):
             alive = not self._services or any(not service.is_over for service in self._services)
             left = self._run(self._left_to(group))
             if left != before:
-                before, since = left, time.monotonic()
-            elif left and time.monotonic() - since > _STILL_SECONDS:
+                before, since = left, real_time.monotonic()
+            elif left and real_time.monotonic() - since > _STILL_SECONDS:
                 left = self._run(self._left_to(group, look_inside=True))
-            if not left and (self._has_struck(group) or time.monotonic() > fault_comes):
+            if not left and (self._has_struck(group) or real_time.monotonic() > fault_comes):
                 return
             if left and not alive:
                 raise TimeoutError(f"the program has ended, and {group} is not done: {left}")
             known = set(self._history.groups)
             most = timeout if self.is_broken else group_timeout(group, known, timeout)
-            if time.monotonic() - began > most:
+            if real_time.monotonic() - began > most:
                 text = f"{group} is not done after {span(most)}: {left}"
                 # Otherwise ``deliveries`` would look for a reason in the other groups.
                 if group in known:
@@ -232,6 +262,7 @@ class Kafka(ClientSettings, Faults):
                     self._reported_errors.append(text)
                 raise TimeoutError(text)
             time.sleep(_DONE_INTERVAL)
+            yield True
 
     def _has_struck(self, group: str) -> bool:
         """Whether a fault that is under way has occurred, and the program has recovered from it."""
@@ -395,6 +426,7 @@ class Kafka(ClientSettings, Faults):
         ]
 
     async def _read(self, topic: str) -> Contents:
+        await self.session.drain()
         name = self.names.prefix + topic
         written = acknowledged(self._history.current)
         ends = {TopicPartition(name, p): end for (t, p), end in written.items() if t == topic}
@@ -454,7 +486,8 @@ class Kafka(ClientSettings, Faults):
         }
 
         async def change() -> None:
-            self.view.rename(names.prefix)
+            await self.session.drain()
+            self.session.rename(self.view, names.prefix)
             self._history = self._history.anew(names.prefix, state.topics, committed)
 
         self.session.run(change())
@@ -471,10 +504,10 @@ class Kafka(ClientSettings, Faults):
     def _make_sure(self) -> Deliveries:
         """What is still missing when no fault is active and no client is retrying any more."""
         self.heal()
-        deadline = time.monotonic() + _RETRY_SECONDS
+        deadline = real_time.monotonic() + _RETRY_SECONDS
         while True:
             found = Deliveries(*self._run(self._look()))
-            if not found.may_still_come(self.view.connected) or time.monotonic() > deadline:
+            if not found.may_still_come(self.view.connected) or real_time.monotonic() > deadline:
                 return found
             time.sleep(_DONE_INTERVAL)
 
@@ -500,11 +533,13 @@ class Kafka(ClientSettings, Faults):
 
     async def _look(self) -> tuple[History, dict[Place, Log]]:
         """The history and the logs, read in the thread that writes the history."""
+        await self.session.drain()
         await self.view.settle(_SETTLE_TIMEOUT)
         events = list(self._history.events)
         history = dataclasses.replace(
             self._history, events=events, wanted=set(self._history.wanted)
         )
+        history.may_have_stranded = self.session.has_stranded_clients and not self.view.connections
         history.share_starts = await share_starts(
             self.session.client, self.names, history.queues - history.moved
         )
@@ -518,7 +553,7 @@ class Kafka(ClientSettings, Faults):
         self._history.add(exchange)
 
     def _on_note(self, text: str, is_fault: bool, about: Subject = None) -> None:
-        self._history.note(time.monotonic(), text, is_fault=is_fault, about=about)
+        self._history.note(real_time.monotonic(), text, is_fault=is_fault, about=about)
 
     def _on_restart(self, text: str, killed: bool) -> None:
-        self._history.restart(time.monotonic(), text, killed=killed)
+        self._history.restart(real_time.monotonic(), text, killed=killed)

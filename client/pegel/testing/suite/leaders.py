@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Collection, Mapping
 
 from pegel.client import AsyncClient
@@ -17,6 +16,7 @@ from pegel.protocol.messages.metadata import (
     MetadataResponse,
 )
 from pegel.runtime.plurals import no_partition
+from pegel.testing.suite import real_time
 from pegel.types import TopicPartition
 
 # Seconds to wait for a broker that does not respond, and until a majority has responded.
@@ -52,7 +52,7 @@ async def newest_epochs(
 
     metadata.want(topics)
     brokers: dict[int, Endpoint] = {}
-    ends = time.monotonic() + _MAJORITY_TIMEOUT
+    ends = real_time.monotonic() + _MAJORITY_TIMEOUT
     while True:
         endpoints = metadata.endpoints()
         answers = await asyncio.gather(*map(question, endpoints), return_exceptions=True)
@@ -72,7 +72,7 @@ async def newest_epochs(
             elif not isinstance(answer, OSError):
                 raise answer
         # The only broker to respond may be the isolated one, while the others are slow.
-        if heard > silent or time.monotonic() > ends:
+        if heard > silent or real_time.monotonic() > ends:
             break
     if not heard:
         raise last_error

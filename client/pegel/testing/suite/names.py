@@ -190,6 +190,19 @@ class Names:
         return pattern.removeprefix(head)[:-1] if pattern.startswith(head) else pattern
 
 
+def replace_addresses(part: Any, door: Door) -> None:
+    """Replace only the broker addresses in a response."""
+    cls: Any = type(part)
+    named, nested = _plan(cls)
+    if any(kind == "host" for _, kind in named) and part.host and part.port > 0:
+        part.host, part.port = door(part.host, part.port)
+    for name, is_array in nested:
+        value = getattr(part, name)
+        for inner in (value if is_array else [value]) or ():
+            if inner is not None:
+                replace_addresses(inner, door)
+
+
 def _offer(message: ApiVersionsResponse) -> None:
     """Advertise only what can be translated. The oldest versions stay: some clients need them.
     The newest are those of Pegel's client, in which offsets have the names of their topics.

@@ -20,6 +20,7 @@ from types import FrameType
 from typing import Any, TypeVar, cast
 
 from pegel.runtime.plurals import span
+from pegel.testing.suite import real_time
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
 
@@ -118,6 +119,16 @@ def _frames(thread: int) -> Iterator[FrameType]:
 def _has_loop(thread: int) -> bool:
     """Whether ``asyncio.run`` is running in this thread, or is closing its event loop."""
     return any(frame.f_globals.get("__name__") == "asyncio.runners" for frame in _frames(thread))
+
+
+def _new_loop() -> asyncio.AbstractEventLoop:
+    """Create this thread's loop as ``asyncio.run`` does, but with a clock that cannot freeze."""
+    loop = asyncio.new_event_loop()
+    if type(loop) is asyncio.SelectorEventLoop:  # otherwise the application has chosen the loop
+        loop.close()
+        loop = real_time.EventLoop()
+    asyncio.set_event_loop(loop)
+    return loop
 
 
 def _main_task(thread: int) -> asyncio.Task[Any] | None:
@@ -339,7 +350,8 @@ class Service:
             if self._stopping:
                 return
             if inspect.iscoroutinefunction(program):
-                asyncio.run(program(*arguments))
+                with asyncio.Runner(loop_factory=_new_loop) as runner:
+                    runner.run(program(*arguments))
             else:
                 program(*arguments)
 

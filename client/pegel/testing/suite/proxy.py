@@ -10,7 +10,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import socket
-import time
 from collections import Counter, deque
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
@@ -43,6 +42,7 @@ from pegel.protocol.messages.share_group_heartbeat import ShareGroupHeartbeatReq
 from pegel.protocol.schema import Message
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.timeouts import end_tasks
+from pegel.testing.suite import real_time
 from pegel.testing.suite.control import Request
 from pegel.testing.suite.events import Exchange, OnNote
 from pegel.testing.suite.frame_pipe import FramePipe, Link
@@ -112,6 +112,10 @@ class Proxy:
             door = self._doors[host, port] = _ProxyPort(self._ports.find(1)[0], (host, port))
             self._open(door)
         return HOST, door.port
+
+    def behind(self, port: int) -> tuple[str, int] | None:
+        """The address of the broker that this port leads to."""
+        return next((door.to for door in self._doors.values() if door.port == port), None)
 
     def link(self, host: str, port: int) -> Link:
         """The link to a broker, which can be cut or slowed down."""
@@ -555,7 +559,7 @@ class _Client(FrameProtocol):
         if pending.request is not None:
             if heard and self._rejoins is not None:
                 self._rejoins.on_answer(pending.request, pending.message)
-            name, now = pending.header.client_id or "", time.monotonic()
+            name, now = pending.header.client_id or "", real_time.monotonic()
             self._view.on_exchange(
                 Exchange(now, name, self._number, pending.request, pending.message, heard)
             )

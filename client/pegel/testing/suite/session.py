@@ -14,12 +14,15 @@ from pegel.config import parse_bootstrap
 from pegel.errors import PegelError
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.timeouts import end_tasks
+from pegel.testing.suite import real_time
 from pegel.testing.suite.events import Exchange, OnNote
 from pegel.testing.suite.home import ClusterSpec, Membership, join
 from pegel.testing.suite.names import Names
 from pegel.testing.suite.proxy import Proxy
 from pegel.testing.suite.queues import begin_with_the_first
-from pegel.testing.suite.snapshots import CachedState
+from pegel.testing.suite.snapshots import CachedState, new_names
+from pegel.testing.suite.stable.address import StableAddress
+from pegel.testing.suite.stable.entrance import Entrance
 from pegel.testing.suite.values import delete_values
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
@@ -48,6 +51,7 @@ class Session:
         skip: ends a test that needs something unavailable here, with a reason.
         background: runs work that outlives this session, such as cleaning up; without it, that is
             done here.
+        entrance: the port of an address that is to lead to each test in turn.
     """
 
     def __init__(
@@ -56,6 +60,7 @@ class Session:
         bootstrap: str = "",
         skip: Callable[[str], NoReturn] = unavailable,
         background: Session | None = None,
+        entrance: Entrance | None = None,
     ) -> None:
         self.background = background or self
         self._skip = skip
@@ -68,7 +73,7 @@ class Session:
             # Each is a controller too, and a majority of these has to be there.
             self.can_replace_brokers = len(found["nodes"]) > 2
         self._addresses = parse_bootstrap(self.upstream)
-        self._loop = asyncio.SelectorEventLoop()  # uvloop crashes when the process exits
+        self._loop = real_time.EventLoop()
         self._thread = threading.Thread(
             target=self._loop.run_forever, name="pegel-tests", daemon=True
         )
@@ -80,8 +85,12 @@ class Session:
         self._breakers: set[Proxy] = set()
         # Initial states of tests, by the function that prepared them.
         self.prepared: dict[Callable[..., object], CachedState] = {}
+        self.has_stranded_clients = False  # a test has ended with clients on its own ports
+        self.stable: StableAddress | None = None
         try:
             self.client = self.run(self._connect())
+            if entrance is not None:
+                self.stable = self.run(self._open_stable(entrance))
         except BaseException:
             self._stop()
             raise
@@ -95,6 +104,20 @@ class Session:
                 await client.close()
                 raise
         return client
+
+    async def _open_stable(self, entrance: Entrance) -> StableAddress:
+        def ignore(*_arguments: object, **_options: object) -> None:
+            """No test reports what clients do between tests."""
+
+        names = new_names()
+        prepare = partial(begin_with_the_first, self.client, names, ignore)
+        outside = Proxy(names, ignore, ignore, prepare)
+        return StableAddress(entrance, self._addresses, self.client, outside)
+
+    async def drain(self) -> None:
+        """Wait a moment for the writes that are passing through the stable address."""
+        if self.stable is not None:
+            await self.stable.drain()
 
     def run(self, work: Coroutine[Any, Any, T], timeout: float = CALL_TIMEOUT) -> T:
         """Run this in the session's thread, from any other thread."""
@@ -116,6 +139,8 @@ class Session:
             prepare = partial(begin_with_the_first, self.client, names, on_warning)
             view = Proxy(names, on_exchange, on_note, prepare)
             doors = [view.door(host, port) for host, port in self._addresses]
+            if self.stable is not None:
+                await self.stable.enter(view)
             return view, ",".join(write_address(*door) for door in doors)
 
         view, bootstrap = self.run(open_view())
@@ -136,7 +161,15 @@ class Session:
 
     def end(self, view: Proxy, topics: Iterable[str]) -> None:
         """End a test: disconnect its clients, and delete its topics in the background."""
-        self.run(view.close())
+
+        async def close_view() -> None:
+            if self.stable is not None:
+                await self.stable.leave(view)
+            elif view.connected:
+                self.has_stranded_clients = True
+            await view.close()
+
+        self.run(close_view())
         with self._turn:  # a fault may still be in progress in another thread
             self._views.discard(view)
             broke = view in self._breakers
@@ -147,6 +180,12 @@ class Session:
                 if broke and self._views:
                     self._membership.ask(do="use")
         self.background.discard(view.names, topics)
+
+    def rename(self, view: Proxy, prefix: str) -> None:
+        """Give a test other data under the same names. Call it in the session's thread."""
+        view.rename(prefix)
+        if self.stable is not None and self.stable.turn.view is view:
+            self.stable.begin_turn()
 
     def heal(self, view: Proxy) -> None:
         """End all faults, and wait until each broker has caught up."""
@@ -240,6 +279,9 @@ class Session:
             return
 
         async def end() -> None:
+            if self.stable is not None:
+                await self.stable.close()
+                self.discard_soon(self.stable.outside.names, ())
             if self._membership is None:  # otherwise the cluster is removed as well
                 for kept in self.prepared.values():
                     self._in_background(kept.drop())

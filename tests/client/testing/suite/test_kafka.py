@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import copy
+import pickle
 from typing import Any
 
 import pytest
@@ -321,3 +323,21 @@ def test_who_waits_for_a_mistyped_group_is_told_the_names_of_the_others(kafka: K
     with pytest.raises(TimeoutError, match="the groups of this test: 'billing'") as caught:
         kafka.wait_until_done("biling", timeout=0)
     assert kafka.story(caught.value)[0] == f"TimeoutError: {caught.value}"
+
+
+def test_a_topic_is_copied_like_any_name(kafka: Kafka) -> None:
+    topic = kafka.topic("orders")
+    assert copy.deepcopy(topic) == pickle.loads(pickle.dumps(topic)) == "orders"
+
+
+async def test_an_async_test_waits_beside_its_own_worker(kafka: Kafka) -> None:
+    kafka.write("orders", b"1")
+    jobs, stop = [], asyncio.Event()
+    async with pegel.AsyncClient(kafka.bootstrap) as client:
+        working = asyncio.create_task(client.work("orders", jobs.append, group="g", stop=stop))
+        with pytest.raises(TimeoutError, match=r"await kafka\.until_done"):
+            kafka.wait_until_done("g", timeout=0)
+        await kafka.until_done("g")
+        assert len(jobs) == 1
+        stop.set()
+        await working

@@ -1,0 +1,235 @@
+"""Makes kept consumers read each test's partitions from the start, and never an earlier test's."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass
+from typing import Any
+from uuid import UUID
+
+from pegel.protocol.error_responses import refusal
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.fetch import (
+    FetchableTopicResponse,
+    FetchRequest,
+    FetchResponse,
+    PartitionData,
+)
+from pegel.protocol.messages.list_offsets import ListOffsetsRequest
+from pegel.protocol.messages.offset_commit import OffsetCommitRequest
+from pegel.protocol.messages.offset_fetch import OffsetFetchRequest
+from pegel.protocol.messages.offset_for_leader_epoch import OffsetForLeaderEpochRequest
+from pegel.protocol.messages.share_fetch import ShareFetchRequest
+from pegel.protocol.schema import Buffer, Message
+from pegel.testing.suite.events import Place, headers_in
+from pegel.testing.suite.stable.members import IDLE_SECONDS, Members
+from pegel.testing.suite.stable.route import Route
+
+_LATEST, _EARLIEST = -1, -2
+_NO_SESSION = 0, -1
+
+
+@dataclass(slots=True)
+class _Position:
+    """A consumer is between the offset of its last fetch and the end of the response."""
+
+    prefix: str
+    client_id: str
+    low: int
+    high: int
+
+
+class Positions:
+    """Where each connection has read to. Consumers can share a client id, but not a connection."""
+
+    def __init__(self, members: Members) -> None:
+        self._members = members
+        self._positions: dict[Place, dict[object, _Position]] = {}
+
+    def on_closed(self, connection: object, prefix: str, *, by_client: bool) -> None:
+        """Forget its positions, except old ones that the client will take to another broker."""
+        for positions in self._positions.values():
+            if connection in positions and (by_client or positions[connection].prefix == prefix):
+                del positions[connection]
+
+    def has_read_before(self, route: Route, topic: str) -> bool:
+        """Whether a client with this id still has a position in an earlier test's topic."""
+        return any(self._old(route, place) for place in self._positions if place[0] == topic)
+
+    async def ask(self, connection: object, route: Route, request: Message, version: int) -> Any:
+        """Return the response to any request, adapted if it is about positions. Raises OSError."""
+        match request:
+            case FetchRequest():
+                return await self._fetch(connection, route, request, version)
+            case ShareFetchRequest():
+                return await _without_foreign_ids(route, request, version)
+            case ListOffsetsRequest():
+                return await _list_offsets(route, request, version)
+            case OffsetFetchRequest():
+                return await _committed_offsets(route, request, version)
+            case OffsetForLeaderEpochRequest():
+                return await self._epoch_ends(route, request, version)
+            case OffsetCommitRequest() if self._commits_old_positions(route, request):
+                return refusal(request, ErrorCode.NONE)
+        return await route.ask(request, version)
+
+    async def _fetch(
+        self, connection: object, route: Route, request: FetchRequest, version: int
+    ) -> FetchResponse:
+        turn = route.turn
+        request.session_id, request.session_epoch = _NO_SESSION  # so every fetch has its offsets
+        own: list[FetchableTopicResponse] = []
+        for topic in request.topics:
+            name = topic.topic or turn.known.name(topic.topic_id)
+            result = FetchableTopicResponse(topic=topic.topic, topic_id=topic.topic_id)
+            for part in list(topic.partitions):
+                offset = part.fetch_offset
+                code = await self._intercept(connection, route, (name, part.partition), offset)
+                if code is not None:
+                    topic.partitions.remove(part)
+                    result.partitions.append(_empty(part.partition, offset, code))
+            if result.partitions:
+                own.append(result)
+        request.topics = [topic for topic in request.topics if topic.partitions]
+        if not request.topics:
+            await asyncio.sleep(IDLE_SECONDS)
+            return FetchResponse(responses=own)
+        response: FetchResponse = await _without_foreign_ids(route, request, version)
+        self._on_fetched(connection, route, response)
+        response.responses += own
+        return response
+
+    async def _intercept(
+        self, connection: object, route: Route, place: Place, offset: int
+    ) -> ErrorCode | None:
+        """Return the code of an empty response, or None if the broker may get this fetch."""
+        turn, positions = route.turn, self._positions.setdefault(place, {})
+        owner = self._owner_of_old(connection, route, place, offset)
+        if owner is not None:
+            if self._members.is_waiting(route, place[0]) or not await turn.has_records([place[0]]):
+                return ErrorCode.NONE
+            if offset > 0:
+                turn.rewound.append((route.client_id, place))
+                positions.pop(owner, None)
+                return ErrorCode.OFFSET_OUT_OF_RANGE
+        positions[connection] = _Position(turn.prefix, route.client_id, offset, offset)
+        return None
+
+    def _owner_of_old(self, connection: object, route: Route, place: Place, offset: int) -> object:
+        """Return the connection that reached this offset in an earlier test, or None."""
+        turn = route.turn
+        owners = [
+            owner for owner, old in self._old(route, place).items() if old.low <= offset <= old.high
+        ]
+        has_rejoined = any(client_id == route.client_id for client_id, _ in turn.rejoined)
+        is_told = (route.client_id, place, offset) in turn.told
+        if connection in owners:
+            is_current = is_told and has_rejoined and not self._members.is_waiting(route, place[0])
+            return None if is_current else connection
+        if is_told or offset == 0 or connection in self._positions[place]:
+            return None
+        return next(iter(owners), None)  # the consumer has found this test's leader by itself
+
+    def _old(self, route: Route, place: Place) -> dict[object, _Position]:
+        return {
+            owner: position
+            for owner, position in self._positions.get(place, {}).items()
+            if position.client_id == route.client_id and position.prefix != route.turn.prefix
+        }
+
+    def _on_fetched(self, connection: object, route: Route, response: FetchResponse) -> None:
+        for topic in response.responses:
+            for part in topic.partitions:
+                place = topic.topic or route.turn.known.name(topic.topic_id), part.partition_index
+                positions = self._positions.get(place, {})
+                if part.error_code:
+                    positions.pop(connection, None)
+                elif isinstance(part.records, Buffer) and connection in positions:
+                    for header in headers_in(part.records):
+                        positions[connection].high = header.next_offset
+                        route.turn.told.add((route.client_id, place, header.next_offset))
+
+    async def _epoch_ends(self, route: Route, request: Message, version: int) -> Any:
+        """Confirm old positions, or their consumers would truncate to the end of this log."""
+        response = await route.ask(request, version)
+        for topic in response.topics:
+            for part in topic.partitions:
+                if (end := self._old_end(route, (topic.topic, part.partition))) >= 0:
+                    part.error_code, part.leader_epoch, part.end_offset = ErrorCode.NONE, 0, end
+        return response
+
+    def _old_end(self, route: Route, place: Place) -> int:
+        """Return how far this client id read in earlier tests; -1 once it has begun in this one."""
+        if any(told[:2] == (route.client_id, place) for told in route.turn.told):
+            return -1
+        return max((old.high for old in self._old(route, place).values()), default=-1)
+
+    def _commits_old_positions(self, route: Route, request: OffsetCommitRequest) -> bool:
+        """Whether a consumer without membership commits before it has read in this test."""
+        return not request.member_id and all(
+            part.committed_offset <= self._old_end(route, (topic.name, part.partition_index))
+            for topic in request.topics
+            for part in topic.partitions
+        )
+
+
+def _empty(partition: int, offset: int, code: ErrorCode) -> PartitionData:
+    end = -1 if code else offset
+    return PartitionData(
+        partition_index=partition,
+        error_code=code,
+        high_watermark=end,
+        last_stable_offset=end,
+        records=b"",
+    )
+
+
+async def _without_foreign_ids(
+    route: Route, request: FetchRequest | ShareFetchRequest, version: int
+) -> Any:
+    """Replace the ids of other tests' topics, which may still exist, with ids that do not."""
+    originals: dict[UUID, UUID] = {}
+    for topic in request.topics:
+        if route.turn.known.is_foreign(topic.topic_id, route.turn.prefix):
+            unknown = UUID(int=topic.topic_id.int ^ 1)
+            originals[unknown], topic.topic_id = topic.topic_id, unknown
+    response = await route.ask(request, version)
+    for result in response.responses:
+        result.topic_id = originals.get(result.topic_id, result.topic_id)
+    return response
+
+
+async def _list_offsets(route: Route, request: ListOffsetsRequest, version: int) -> Any:
+    """A consumer that was reading before the test began must not skip to the log's end."""
+    turn = route.turn
+    for topic in request.topics:
+        for part in topic.partitions:
+            reader = route.client_id, (topic.name, part.partition_index)
+            if part.timestamp == _LATEST and reader in turn.rewound:
+                part.timestamp = _EARLIEST
+    response = await route.ask(request, version)
+    for result in response.topics:
+        for found in result.partitions:
+            reader = route.client_id, (result.name, found.partition_index)
+            if found.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER and reader in turn.rewound:
+                # aiokafka would ask this broker for ever: only a fetch makes it find the leader.
+                found.error_code, found.offset = ErrorCode.NONE, 0
+            if not found.error_code:
+                turn.told.add((*reader, found.offset))
+                if reader in turn.rewound:
+                    turn.rewound.remove(reader)
+    return response
+
+
+async def _committed_offsets(route: Route, request: OffsetFetchRequest, version: int) -> Any:
+    """A group that was reading before the test began starts with the test's first record."""
+    response = await route.ask(request, version)
+    groups = [(group.group_id, group.topics) for group in response.groups]
+    for group, topics in groups or [(request.group_id, response.topics)]:
+        for topic in topics:
+            for part in topic.partitions:
+                if (route.client_id, group) in route.turn.rejoined and not part.error_code:
+                    part.committed_offset = max(part.committed_offset, 0)
+                place = topic.name, part.partition_index
+                route.turn.told.add((route.client_id, place, part.committed_offset))
+    return response
