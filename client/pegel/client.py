@@ -402,7 +402,8 @@ class AsyncClient:
         hooks = RebalanceCallbacks(on_assigned, on_revoked, on_lost)
         heartbeat_runner = self._member_heartbeats() if group is not None and topics else None
         deserializers = Deserializers(key_deserializer, value_deserializer)
-        transaction_wait = partial(_transaction_wait, self._producers)
+        closed = WeakSet(producer for producer in self._producers if producer._closed)
+        transaction_wait = partial(_transaction_wait, self._producers, closed)
         if interceptors:
             consumer: Consumer[K, V] = InterceptedConsumer(
                 cluster=self._cluster,
@@ -590,9 +591,11 @@ class AsyncClient:
             raise ClosedError("the client is closed")
 
 
-def _transaction_wait(producers: Iterable[Producer[Any, Any]]) -> float:
+def _transaction_wait(
+    producers: WeakSet[Producer[Any, Any]], closed_before: WeakSet[Producer[Any, Any]]
+) -> float:
     """Return the seconds for which a consumer should expect its first transaction."""
-    return max((producer._consumer_wait() for producer in producers), default=0.0)
+    return max((producer._consumer_wait() for producer in producers - closed_before), default=0.0)
 
 
 def _with(

@@ -43,6 +43,8 @@ class Fault(Enum):
 
 
 Script = Fault | ErrorCode | Message | Callable[["FakeBroker", Message, int], Message | None]
+# The fake coordinators know topics only by name.
+_BY_NAME: dict[int, int] = {ApiKey.OFFSET_COMMIT: 9, ApiKey.TXN_OFFSET_COMMIT: 5}
 
 
 class FakeCluster(ClusterState):
@@ -208,7 +210,7 @@ class _Connection(FrameProtocol):
             ApiVersion(
                 api_key=key,
                 min_version=APIS[key].min_version,
-                max_version=cluster.versions.get(key, APIS[key].max_version),
+                max_version=cluster.versions.get(key, _BY_NAME.get(key, APIS[key].max_version)),
             )
             for key in sorted({*HANDLERS, ApiKey.API_VERSIONS, *cluster.versions})
             if cluster.versions.get(key, 0) >= 0

@@ -22,6 +22,7 @@ class CommitHold:
     Args:
         transaction_wait: returns how many seconds to wait for a first transaction; 0 if none is
             expected.
+        has_reader_failed: what is held stays held while this is true.
 
     Attributes:
         is_released: whether positions are passed on. That never ends once it has begun.
@@ -31,8 +32,10 @@ class CommitHold:
         self,
         transaction_wait: Callable[[], float],
         commit: Callable[[TopicPartition, CommittedOffset], None],
+        has_reader_failed: Callable[[], bool],
     ) -> None:
         self._transaction_wait, self._commit = transaction_wait, commit
+        self._has_reader_failed = has_reader_failed
         self._loop = asyncio.get_running_loop()
         self._held: dict[TopicPartition, CommittedOffset] = {}
         self._timer: asyncio.TimerHandle | None = None
@@ -75,7 +78,8 @@ class CommitHold:
             self._timer = None
 
     def _check(self, since: float) -> None:
-        if self._loop.time() - since < self._transaction_wait():
+        is_orphaned = self._timer is not None and self._has_reader_failed()
+        if is_orphaned or self._loop.time() - since < self._transaction_wait():
             self._timer = self._loop.call_later(_LOOK_AGAIN, self._check, since)
         else:
             self.release()

@@ -31,6 +31,7 @@ from pegel.consumer.progress import BY_HAND, Progress, RewindPoint
 from pegel.consumer.standalone import StandaloneGroup
 from pegel.consumer.starts import StartPoints
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
+from pegel.consumer.topic_ids import TopicIds
 from pegel.consumer.topics import Topics, TopicWatch
 from pegel.errors import (
     ClosedError,
@@ -40,7 +41,6 @@ from pegel.errors import (
     RequestTimeoutError,
 )
 from pegel.metrics import clients
-from pegel.runtime.caller import is_caller_failing
 from pegel.runtime.deprecation import deprecated_plumbing
 from pegel.runtime.parsing.times import to_milliseconds
 from pegel.runtime.plurals import span
@@ -133,7 +133,7 @@ class Consumer(Generic[K, V]):
         """Decide on the commits that are held back; call this in the task that asks to close."""
         if self._group is not None and not self._closed:
             self._on_processed(self._progress.finished())
-            self._group.offsets.on_closing(has_failed=is_caller_failing())
+            self._group.offsets.on_closing()
 
     async def start(self) -> None:
         """Look up the topics and join the group. Fetching starts when records are first awaited.
@@ -420,25 +420,23 @@ class Consumer(Generic[K, V]):
         returned by the previous call has been processed.
 
         Args:
-            max_records: the most records in all batches together; by default, the consumer's
-                ``max_records``.
+            max_records: the most records in all batches together; by default, about a second's
+                work, between 100 records and the consumer's ``max_records``.
 
         Raises:
             PegelError: as ``next_batch``. ValueError: ``max_records`` is not 1 or more.
         """
-        left = self._options.max_records if max_records is None else max_records
-        if type(left) is not int or left < 1:
+        if max_records is not None and (type(max_records) is not int or max_records < 1):
             raise ValueError(f"max_records must be 1 or more, not {max_records!r}")
         batches: dict[TopicPartition, ConsumerBatch[K, V]] = {}
 
         def take(buffer: FetchBuffer) -> ConsumerBatch | None:
-            return buffer.next_share(left, batches)
+            return buffer.next_share(max_records, batches)
 
         batch = await self._next(timeout, BY_HAND, take)
         while batch is not None:
             batches[TopicPartition(batch.topic, batch.partition)] = batch
-            left -= len(batch)
-            batch = self._hand_out(BY_HAND, take) if left else None
+            batch = self._hand_out(BY_HAND, take)
         return list(batches.values())
 
     async def _read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
@@ -599,9 +597,10 @@ class Consumer(Generic[K, V]):
         offsets: Mapping[TopicPartition, CommittedOffset],
         who: Identity | None,
         timeout: float,
+        ids: TopicIds,
     ) -> None:
         """Commit offsets, by hand or automatically."""
-        await commit_offsets(coordinator, offsets, who, timeout)
+        await commit_offsets(coordinator, offsets, who, timeout, ids)
 
     async def _keeper(self, timeout: float | None) -> GroupSession | StandaloneGroup | None:
         """Return the group, even to hooks that run while the consumer is being closed."""

@@ -25,6 +25,8 @@ from pegel.types import ConsumerBatch, TopicPartition
 
 # A partition's turn has at least so many records, because each batch has a cost of its own.
 _SHORTEST_RUN = 10
+# A read across partitions may have so many records, however slow the reader is.
+_SHORTEST_ROUND = 100
 
 
 class _Rest(NamedTuple):
@@ -59,6 +61,7 @@ class FetchBuffer:
         self._fetcher, self._stats, self._clock = fetcher, stats, clock
         self._max_records, self._moved = max_records, moved
         self._sizer = BatchSizer()
+        self._in_round = 0  # records of the current read across partitions
         self._has_raised = False
         self._rests: dict[TopicPartition, list[_Rest]] = {}  # the last one is read first
         self._paused: dict[TopicPartition, deque[CompletedFetch]] = {}
@@ -83,11 +86,28 @@ class FetchBuffer:
             self._sizer.on_taken(len(batch), self._clock.monotonic())
         return batch
 
-    def next_share(self, records: int, served: Collection[TopicPartition]) -> ConsumerBatch | None:
-        """The next partition's share of so many records, unless that partition is in ``served``."""
+    def next_share(
+        self, records: int | None, served: Collection[TopicPartition]
+    ) -> ConsumerBatch | None:
+        """The next partition's share in a read across partitions.
+
+        Args:
+            records: the most in the whole read; ``None``: about a second's work.
+            served: the partitions that have had their share.
+        """
+        if not served:
+            self._sizer.on_back(self._clock.monotonic())
+            self._in_round = 0
+        if records is None:
+            records = min(self._max_records, max(self._sizer.wanted, _SHORTEST_ROUND))
+        left = records - self._in_round
         waiting = max(1, len(self._fetcher.ready) - len(served))
-        share = min(records, max(_SHORTEST_RUN, records // waiting))
-        return self._take(share, share, served)
+        share = min(left, max(_SHORTEST_RUN, left // waiting))
+        batch = self._take(share, share, served) if left else None
+        if batch is not None:
+            self._in_round += len(batch)
+            self._sizer.on_taken(self._in_round, self._clock.monotonic())
+        return batch
 
     def _take(
         self, most: int, wanted: int, served: Collection[TopicPartition]

@@ -17,6 +17,7 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import FETCH, Endpoint
 from pegel.config import ConsumerOptions
 from pegel.consumer.completed_fetch import CompletedFetch
+from pegel.consumer.deletions import TopicDeletions
 from pegel.consumer.fetch_session import FetchSession, PartitionRequest
 from pegel.consumer.positions import Positions
 from pegel.consumer.prefetched import Prefetched
@@ -122,6 +123,7 @@ class Fetcher:
         self.positions = Positions(
             cluster, subscription, options, wake=self.wake, stop=self.stop, moved=moved
         )
+        self.deletions = TopicDeletions(cluster.metadata, subscription)
         self.ready = Prefetched()
         self.buffered_bytes = 0
         self.error: BaseException | None = None
@@ -234,6 +236,7 @@ class Fetcher:
         if self._watch is None:
             self._watch = self._loop.call_later(_WATCH_INTERVAL, self._on_watch)
         now = self._loop.time()
+        self.deletions.check()
         next_time = self.positions.run(now)
         wanted: dict[Endpoint, list[PartitionState]] = {}
         full: set[Endpoint] = set()
@@ -507,6 +510,7 @@ class Fetcher:
     def _on_metadata(self) -> None:
         if self._cluster.metadata.refused is not None:
             self.fail(self._cluster.metadata.refused)
+        self.deletions.check()
         now = self._loop.time()
         for state in self._subscription.states.values():
             known = self._view.partition(*state.topic_partition)

@@ -30,11 +30,10 @@ from pegel.consumer.member import Member, MemberContext
 from pegel.consumer.member_steps import Fail, MemberState, Revoke, Take, UseClassic, Wait
 from pegel.consumer.modern_heartbeats import fits
 from pegel.consumer.modern_member import ModernMember
-from pegel.consumer.offsets import (
-    Keep,
-)
+from pegel.consumer.offsets import Keep
 from pegel.consumer.progress import Progress
 from pegel.consumer.subscription import Subscription
+from pegel.consumer.topic_ids import TopicIds
 from pegel.consumer.topics import Topics
 from pegel.errors import CommitFailedError, GroupError, PegelError, in_words
 from pegel.metrics.clients import ConsumerStats
@@ -181,6 +180,7 @@ class GroupSession:
         self,
         offsets: Mapping[TopicPartition, CommittedOffset],
         timeout: float,
+        ids: TopicIds,
         keep: Keep | None = None,
     ) -> None:
         """Commit as this member.
@@ -200,7 +200,7 @@ class GroupSession:
                     "was read since the last one will be read again, maybe by another member"
                 )
             try:
-                return await keep(self._coordinator, offsets, who, ends - self._loop.time())
+                return await keep(self._coordinator, offsets, who, ends - self._loop.time(), ids)
             except CommitFailedError as error:  # other errors concern the offsets, not this member
                 left = ends - self._loop.time()
                 repeats = await self._member.on_commit_refused(who, error, left)

@@ -7,6 +7,7 @@ Every offset that a consumer takes from its group or gives to it passes through 
 * Only the program's own commits can include a record that the program has not processed.
 * What a transaction will commit is not committed outside it.
 * Nothing is committed for a revoked partition, because its new owner may have committed more.
+* An offset of a deleted topic is not committed for a new topic of the same name.
 
 If the log itself has lost records, ``Positions`` goes on with those that remain, and warns.
 """
@@ -15,7 +16,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
@@ -24,17 +25,17 @@ from pegel.config import ConsumerOptions
 from pegel.consumer.commit_hold import CommitHold
 from pegel.consumer.fetcher import Fetcher
 from pegel.consumer.offsets import AutoCommit, by_hand, fetch_offsets, not_deleted
+from pegel.consumer.positions import warn_of_deleted
 from pegel.consumer.progress import Progress, RewindPoint
 from pegel.consumer.starts import StartPoints
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
+from pegel.consumer.topic_ids import SendCommit, TopicIds, commit_unless_recreated
 from pegel.errors import NoOffsetError, PegelError
+from pegel.runtime.caller import has_failed, has_finished
 from pegel.runtime.limited_log import LimitedLog, some
 from pegel.types import CommittedOffset, TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
-
-# Sends one commit within the given seconds; raises PegelError.
-SendCommit = Callable[[Mapping[TopicPartition, CommittedOffset], float], Awaitable[None]]
 
 
 class GroupOffsets:
@@ -64,8 +65,11 @@ class GroupOffsets:
         self._log = LimitedLog(_log, cluster.clock)
         is_automatic = options.commit == "batch"
         self._auto = AutoCommit(self._start_commit, fetcher.fail) if is_automatic else None
-        self._hold = CommitHold(transaction_wait, self._commit_soon)
+        self._hold = CommitHold(
+            transaction_wait, self._commit_soon, lambda: has_failed(progress.caller)
+        )
         self._uses_transactions = False
+        self._is_closing = False
         # With commit="manual", starts wait here until the program gives the group a position.
         self._unsaved_starts: dict[TopicPartition, CommittedOffset] = {}
         # The starts that this consumer has chosen, until it processes or commits records there.
@@ -73,6 +77,9 @@ class GroupOffsets:
         self._defers_starts = False
         # Partitions that were revoked at some time; with the committed offset at their return.
         self._given_up: dict[TopicPartition, RewindPoint | None] = {}
+        # Partitions of which the program may still have offsets that belong to a deleted topic.
+        self._recreated: set[TopicPartition] = set()
+        fetcher.deletions.on_recreated = self._on_recreated
 
     async def committed(
         self, partitions: Sequence[TopicPartition], timeout: float
@@ -113,6 +120,7 @@ class GroupOffsets:
         timeout: float,
     ) -> None:
         """Start at the committed offsets in ``found``, and elsewhere as ``offset_reset`` says."""
+        self._fetcher.deletions.check()
         chosen: list[tuple[PartitionState, int]] = []
         for state in states:
             tp = state.topic_partition
@@ -159,6 +167,7 @@ class GroupOffsets:
 
     def on_seek(self, tp: TopicPartition, offset: int) -> None:
         """A seek back replaces a start, which would otherwise hide the records in between."""
+        self._recreated.discard(tp)
         if offset < self._own_starts.get(tp, 0):
             self._save_start(tp, offset)
 
@@ -170,6 +179,24 @@ class GroupOffsets:
             self._auto.finished(tp, CommittedOffset(offset))
         elif self._options.commit == "manual":
             self._unsaved_starts[tp] = CommittedOffset(offset)
+
+    def _on_recreated(self, topic: str) -> None:
+        partitions = self._subscription.topics[topic]
+        if self._auto is not None:
+            self._auto.forget(partitions)
+        self._forget_waiting(partitions)
+        self._progress.on_deleted(partitions)
+        self._recreated |= partitions
+
+    def _on_started(self, tp: TopicPartition, offset: int) -> None:
+        """A look-up has found the start of a partition without a committed offset."""
+        # With "earliest", the next owner starts no later anyway, unless a broker that takes commits
+        # only by name has stored an offset of a deleted topic.
+        if self._starts is None and tp not in self._recreated:
+            return
+        self._save_start(tp, offset)
+        if offset and self._choose_start(tp) == EARLIEST:
+            warn_of_deleted(tp, 0, offset)
 
     # -- automatic commits
 
@@ -187,8 +214,7 @@ class GroupOffsets:
         """
         tp, position = state.topic_partition, CommittedOffset(state.position, state.position_epoch)
         if before == UNKNOWN:
-            if self._starts is not None:  # otherwise the next owner starts no later anyway
-                self._save_start(tp, state.position)
+            self._on_started(tp, state.position)
         elif self._progress.pass_over(state, before):
             self._commit_soon(tp, position)
         else:
@@ -202,15 +228,16 @@ class GroupOffsets:
         self, offsets: Mapping[TopicPartition, CommittedOffset]
     ) -> asyncio.Task[None]:
         known = not_deleted(self._cluster.metadata, offsets)
-        work = self._send_owned(known, self._cluster.options.request_timeout)
+        timeout = self._cluster.options.request_timeout
+        work = self._send_owned(known, timeout, self._subscription.topic_ids)
         return asyncio.get_running_loop().create_task(work)
 
     async def _send_owned(
-        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float
+        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, ids: TopicIds
     ) -> None:
         revoked = self._subscription.revoked
-        if owned := {tp: offset for tp, offset in offsets.items() if tp not in revoked}:
-            await self._send(owned, timeout)
+        owned = {tp: offset for tp, offset in offsets.items() if tp not in revoked}
+        await commit_unless_recreated(self._cluster.metadata, self._send, owned, timeout, ids)
 
     # -- the program's commits
 
@@ -218,6 +245,7 @@ class GroupOffsets:
         self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, *, in_hook: bool
     ) -> None:
         """Commit what the program asks for, except for outdated offsets. Raises PegelError."""
+        offsets, ids = self._without_deleted(offsets), self._subscription.topic_ids
         if not in_hook:  # ``on_assigned`` may commit the offsets at which partitions are to start
             await self.find_positions((tp for tp in offsets if tp in self._given_up), timeout)
         current = {tp: at for tp, at in offsets.items() if not self._is_outdated(tp, at.offset)}
@@ -230,7 +258,25 @@ class GroupOffsets:
             )
         async with by_hand(self._auto, current, timeout) as left:
             self._forget_waiting(current)
-            await self._send_with_starts(current, left)
+            await self._send_with_starts(current, left, ids)
+
+    def _without_deleted(
+        self, offsets: Mapping[TopicPartition, CommittedOffset]
+    ) -> dict[TopicPartition, CommittedOffset]:
+        """Leave out offsets that the program cannot have reached in a topic that is new."""
+        kept = dict(offsets)
+        for tp in sorted(self._recreated & offsets.keys() & self._subscription.states.keys()):
+            if offsets[tp].offset <= self._progress.position(self._subscription.states[tp]):
+                self._recreated.discard(tp)
+                continue
+            self._log.warning(
+                "group %r: not committing %s at %d, because the topic was created again and has "
+                "not been read that far; to skip records, seek first",
+                self._coordinator.name,
+                tp,
+                kept.pop(tp).offset,
+            )
+        return kept
 
     def _is_outdated(self, tp: TopicPartition, offset: int) -> bool:
         """Whether committing ``offset`` could undo what another owner has committed."""
@@ -242,10 +288,10 @@ class GroupOffsets:
         return offset < resumed.offset
 
     async def _send_with_starts(
-        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float
+        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, ids: TopicIds
     ) -> None:
         starts = not_deleted(self._cluster.metadata, self._unsaved_starts)
-        await self._send_owned({**starts, **offsets}, timeout)
+        await self._send_owned({**starts, **offsets}, timeout, ids)
         self._forget_waiting(starts)
 
     def begin_transaction(self) -> None:
@@ -266,10 +312,11 @@ class GroupOffsets:
         self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, send: SendCommit
     ) -> None:
         """Add offsets to a transaction with ``send``. Raises PegelError."""
+        ids = self._subscription.topic_ids
         async with by_hand(self._auto, offsets, timeout) as left:
-            await self._send_with_starts({}, left)
+            await self._send_with_starts({}, left, ids)
             self._forget_waiting(offsets)
-            await send(offsets, left)
+            await commit_unless_recreated(self._cluster.metadata, send, offsets, left, ids)
 
     # -- giving partitions up
 
@@ -291,7 +338,7 @@ class GroupOffsets:
             if self._unsaved_starts and (
                 self._uses_transactions or await self._all_committed(timeout / 2)
             ):
-                await self._send_with_starts({}, timeout / 2)
+                await self._send_with_starts({}, timeout / 2, self._subscription.topic_ids)
         except PegelError as error:
             _log.warning("%s", error)
 
@@ -328,13 +375,16 @@ class GroupOffsets:
             self._own_starts.pop(tp, None)
             self._unsaved_starts.pop(tp, None)
 
-    def on_closing(self, *, has_failed: bool) -> None:
-        """No transaction will come, but a program that has failed may have been preparing one."""
-        if has_failed:
+    def on_closing(self) -> None:
+        """No transaction will come, but a reader that was cut short may have been preparing one."""
+        if self._is_closing:  # a client asks before it closes its consumers in other tasks
+            return
+        self._is_closing = True
+        if has_finished(self._progress.caller):
+            self._hold.release()
+        else:
             self._warn_of_repeats(self._subscription.states)
             self._hold.abandon()
-        else:
-            self._hold.release()
 
     async def close(self) -> None:
         self._hold.discard()

@@ -11,7 +11,7 @@ from pegel.consumer.group import GroupSession
 from pegel.consumer.offsets import Keep
 from pegel.consumer.progress import Progress, RewindPoint
 from pegel.consumer.standalone import StandaloneGroup
-from pegel.errors import CommitFailedError, PegelError
+from pegel.errors import CommitFailedError, PegelError, TopicNotFoundError
 from pegel.types import CommittedOffset, TopicPartition
 
 # Seconds between attempts to commit while the group moves to its next generation.
@@ -48,7 +48,8 @@ class InTransaction:
         """Use ``keep`` to add the offsets of what was read to the transaction, as this consumer.
 
         A commit that is too late for one generation is repeated in the next, as long as the
-        consumer keeps the partitions.
+        consumer keeps the partitions. So is a commit for a topic that the coordinator does not
+        know yet.
 
         Raises:
             CommitFailedError: partitions that were read have been assigned to other members.
@@ -61,7 +62,7 @@ class InTransaction:
             offsets, left = self._offsets(), ends - loop.time()
             try:
                 return await self._session.offsets.commit_in_transaction(offsets, left, send)
-            except CommitFailedError as error:
+            except (CommitFailedError, TopicNotFoundError) as error:
                 if not error.retriable or loop.time() + _RETRY_PAUSE >= ends:
                     raise
             await asyncio.sleep(_RETRY_PAUSE)

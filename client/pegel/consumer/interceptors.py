@@ -12,6 +12,7 @@ from pegel.consumer.classic_heartbeats import Identity
 from pegel.consumer.consumer import Consumer
 from pegel.consumer.progress import Progress
 from pegel.consumer.subscription import Subscription
+from pegel.consumer.topic_ids import TopicIds
 from pegel.types import CommittedOffset, ConsumerBatch, ConsumerRecord, K, TopicPartition, V
 
 _log = logging.getLogger("pegel.consumer")
@@ -106,8 +107,9 @@ class InterceptedConsumer(Consumer[K, V]):
         offsets: Mapping[TopicPartition, CommittedOffset],
         who: Identity | None,
         timeout: float,
+        ids: TopicIds,
     ) -> None:
-        await super()._keep(coordinator, offsets, who, timeout)
+        await super()._keep(coordinator, offsets, who, timeout, ids)
         for one in self._interceptors:
             try:
                 one.on_commit(dict(offsets))

@@ -11,6 +11,7 @@ from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.metadata import Metadata
 from pegel.cluster.request_splitting import in_portions
 from pegel.consumer.classic_heartbeats import Identity
+from pegel.consumer.topic_ids import TopicIds, add_ids, add_names
 from pegel.errors import CommitFailedError, PegelError, broker_error, to_error_code
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.offset_commit import (
@@ -44,7 +45,7 @@ _RETRY_PAUSE = 0.1
 _COMMIT_GAP = 0.02
 # Signature of ``commit_offsets``: commits offsets to the group, or as part of a transaction.
 Keep = Callable[
-    [Coordinator, Mapping[TopicPartition, CommittedOffset], Identity | None, float],
+    [Coordinator, Mapping[TopicPartition, CommittedOffset], Identity | None, float, TopicIds],
     Awaitable[None],
 ]
 _OFFSET_MAX = 2**63 - 1
@@ -150,11 +151,13 @@ async def commit_offsets(
     offsets: Mapping[TopicPartition, CommittedOffset],
     who: Identity | None,
     timeout: float,
+    ids: TopicIds | None = None,
 ) -> None:
     """Commit these offsets; a large number is split into several requests.
 
     Args:
         who: the member that commits; ``None`` for a group without members.
+        ids: of the topics that the offsets belong to; by default, the names decide.
 
     Raises:
         CommitFailedError: the group went on without this member.
@@ -162,7 +165,8 @@ async def commit_offsets(
     """
     ends = asyncio.get_running_loop().time() + timeout
     for portion in in_portions(sorted(offsets.items())) if offsets else [[]]:
-        await _commit(coordinator, portion, who, ends - asyncio.get_running_loop().time())
+        left = ends - asyncio.get_running_loop().time()
+        await _commit(coordinator, portion, who, left, ids or {})
 
 
 async def _commit(
@@ -170,6 +174,7 @@ async def _commit(
     offsets: Iterable[tuple[TopicPartition, CommittedOffset]],
     who: Identity | None,
     timeout: float,
+    ids: TopicIds,
 ) -> None:
     """Send one request."""
     topics: dict[str, OffsetCommitRequestTopic] = {}
@@ -190,7 +195,11 @@ async def _commit(
         group_instance_id=None if who is None else who.instance_id,
         topics=list(topics.values()),
     )
-    response = await coordinator.ask(request, OffsetCommitResponse, commit_error, timeout=timeout)
+    newest = add_ids(request, ids)
+    response = await coordinator.ask(
+        request, OffsetCommitResponse, commit_error, timeout=timeout, newest=newest
+    )
+    add_names(response, ids)
     check_commit(coordinator.name, response)
 
 

@@ -32,7 +32,6 @@ from pegel.protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderPartition,
     OffsetForLeaderTopic,
 )
-from pegel.protocol.schema import NULL_UUID
 from pegel.runtime.limited_log import some
 from pegel.runtime.plurals import no_partition
 from pegel.types import TopicPartition
@@ -88,21 +87,6 @@ class Positions:
                 next_time = min(next_time, state.retry_at)
                 continue
             topic = view.topics.get(state.topic_partition.topic)
-            if (
-                topic is not None
-                and topic.topic_id is not state.topic_id
-                and topic.topic_id != NULL_UUID  # an older broker does not send topic ids
-            ):
-                if state.topic_id is not None and state.topic_id != topic.topic_id:
-                    _log.warning(
-                        "%s: the topic was deleted, with any records from offset %d on, and "
-                        "created again; reading the new topic from its beginning",
-                        state.topic_partition,
-                        max(0, state.position),
-                    )
-                    state.request_reset(EARLIEST)
-                    state.checked_epoch = UNKNOWN
-                state.topic_id = topic.topic_id
             leader = view.leader(*state.topic_partition)
             if state.reset_time is None:
                 known = view.partition(*state.topic_partition)
@@ -185,14 +169,7 @@ class Positions:
         if before == UNKNOWN:
             _log.debug("%s: reading from offset %d", tp, offset)
         elif offset > before and state.reset_time == EARLIEST:
-            _log.warning(
-                "%s: offsets %d to %d were deleted before they were read, for example by "
-                "retention; reading on from offset %d",
-                tp,
-                before,
-                offset - 1,
-                offset,
-            )
+            warn_of_deleted(tp, before, offset)
         elif state.reset_time != self._reset_time:  # the position was beyond the log's end
             state.request_reset(self._reset_time, before)
             return
@@ -335,6 +312,17 @@ class Positions:
             if not error.retriable:
                 self._stop(state, error)
         self._cluster.metadata.request_refresh()
+
+
+def warn_of_deleted(tp: TopicPartition, position: int, log_start: int) -> None:
+    _log.warning(
+        "%s: offsets %d to %d were deleted before they were read, for example by retention; "
+        "reading on from offset %d",
+        tp,
+        position,
+        log_start - 1,
+        log_start,
+    )
 
 
 async def find_partitions(

@@ -15,7 +15,7 @@ from pegel.consumer.completed_fetch import columns_from
 from pegel.consumer.cursor import Cursor, Reader, nowhere
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.errors import ConcurrentReadError
-from pegel.runtime.caller import calling_task, calling_thread
+from pegel.runtime.caller import Caller, current_caller
 from pegel.types import CommittedOffset, ConsumerBatch, ConsumerRecord, TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
@@ -47,6 +47,7 @@ class Progress:
 
     Attributes:
         in_transaction: what is read belongs to an open transaction.
+        caller: the thread or task that asked for records last.
     """
 
     def __init__(self, subscription: Subscription) -> None:
@@ -58,6 +59,7 @@ class Progress:
         self._repeated: tuple[TopicPartition, int] | None = None
         self._repeats = 0  # loops in a row that got this one first
         self.in_transaction = False
+        self.caller: Caller = None
         # Where reading since the last commit began.
         self._marks: dict[TopicPartition, RewindPoint] = {}
         # Partitions that were revoked with records that a transaction has yet to commit.
@@ -80,13 +82,14 @@ class Progress:
             ConcurrentReadError: a loop of another thread or task goes on. It would get the same
                 records, and what it had would count as processed.
         """
-        me = calling_thread.get() or calling_task()
+        me = current_caller()
         loop = self._loop
         if loop is not None and loop is not reader and loop.is_run_by_another(me):
             raise ConcurrentReadError(
                 "another thread or task is in a loop over this consumer: give each a consumer of "
                 "its own, or pass on what one of them reads"
             )
+        self.caller = me
         if isinstance(reader, Reader):
             reader.owner = me
             self._loop = reader
@@ -242,6 +245,11 @@ class Progress:
             # calls, the program may be gathering records for its next transaction.
             if self.in_transaction or self._reader is BY_HAND:
                 self._lost_reads[tp] = None
+
+    def on_deleted(self, partitions: Iterable[TopicPartition]) -> None:
+        """No transaction can commit what was read from these partitions, or go back to it."""
+        for tp in partitions:
+            self._marks.pop(tp, None)
 
     def begin(self, *, rest_is_committed: bool) -> None:
         """Begin a transaction that includes everything read since the last commit.

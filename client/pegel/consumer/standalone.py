@@ -10,6 +10,7 @@ from pegel.cluster.coordinator import Coordinator
 from pegel.consumer.fetcher import Fetcher
 from pegel.consumer.group_offsets import NewOffsets
 from pegel.consumer.offsets import Keep
+from pegel.consumer.topic_ids import TopicIds
 from pegel.errors import PegelError
 from pegel.runtime.timeouts import end_tasks
 from pegel.types import CommittedOffset, TopicPartition
@@ -64,10 +65,11 @@ class StandaloneGroup:
         self,
         offsets: Mapping[TopicPartition, CommittedOffset],
         timeout: float,
+        ids: TopicIds,
         keep: Keep | None = None,
     ) -> None:
         """Raises CommitFailedError (the group has members) or PegelError."""
-        await (keep or self._keep)(self._coordinator, offsets, None, timeout)
+        await (keep or self._keep)(self._coordinator, offsets, None, timeout, ids)
 
     async def close(self, timeout: float) -> None:
         try:

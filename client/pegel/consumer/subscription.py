@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import itertools
 import uuid
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from pegel.errors import PegelError
 from pegel.types import TopicPartition
@@ -64,7 +64,6 @@ class PartitionState:
         "reset_time",
         "retry_at",
         "stopped",
-        "topic_id",
         "topic_partition",
     )
 
@@ -92,7 +91,6 @@ class PartitionState:
         self.log_start_offset = UNKNOWN
         self.attempts = 0
         self.retry_at = 0.0
-        self.topic_id: uuid.UUID | None = None
         self.read_replica = UNKNOWN
         self.read_replica_until = 0.0
 
@@ -180,6 +178,11 @@ class Subscription:
         # Those that the group has taken away. It may do so at any moment in which no batch is being
         # processed, so a program that still names one of them has made no mistake.
         self.revoked: set[TopicPartition] = set()
+        # For each topic, the partitions that have been read at any time.
+        self.topics: dict[str, set[TopicPartition]] = {}
+        # The topics that the positions belong to. A commit keeps this mapping while it waits, so
+        # the mapping is replaced and never changed.
+        self.topic_ids: Mapping[str, uuid.UUID] = {}
 
     def add(self, partitions: Iterable[TopicPartition], reset_time: int | None) -> None:
         """Read these partitions as well, from ``reset_time``; ``None``: a seek will follow."""
@@ -187,6 +190,7 @@ class Subscription:
             if tp not in self.states:
                 self.states[tp] = PartitionState(tp, reset_time, self._max_bytes)
                 self.revoked.discard(tp)
+                self.topics.setdefault(tp.topic, set()).add(tp)
 
     def revoke(self, tp: TopicPartition) -> None:
         """As ``remove``, because the group decided so."""

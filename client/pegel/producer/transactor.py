@@ -16,6 +16,7 @@ from pegel.consumer.classic_heartbeats import Identity
 from pegel.consumer.consumer import Consumer
 from pegel.consumer.in_transaction import InTransaction
 from pegel.consumer.offsets import check_commit, commit_error
+from pegel.consumer.topic_ids import TopicIds, add_ids, add_names
 from pegel.errors import PegelError, TransactionAbortedError, UnsupportedVersionError
 from pegel.producer.fencing import explain_fencing, took_too_long
 from pegel.producer.sender import Sender
@@ -360,6 +361,7 @@ class _TransactionOffsets:
         offsets: Mapping[TopicPartition, CommittedOffset],
         who: Identity | None,
         timeout: float,
+        ids: TopicIds,
     ) -> None:
         """Same contract as ``commit_offsets``."""
         ends = asyncio.get_running_loop().time() + timeout
@@ -390,8 +392,8 @@ class _TransactionOffsets:
                 response = await coordinator.ask(
                     request,
                     TxnOffsetCommitResponse,
-                    commit_error,
-                    newest=self._step.newest,
+                    _error_to_wait_for,
+                    newest=self._step.newest or add_ids(request, ids),
                     timeout=ends - asyncio.get_running_loop().time(),
                     every=True,
                 )
@@ -403,7 +405,14 @@ class _TransactionOffsets:
                     "partitions may be another's by now: read partitions=[…] instead of topics "
                     f"there ({error})"
                 ) from None
+            add_names(response, ids)
             check_commit(coordinator.name, response)
+
+
+def _error_to_wait_for(response: TxnOffsetCommitResponse) -> int:
+    """The id of a deleted topic never returns, so the consumer has to look at the metadata."""
+    code = commit_error(response)
+    return 0 if code == ErrorCode.UNKNOWN_TOPIC_ID else code
 
 
 def _error_of(response: AddOffsetsToTxnResponse | EndTxnResponse) -> int:

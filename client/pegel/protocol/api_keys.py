@@ -244,7 +244,7 @@ _VERSIONS = {
 }
 
 _CLIENT_VERSIONS = {
-    # The next versions have only topic ids, and programs commit and read offsets by name.
+    # The next versions have only topic ids, so only a caller that knows the ids can choose them.
     ApiKey.OFFSET_COMMIT: 9,
     ApiKey.OFFSET_FETCH: 9,
     ApiKey.TXN_OFFSET_COMMIT: 5,

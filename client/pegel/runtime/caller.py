@@ -13,6 +13,8 @@ from contextvars import ContextVar
 from functools import partial
 from typing import Any, cast
 
+Caller = threading.Thread | asyncio.Task[object] | None
+
 # The thread that called the synchronous client.
 calling_thread: ContextVar[threading.Thread | None] = ContextVar("calling_thread", default=None)
 # Whether that thread is handling an exception.
@@ -22,6 +24,27 @@ caller_fails: ContextVar[bool] = ContextVar("caller_fails", default=False)
 def is_caller_failing() -> bool:
     """Whether the call comes from clean-up code that runs because of an exception."""
     return caller_fails.get() or sys.exception() is not None
+
+
+def current_caller() -> Caller:
+    return calling_thread.get() or calling_task()
+
+
+def has_failed(caller: Caller) -> bool:
+    """Whether the caller is a task that was cancelled, or that ended with an exception."""
+    if not isinstance(caller, asyncio.Task):
+        return False
+    # ``exception()`` would keep asyncio from logging an exception that the program never retrieves.
+    has_raised = caller.done() and bool(caller.get_stack(limit=1))
+    return has_raised or caller.cancelled() or caller.cancelling() > 0
+
+
+def has_finished(reader: Caller) -> bool:
+    """Whether a reader is known to have done its work, now that the current caller cleans up."""
+    if is_caller_failing() or has_failed(reader):
+        return False
+    has_returned = isinstance(reader, asyncio.Task) and reader.done()
+    return has_returned or reader in (None, current_caller())
 
 
 def calling_task() -> asyncio.Task[object] | None:

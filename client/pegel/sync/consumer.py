@@ -169,8 +169,8 @@ class Consumer(ABC, Generic[K, V]):
         returned by the previous call has been processed.
 
         Args:
-            max_records: the most records in all batches together; by default, the consumer's
-                ``max_records``.
+            max_records: the most records in all batches together; by default, about a second's
+                work, between 100 records and the consumer's ``max_records``.
 
         Raises:
             PegelError: as ``next_batch``. ValueError: ``max_records`` is not 1 or more.

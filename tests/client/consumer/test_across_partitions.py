@@ -68,3 +68,12 @@ async def test_min_bytes_makes_brokers_wait_for_more(site):
         assert await consumer.next_batches(timeout=1.0) == []
         await producer.send("orders", b"x" * 1000, partition=0)
         assert sum(map(len, await consumer.next_batches(timeout=1.0))) == 2
+
+
+@simulated
+async def test_a_slow_reader_gets_no_more_than_it_can_finish_as_a_member(site):
+    await site.write(b"order", count=300)
+    async with site.member(offset_reset="earliest", max_poll_interval=10.0) as consumer:
+        while batches := await consumer.next_batches(timeout=3.0):
+            await asyncio.sleep(0.05 * sum(map(len, batches)))
+    assert await site.offsets() == {0: 300, 1: 300, 2: 300}

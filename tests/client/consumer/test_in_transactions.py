@@ -131,3 +131,38 @@ def test_the_synchronous_client_notices_an_exception_when_it_is_closed(fails):
                 raise ZeroDivisionError
         with pegel.Client(cluster.bootstrap) as client:
             assert len(client.admin.group_offsets("g")) == (0 if fails else 1)
+
+
+@pytest.mark.parametrize("reader", ["is cancelled", "raises", "still runs", "returns"])
+@simulated
+async def test_a_close_commits_what_another_task_gathered_only_if_that_task_returned(site, reader):
+    async def gather():
+        await read(consumer)
+        if reader == "raises":
+            raise ZeroDivisionError
+        if reader != "returns":
+            await asyncio.sleep(60)
+
+    async with site.client.producer(transactional_id="x") as producer, site.member() as consumer:
+        await site.write(b"order")
+        task = asyncio.create_task(gather())
+        await asyncio.sleep(5.0)
+        if reader == "is cancelled":
+            task.cancel()
+            await producer.close()
+            await asyncio.sleep(2.0)
+    task.cancel()
+    await asyncio.gather(task, return_exceptions=True)
+    assert await site.offsets() == dict.fromkeys(range(3), 1 if reader == "returns" else 0)
+
+
+@simulated
+async def test_a_producer_that_has_failed_delays_no_later_consumer(site):
+    producer = site.client.producer(transactional_id="x")
+    with suppress(ZeroDivisionError):
+        async with producer:
+            raise ZeroDivisionError
+    async with site.member() as consumer:
+        await site.write(b"order")
+        await read(consumer)
+        assert await site.offsets() == {0: 1, 1: 1, 2: 1}

@@ -296,12 +296,15 @@ class Connection:
     ) -> int:
         """The highest common version of the API within these bounds.
 
+        A version above ``ApiInfo.client_version`` is used only if ``max_version`` is that version.
+
         Raises:
             UnsupportedVersionError: there is none.
         """
         low, high = self.versions.get(api_key, (0, -1))
         if max_version is not None:
-            high = min(high, max_version)
+            is_chosen = max_version > high and self._both_have(api_key, max_version)
+            high = max_version if is_chosen else min(high, max_version)
         if high < low:
             raise UnsupportedVersionError(f"{self.address} {self._why_not(api_key)}")
         if high < min_version:
@@ -310,6 +313,12 @@ class Connection:
                 f"{APIS[api_key].name} up to version {high}, and this takes version {min_version}"
             )
         return high
+
+    def _both_have(self, api_key: int, version: int) -> bool:
+        ours = APIS.get(api_key)
+        if ours is None or not ours.client_version < version <= ours.max_version:
+            return False
+        return any(key == api_key and low <= version <= high for key, low, high in self._offered)
 
     def _why_not(self, api_key: int) -> str:
         """Why there is no common version of an API."""

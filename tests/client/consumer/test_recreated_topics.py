@@ -1,0 +1,103 @@
+"""The offsets of a deleted topic never hide records of a new topic with the same name."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from tests.client.consumer.simulated import read, simulated
+
+# With a full buffer, a consumer sends no fetch whose response could tell it of the deletion.
+LAGGING = {"offset_reset": "earliest", "max_records": 10, "prefetch_bytes": 1024}
+NEW = [b"new"] * 100
+protocols = pytest.mark.parametrize("protocol", ["consumer", "classic"])
+
+
+async def recreate(site):
+    async with site.new_client() as client:
+        await client.admin.delete_topic("orders")
+        await client.create_topic("orders", partitions=3, replication=3)
+    await site.write(b"new", 0, count=len(NEW))
+
+
+async def read_as_next_owner(site):
+    async with site.new_client() as client:
+        return await read(client.consumer("orders", group="g", offset_reset="earliest"), 5.0)
+
+
+@protocols
+@pytest.mark.parametrize("commit", ["batch", "manual", "transaction"])
+@simulated
+async def test_a_member_that_has_not_noticed_commits_nothing_for_the_new_topic(
+    site, protocol, commit
+):
+    await site.write(b"old" * 100, 0, count=50)
+    mode = "batch" if commit == "batch" else "manual"
+    async with site.member(group_protocol=protocol, commit=mode, **LAGGING) as consumer:
+        await consumer.next_batch()
+        await recreate(site)
+        if commit == "batch":
+            await consumer.next_batch()
+        elif commit == "manual":
+            await consumer.commit()
+        else:
+            producer = site.client.producer(transactional_id="x")
+            async with producer, producer.transaction(consumer):
+                await producer.send("t", b"bill")
+    assert await read_as_next_owner(site) == NEW
+
+
+@protocols
+@simulated
+async def test_a_lagging_member_reads_all_of_the_new_topic(site, protocol, caplog):
+    await site.write(b"old" * 100, 0, count=500)
+    values = []
+    async with site.member(group_protocol=protocol, **LAGGING) as consumer:
+        await consumer.next_batch()
+        await recreate(site)
+        while (batch := await consumer.next_batch(timeout=10)) is not None:
+            values += [record.offset for record in batch if record.value == b"new"]
+            await asyncio.sleep(0.5)
+    assert set(values) == set(range(100))
+    assert "'orders' was deleted, with any records in" in caplog.text
+
+
+@simulated
+async def test_an_offset_that_the_program_kept_is_not_committed_for_the_new_topic(site, caplog):
+    await site.write(b"old", 0, count=50)
+    options = {"commit": "manual", "offset_reset": "earliest", "group_protocol": "classic"}
+    async with site.member(**options) as consumer:
+        await consumer.next_batch()
+        await recreate(site)
+        await asyncio.sleep(2.0)
+        await consumer.commit({("orders", 0): 50})
+    assert "has not been read that far" in caplog.text
+    assert await read_as_next_owner(site) == NEW
+
+
+@simulated
+async def test_an_abort_goes_back_to_the_beginning_of_the_new_topic(site):
+    await site.write(b"old", 0, count=50)
+    await site.client.admin.alter_group_offsets("g", {("orders", 0): 30})
+    async with (
+        site.client.producer(transactional_id="x") as producer,
+        site.client.consumer(partitions=[("orders", 0)], group="g") as consumer,
+    ):
+        await producer.begin_transaction(consumer)
+        await read(consumer)
+        await recreate(site)
+        assert await read(consumer, 3.0) == NEW
+        await producer.abort_transaction()
+        assert await read(consumer) == NEW
+
+
+@simulated
+async def test_a_deletion_is_logged_once_with_the_position(site, caplog):
+    await site.write(b"old", 0, count=50)
+    async with site.client.consumer(partitions=[("orders", 0)]) as consumer:
+        await read(consumer)
+        async with site.new_client() as client:
+            await client.admin.delete_topic("orders")
+        await read(consumer, 5.0)
+    assert caplog.text.count("from offset 50 on") == 1
