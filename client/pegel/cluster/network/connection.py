@@ -230,6 +230,7 @@ class Connection:
                             if connection.hung_up and await is_controller(network, host, port):
                                 connection.stranger = IS_CONTROLLER
                             raise error from None
+                    await connection._refuse_controller(network)
                 else:
                     connection.versions = {
                         i.key: (i.min_version, i.client_version) for i in APIS.values()
@@ -266,6 +267,14 @@ class Connection:
             connection.close()
             raise
         return connection
+
+    async def _refuse_controller(self, network: Network) -> None:
+        """A controller answers ApiVersions, but only to turn Kafka's tools away."""
+        if ApiKey.METADATA in self.versions or ApiKey.DESCRIBE_CLUSTER not in self.versions:
+            return
+        if await is_controller(network, self.host, self.port):
+            self.stranger = IS_CONTROLLER
+            raise ConnectionFailedError(f"{self.address} {IS_CONTROLLER}")
 
     async def _negotiate(self, version: int) -> None:
         self.greeting = version

@@ -41,7 +41,7 @@ class _Listening(asyncio.Protocol):
 
 
 async def is_controller(network: Network, host: str, port: int) -> bool:
-    """Whether the peer that closed the connection is a Pegel controller."""
+    """Whether the peer is a Pegel controller."""
     try:
         transport, protocol = await network.connect(_Listening, host, port)
     except OSError:
