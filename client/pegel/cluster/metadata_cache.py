@@ -59,6 +59,7 @@ class ClusterView:
         self.brokers: dict[int, Endpoint] = {}
         self.racks: dict[int, str | None] = {}
         self.topics: dict[str, Topic] = {}
+        self.version = 0  # increases whenever a topic may have been added, removed or replaced
         # Topics that could not be described, with the broker's error.
         self.topic_errors: dict[str, ErrorCode] = {}
         self.names_by_id: dict[uuid.UUID, str] = {}
@@ -71,6 +72,7 @@ class ClusterView:
         Args:
             epochs_count: whether its leader epochs are reliable; see ``EPOCHS_COUNT_FROM``.
         """
+        self.version += 1
         self.cluster_id = response.cluster_id
         self.controller_id = response.controller_id
         if response.brokers:
@@ -111,6 +113,7 @@ class ClusterView:
 
     def forget(self, name: str) -> None:
         """Remove a topic that no longer exists."""
+        self.version += 1
         self.topics.pop(name, None)
         last_id = self._last_ids.pop(name, None)
         if last_id is not None:

@@ -8,7 +8,6 @@ from collections.abc import Callable, Sequence
 from pegel.cluster.list_offsets import EARLIEST
 from pegel.cluster.metadata import Metadata
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
-from pegel.consumer.topic_ids import is_recreated
 from pegel.protocol.schema import NULL_UUID
 from pegel.runtime.limited_log import some
 
@@ -25,11 +24,16 @@ class TopicDeletions:
     def __init__(self, metadata: Metadata, subscription: Subscription) -> None:
         self._metadata, self._subscription = metadata, subscription
         self._missing: set[str] = set()
+        self._checked = (0, 0)  # the view's version, and the number of topics, which only grows
         self.on_recreated: Callable[[str], None] = lambda _: None
 
     def check(self) -> None:
         """Compare the topics with the metadata; call this before positions are used."""
         subscription, topics = self._subscription, self._metadata.view.topics
+        versions = (self._metadata.view.version, len(subscription.topics))
+        if versions == self._checked:
+            return
+        self._checked = versions
         ids, changed = subscription.topic_ids, {}
         for name in subscription.topics:
             topic = topics.get(name)
@@ -38,7 +42,7 @@ class TopicDeletions:
                     self._on_deleted(name)
             elif topic.topic_id not in (ids.get(name), NULL_UUID):  # old brokers send no ids
                 changed[name] = topic.topic_id
-                if is_recreated(self._metadata, ids, name):
+                if name in ids:
                     self._restart(name)
         if changed:
             subscription.topic_ids = {**ids, **changed}

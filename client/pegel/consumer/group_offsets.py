@@ -167,7 +167,6 @@ class GroupOffsets:
 
     def on_seek(self, tp: TopicPartition, offset: int) -> None:
         """A seek back replaces a start, which would otherwise hide the records in between."""
-        self._recreated.discard(tp)
         if offset < self._own_starts.get(tp, 0):
             self._save_start(tp, offset)
 
@@ -245,7 +244,7 @@ class GroupOffsets:
         self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, *, in_hook: bool
     ) -> None:
         """Commit what the program asks for, except for outdated offsets. Raises PegelError."""
-        offsets, ids = self._without_deleted(offsets), self._subscription.topic_ids
+        offsets, ids = self._without_deleted(offsets, in_hook=in_hook), self._subscription.topic_ids
         if not in_hook:  # ``on_assigned`` may commit the offsets at which partitions are to start
             await self.find_positions((tp for tp in offsets if tp in self._given_up), timeout)
         current = {tp: at for tp, at in offsets.items() if not self._is_outdated(tp, at.offset)}
@@ -261,13 +260,14 @@ class GroupOffsets:
             await self._send_with_starts(current, left, ids)
 
     def _without_deleted(
-        self, offsets: Mapping[TopicPartition, CommittedOffset]
+        self, offsets: Mapping[TopicPartition, CommittedOffset], *, in_hook: bool
     ) -> dict[TopicPartition, CommittedOffset]:
         """Leave out offsets that the program cannot have reached in a topic that is new."""
         kept = dict(offsets)
         for tp in sorted(self._recreated & offsets.keys() & self._subscription.states.keys()):
-            if offsets[tp].offset <= self._progress.position(self._subscription.states[tp]):
-                self._recreated.discard(tp)
+            state = self._subscription.states[tp]
+            chooses_start = in_hook and state.needs_start
+            if chooses_start or offsets[tp].offset <= max(0, self._progress.position(state)):
                 continue
             self._log.warning(
                 "group %r: not committing %s at %d, because the topic was created again and has "

@@ -8,7 +8,6 @@ then would be skipped, such as all that a new partition gets before the group ha
 from __future__ import annotations
 
 import asyncio
-import uuid
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 
@@ -16,6 +15,7 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST, LATEST, find_offsets
 from pegel.cluster.metadata_cache import ClusterView
 from pegel.cluster.network.pool import Endpoint
+from pegel.consumer.topic_ids import is_recreated
 from pegel.consumer.topics import Topics, find_topics
 from pegel.errors import PegelError
 from pegel.protocol.schema import NULL_UUID
@@ -37,12 +37,9 @@ class StartPoints:
         self, topics: Topics, ends: Mapping[TopicPartition, int], view: ClusterView
     ) -> None:
         self._topics, self._ends, self._view = topics, dict(ends), view
-        self._topic_ids = {tp.topic: self._topic_id(tp.topic) for tp in ends}
-        self._partition_counts = {
-            name: len(view.topics[name].partitions)
-            for name in self._topic_ids
-            if name in view.topics
-        }
+        known = [view.topics[tp.topic] for tp in ends if tp.topic in view.topics]
+        self._topic_ids = {t.name: t.topic_id for t in known if t.topic_id != NULL_UUID}
+        self._partition_counts = {topic.name: len(topic.partitions) for topic in known}
         self._begun: set[str] = set()  # the topics in which the group had offsets
 
     def on_earlier_offsets(self, committed: Iterable[TopicPartition]) -> None:
@@ -63,9 +60,7 @@ class StartPoints:
         """Return the first offset to read, or ``EARLIEST`` or ``LATEST`` to look that offset up."""
         if tp not in self._ends:
             return EARLIEST if self._is_added(tp) else LATEST
-        ids = {self._topic_ids[tp.topic], self._topic_id(tp.topic)} - {NULL_UUID}
-        is_recreated = len(ids) > 1
-        return EARLIEST if is_recreated else self._ends[tp]
+        return EARLIEST if is_recreated(self._view, self._topic_ids, tp.topic) else self._ends[tp]
 
     def _is_added(self, tp: TopicPartition) -> bool:
         """Whether a partition without a known end came after the consumer or its group began."""
@@ -73,10 +68,6 @@ class StartPoints:
             return True
         count = self._partition_counts.get(tp.topic)
         return count is not None and tp.partition >= count
-
-    def _topic_id(self, name: str) -> uuid.UUID:
-        topic = self._view.topics.get(name)
-        return NULL_UUID if topic is None else topic.topic_id
 
 
 async def find_start_points(

@@ -11,6 +11,7 @@ import uuid
 from collections.abc import Awaitable, Callable, Mapping
 
 from pegel.cluster.metadata import Metadata
+from pegel.cluster.metadata_cache import ClusterView
 from pegel.errors import TopicNotFoundError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.offset_commit import OffsetCommitRequest, OffsetCommitResponse
@@ -56,9 +57,9 @@ def add_names(response: OffsetCommitResponse | TxnOffsetCommitResponse, ids: Top
         partition.error_code = earlier.get(partition.error_code, partition.error_code)
 
 
-def is_recreated(metadata: Metadata, ids: TopicIds, name: str) -> bool:
+def is_recreated(view: ClusterView, ids: TopicIds, name: str) -> bool:
     """Whether the name now belongs to another topic than in ``ids``."""
-    topic = metadata.view.topics.get(name)
+    topic = view.topics.get(name)
     return topic is not None and name in ids and topic.topic_id not in (ids[name], NULL_UUID)
 
 
@@ -73,12 +74,14 @@ async def commit_unless_recreated(
     loop = asyncio.get_running_loop()
     ends = loop.time() + timeout
     while offsets := {
-        tp: offset for tp, offset in offsets.items() if not is_recreated(metadata, ids, tp.topic)
+        tp: offset
+        for tp, offset in offsets.items()
+        if not is_recreated(metadata.view, ids, tp.topic)
     }:
         try:
             return await send(offsets, ends - loop.time(), ids)
         except TopicNotFoundError:
             await metadata.refresh(timeout=ends - loop.time(), total_timeout=timeout)
-            if not any(is_recreated(metadata, ids, tp.topic) for tp in offsets):
+            if not any(is_recreated(metadata.view, ids, tp.topic) for tp in offsets):
                 raise
     return None

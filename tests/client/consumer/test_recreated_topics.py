@@ -63,14 +63,21 @@ async def test_a_lagging_member_reads_all_of_the_new_topic(site, protocol, caplo
     assert "'orders' was deleted, with any records in" in caplog.text
 
 
+@pytest.mark.parametrize("between", ["nothing", "commit", "seek"])
 @simulated
-async def test_an_offset_that_the_program_kept_is_not_committed_for_the_new_topic(site, caplog):
+async def test_an_offset_that_the_program_kept_is_not_committed_for_the_new_topic(
+    site, caplog, between
+):
     await site.write(b"old", 0, count=50)
     options = {"commit": "manual", "offset_reset": "earliest", "group_protocol": "classic"}
     async with site.member(**options) as consumer:
         await consumer.next_batch()
         await recreate(site)
         await asyncio.sleep(2.0)
+        if between == "commit":
+            await consumer.commit({("orders", 0): 0})
+        elif between == "seek":
+            consumer.seek(("orders", 0), 0)
         await consumer.commit({("orders", 0): 50})
     assert "has not been read that far" in caplog.text
     assert await read_as_next_owner(site) == NEW
