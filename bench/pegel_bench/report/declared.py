@@ -33,3 +33,23 @@ end_to_end_duration = BENCH.histogram(
 target_rate = BENCH.gauge(
     "bench_target_rate", "Target requests per second; 0 in a closed loop, and between loads."
 )
+
+BENCH.begin("its results")
+_RESULT = ("run", "workload", "case", "target", "figure")
+start_time = BENCH.gauge("bench_start_time_seconds", "When the run began (Unix time).", "run")
+verdict = BENCH.gauge(
+    "bench_verdict",
+    "For the measurements so far: 1 if every acknowledged record was found in the log, 2 if "
+    "records were lost, doubled or never acknowledged, 0 if some were not checked.",
+    "run",
+)
+result = BENCH.gauge(
+    "bench_result",
+    "A figure of the terminal's tables: the median of the rounds. Its name has the unit.",
+    *_RESULT,
+)
+result_is_lower_bound = BENCH.gauge(
+    "bench_result_is_lower_bound",
+    "1 for a figure that the terminal marks with ≥, because the run ended before it was known.",
+    *_RESULT,
+)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import threading
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -16,8 +17,11 @@ from pegel.metrics.exposition import families
 from pegel_bench.load.latencies import BUCKETS
 from pegel_bench.load.spec import LoadSpec
 from pegel_bench.report import declared as d
+from pegel_bench.report.result_metrics import result_readings
 from pegel_bench.result import Row
 
+# The longest wait for Prometheus to fetch the last results: its usual interval, and a second.
+_LAST_SCRAPE_SECONDS = 16.0
 _ACKS = {0: "0", 1: "1", -1: "all"}
 # Metric, and the name of its figure in progress messages and in rows.
 _COUNTED = (
@@ -53,6 +57,10 @@ class Metrics(Collector):
         }
         # What the current load has added to them, by metric; empty if the load only reads.
         self._added: dict[Metric, float] = {}
+        self._rows: list[Row] = []
+        self._started_at = time.time()
+        self._scraped_at: list[float] = []  # the last two scrapes, in monotonic seconds
+        self._results_scraped = threading.Event()
 
     @contextlib.contextmanager
     def serving(self, port: int) -> Iterator[int]:
@@ -65,10 +73,18 @@ class Metrics(Collector):
             raise PegelError(f"no metrics on 127.0.0.1:{port}: {error.strerror}") from error
         try:
             yield server.server_port
+            self._await_last_scrape()
         finally:
             server.shutdown()
             server.server_close()
             thread.join(5.0)
+
+    def _await_last_scrape(self) -> None:
+        """Give a Prometheus that has been scraping the time to fetch the last results."""
+        if self._rows and len(self._scraped_at) == 2:
+            before, last = self._scraped_at
+            overdue_in = last + 3 * (last - before) - time.monotonic()
+            self._results_scraped.wait(min(overdue_in, _LAST_SCRAPE_SECONDS))
 
     def begin(self, specs: list[LoadSpec]) -> None:
         """Start of loads that run together; with none, the end of the previous ones."""
@@ -109,6 +125,8 @@ class Metrics(Collector):
                 self._done[name] += row.figures.get(name, 0)
             self._running = {}
             self._keep()
+            self._rows.append(row)
+            self._results_scraped.clear()
 
     def _keep(self) -> None:
         """Add the times of the load that has just ended to the totals."""
@@ -151,6 +169,9 @@ class Metrics(Collector):
                     )
                 )
             found.append((d.target_rate, [((), self._rate)]))
+            found += result_readings(self._rows, self._started_at)
+            self._scraped_at = [*self._scraped_at[-1:], time.monotonic()]
+            self._results_scraped.set()
             return found
 
     def collect(self) -> Iterator[Any]:
