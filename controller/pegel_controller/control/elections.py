@@ -195,7 +195,8 @@ def _elect_one(
     eligible = proposed.eligible_for(key)
     if election_type == 0 and not (preferred in old.isr and eligible(preferred)):
         code = ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE
-        return None, code, "The preferred leader was not available."
+        why = "is not in sync yet" if eligible(preferred) else "is down or has a failed replica"
+        return None, code, f"The preferred leader, broker {preferred}, {why}."
     min_isr, unclean = proposed.policy(key[0])
     change = next_partition(
         *key,

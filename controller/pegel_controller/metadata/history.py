@@ -28,6 +28,7 @@ from pegel_controller.metadata.image import (
     RESOURCE_TOPIC,
     MetadataImage,
     PartitionState,
+    changed_partition,
 )
 from pegel_controller.metadata.log_id import RESOURCE_LOG
 from pegel_controller.metadata.rights import RESOURCE_RIGHTS
@@ -184,6 +185,7 @@ class History:
         at_ms = -1
         names = {}  # topics created in this entry
         grown: dict[UUID, int] = {}
+        states = PreviousStates(before)
         for record in records:
             match record:
                 case r.EntryTimeRecord(at_ms=time):
@@ -197,7 +199,8 @@ class History:
                     name = _topic_name(before, names, topic_id)
                     self._add(index, at_ms, TOPIC_DELETED, topic=name)
                 case r.PartitionChangeRecord():
-                    self._change(before, names, record, index, at_ms)
+                    name = _topic_name(before, names, record.topic_id)
+                    self._change(name, states.replace(record), record, index, at_ms)
                 case r.ConfigRecord():
                     self._configure(record, index, at_ms, is_secret)
                 case _:
@@ -213,16 +216,14 @@ class History:
 
     def _change(
         self,
-        before: MetadataImage,
-        names: dict[UUID, str],
+        name: str,
+        old: PartitionState | None,
         record: r.PartitionChangeRecord,
         index: int,
         at_ms: int,
     ) -> None:
-        old = _partition(before, record)
         if old is not None and _is_silent(old, record):
             return
-        name = _topic_name(before, names, record.topic_id)
         self._add(
             index,
             at_ms,
@@ -302,6 +303,23 @@ class History:
                 )
         if not all(new.values()):
             self._add(index, at_ms, LOG_DIRECTORY_FAILED, broker=node)
+
+
+class PreviousStates:
+    """Finds the state that each change of one entry replaces. A partition may change twice."""
+
+    def __init__(self, before: MetadataImage) -> None:
+        self._before = before
+        self._latest: dict[tuple[UUID, int], tuple[PartitionState, r.PartitionChangeRecord]] = {}
+
+    def replace(self, record: r.PartitionChangeRecord) -> PartitionState | None:
+        """Return the state before ``record``; None if this entry has created the partition."""
+        key = record.topic_id, record.partition
+        latest = self._latest.get(key)
+        old = changed_partition(*latest) if latest else _partition(self._before, record)
+        if old is not None:
+            self._latest[key] = old, record
+        return old
 
 
 def election_type(old: PartitionState, new: r.PartitionChangeRecord) -> Election | None:

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pegel.runtime.log_events import Event
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata import records as r
-from pegel_controller.metadata.history import election_type
+from pegel_controller.metadata.history import PreviousStates, election_type
 
 _log = logging.getLogger("pegel.controller")
 
@@ -18,18 +18,19 @@ MAX_LOGGED_ELECTIONS = 50
 
 def log_events(before: MetadataImage, records: Sequence[r.Record], at_ms: int) -> None:
     """Log the events that explain a failover; ``before`` is the image without ``records``."""
-    elected = 0
+    elected, states = 0, PreviousStates(before)
     for record in records:
         if isinstance(record, r.BrokerFencedRecord):
             _log.info(Event("fenced", broker=record.node_id, reason=record.reason, at_ms=at_ms))
         elif isinstance(record, r.BrokerUnfencedRecord):
             _log.info(Event("unfenced", broker=record.node_id, at_ms=at_ms))
         elif isinstance(record, r.PartitionChangeRecord):
-            topic = before.topics_by_id.get(record.topic_id)
-            if topic is None or topic.partitions[record.partition].leader == record.leader:
+            old = states.replace(record)
+            if old is None or old.leader == record.leader:
                 continue
             elected += 1
             if elected <= MAX_LOGGED_ELECTIONS:
+                topic = before.topics_by_id[record.topic_id]
                 _log.info(
                     Event(
                         "elected",
@@ -37,7 +38,7 @@ def log_events(before: MetadataImage, records: Sequence[r.Record], at_ms: int) -
                         epoch=record.leader_epoch,
                         leader=record.leader,
                         isr=list(record.isr),
-                        kind=election_type(topic.partitions[record.partition], record),
+                        kind=election_type(old, record),
                         reason=record.reason,
                         at_ms=at_ms,
                     )

@@ -309,10 +309,12 @@ class ControllerRequests:
                 await self._propagation.wait(self._controller.committed.index, max(0.0, left))
             return replace(response, awaited=())
         code = ErrorCode.REQUEST_TIMED_OUT
+        message = code.message
         if self._leadership.active and self._are_called_off(late):
             code = ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE
+            message = "The preferred leader lacks records, or is slow or full; try again later."
         partitions = tuple(
-            replace(p, error=code, message=code.message) if (p.topic, p.partition) in late else p
+            replace(p, error=code, message=message) if (p.topic, p.partition) in late else p
             for p in response.partitions
         )
         return replace(response, partitions=partitions, awaited=())

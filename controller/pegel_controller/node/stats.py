@@ -9,7 +9,7 @@ from pegel.metrics.histogram import SECONDS
 from pegel.monitoring.reasons import Election
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata import records as r
-from pegel_controller.metadata.history import election_type
+from pegel_controller.metadata.history import PreviousStates, election_type
 
 
 class ControllerStats:
@@ -36,10 +36,9 @@ class ControllerStats:
 
     def on_records(self, before: MetadataImage, records: Sequence[r.Record]) -> None:
         """Committed records, and the image without them."""
+        states = PreviousStates(before)
         for record in records:
             if isinstance(record, r.PartitionChangeRecord):
-                topic = before.topics_by_id.get(record.topic_id)
-                if topic is not None and record.partition < len(topic.partitions):
-                    kind = election_type(topic.partitions[record.partition], record)
-                    if kind is not None:
-                        self.elections[kind] += 1
+                old = states.replace(record)
+                if old is not None and (kind := election_type(old, record)) is not None:
+                    self.elections[kind] += 1

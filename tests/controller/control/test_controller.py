@@ -294,6 +294,7 @@ def test_the_preferred_leader_gets_its_partition_back() -> None:
     ask = m.ElectLeadersRequest(0, (("t", 0),))
     result = h.controller.elect_leaders(0.0, ask).response.partitions[0]
     assert result.error == ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE
+    assert f"broker {first}, is not in sync" in str(result.message)
     assert h.alter(h.partition().replicas) == 0
     old = h.partition().leader
     response = h.commit(h.controller.elect_leaders(0.0, ask)).response

@@ -1,5 +1,8 @@
 """The history that `pegel explain` shows: derived from committed records, kept in snapshots."""
 
+from dataclasses import replace
+
+from pegel_controller.control.partitions import change_to
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.group_configs import record_of as record_of_group
 from pegel_controller.metadata.history import (
@@ -11,9 +14,15 @@ from pegel_controller.metadata.history import (
     Event,
     History,
 )
-from pegel_controller.metadata.image import RESOURCE_BROKER, RESOURCE_TOPIC, MetadataImage
+from pegel_controller.metadata.image import (
+    RESOURCE_BROKER,
+    RESOURCE_TOPIC,
+    MetadataImage,
+    changed_partition,
+)
 from pegel_controller.metadata.rights import record_of
 from pegel_controller.metadata.snapshot import decode_snapshot_and_history, encode_snapshot
+from pegel_controller.node.stats import ControllerStats
 from pegel_controller.rpc import messages as m
 from tests.controller.control.harness import Harness
 
@@ -152,3 +161,21 @@ def test_events_can_be_encoded_and_decoded() -> None:
     h = _three()
     response = m.EventsResponse(events=h.controller.history.events, last=7, first=1)
     assert m.EventsResponse.from_wire(response.to_wire()) == response
+
+
+def test_two_changes_of_a_partition_in_one_entry_are_one_election() -> None:
+    """That is how a reassignment ends if it removes the leader."""
+    h = _three()
+    before, old = h.controller.committed, h.partition()
+    topic_id, (first, *others) = before.topics_by_name["t"].topic_id, old.replicas
+    election = change_to(topic_id, 0, old, replace(old, leader=others[0]))
+    elected = changed_partition(old, election)
+    records = [election, change_to(topic_id, 0, elected, replace(elected, isr=tuple(others)))]
+    history, stats = History(), ControllerStats(1)
+    history.append(before, records, h.index + 1)
+    stats.on_records(before, records)
+    assert [(e.old_leader, e.election) for e in history.events] == [
+        (first, "clean"),
+        (others[0], ""),
+    ]
+    assert sum(stats.elections.values()) == 1

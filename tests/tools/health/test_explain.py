@@ -129,8 +129,9 @@ def test_a_leaderless_partition() -> None:
         "t-0 has no leader, because broker 3, the previous leader, hung; "
         "no replica with all acknowledged records is alive"
     )
-    assert found.outlook.sentences[-1] == (
-        "nothing can be written or read until one of them is back"
+    assert found.outlook.sentences == (
+        "missing replicas: 1 (alive, but it may lack records), 2 (down), 3 (down)",
+        "nothing can be written or read until broker 2 is back",
     )
     assert found.timeline[0][1] == (
         "t-0: no leader any more, epoch 5, 3 left the in-sync replicas (it was silent for "

@@ -357,7 +357,7 @@ def outlook(
     next_leader = (followers or standby or [-1])[0]
     missing = tuple(r for r in p.replicas if r not in p.isr or r in failed or r in silent)
     sentences = (
-        [_missing(missing, live, list(history), failed, full, silent)]
+        [_missing(missing, live, list(history), failed, full, silent, has_leader=p.leader >= 0)]
         if missing
         else ["every replica is in sync"]
     )
@@ -374,7 +374,8 @@ def outlook(
     elif p.leader < 0 and failed:
         sentences.append(f"nothing can be written or read: {LAST_REPLICA_DAMAGED}")
     elif p.leader < 0:
-        sentences.append("nothing can be written or read until one of them is back")
+        awaited = " or ".join(f"broker {r}" for r in eligible) or "a replica that may lead"
+        sentences.append(f"nothing can be written or read until {awaited} is back")
     elif spare == 0:
         sentences.append(
             f"writes with acks=all are refused: {_count(len(in_sync), 'replica')} in sync, "
@@ -400,6 +401,8 @@ def _missing(
     failed: Mapping[int, str],
     full: Collection[int],
     silent: Collection[int],
+    *,
+    has_leader: bool,
 ) -> str:
     told = []
     for broker in missing:
@@ -413,7 +416,8 @@ def _missing(
             told.append(f"{broker} (alive, but its disk is full)")
             continue
         if broker in live:
-            told.append(f"{broker} (alive, and catching up or too slow)")
+            state = "and catching up or too slow" if has_leader else "but it may lack records"
+            told.append(f"{broker} (alive, {state})")
             continue
         fenced = next(
             (e for e in reversed(history) if e.kind == BROKER_FENCED and e.broker == broker), None
