@@ -124,6 +124,12 @@ def is_later(theirs: str, ours: str) -> bool:
     return _parse(theirs)[0] > _parse(ours)[0]
 
 
+def is_rival(image: MetadataImage, recovery: str, recovery_time: str) -> bool:
+    """Whether another history was recovered as often as that of ``image``, but separately."""
+    is_same_number = _parse(recovery)[0] == _parse(recovery_of(image))[0]
+    return is_same_number and not is_part_of(image, recovery, recovery_time)
+
+
 def predates_recovery(image: MetadataImage, batch_epoch: int, leader_epoch: int) -> bool:
     """Whether the quorum was recovered between a batch and its partition's ``leader_epoch``."""
     if EPOCH_STEP <= batch_epoch < first_epoch(image, leader_epoch) <= leader_epoch:

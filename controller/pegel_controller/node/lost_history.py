@@ -2,6 +2,9 @@
 
 Its log may have other entries under the same index and term as the recovered one, so Raft cannot
 repair it. And a majority of such controllers would elect a rival leader.
+
+If two controllers were recovered separately, only the operator knows which history counts, so both
+stop. A controller that has been given other voters since is evidently in use, and goes on.
 """
 
 from __future__ import annotations
@@ -9,10 +12,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 
+from pegel_controller.metadata.image import MetadataImage
 from pegel_controller.metadata.log_id import are_different
-from pegel_controller.metadata.quorum_recovery import is_later
-from pegel_controller.node.obstacles import recovered_without
+from pegel_controller.metadata.quorum_recovery import is_later, is_rival, recovery_of
+from pegel_controller.node.obstacles import recovered_twice, recovered_without
 from pegel_controller.raft.runner import RaftRunner
+from pegel_controller.rpc.hello import HelloRequest, HelloResponse
 
 
 class LostHistory:
@@ -22,7 +27,7 @@ class LostHistory:
     is new, so only entries after the recovery can give it a vote.
 
     Args:
-        recovery: the last one in this controller's committed metadata.
+        image: this controller's committed metadata.
         on_lost: called with the reason if this node must stop serving.
     """
 
@@ -31,21 +36,21 @@ class LostHistory:
         raft: RaftRunner,
         *,
         log_id: Callable[[], str],
-        recovery: Callable[[], str],
+        image: Callable[[], MetadataImage],
         on_lost: Callable[[str], None],
     ) -> None:
         self._raft = raft
         self._log_id = log_id
-        self._recovery = recovery
+        self._image = image
         self._on_lost = on_lost
-        # By controller: the id of its log, and a recovery that this controller has not applied.
-        self._unknown: dict[int, tuple[str, str]] = {}
+        # By controller: a handshake with a recovery that this controller has not applied.
+        self._unknown: dict[int, HelloRequest | HelloResponse] = {}
         self.is_lost = False
 
-    def on_reported(self, node_id: int, log_id: str, recovery: str) -> None:
+    def on_reported(self, hello: HelloRequest | HelloResponse) -> None:
         """Another controller has named its log and its last recovery in a handshake."""
-        if log_id and recovery:
-            self._unknown[node_id] = log_id, recovery
+        if hello.log_id and hello.recovery:
+            self._unknown[hello.node_id] = hello
             self.check()
 
     def on_applied(self) -> None:
@@ -56,10 +61,21 @@ class LostHistory:
     def check(self) -> None:
         if self.is_lost or not self._unknown:
             return
-        for node_id, (log_id, recovery) in list(self._unknown.items()):
-            if are_different(self._log_id(), log_id) or not is_later(recovery, self._recovery()):
+        for node_id, hello in list(self._unknown.items()):
+            if not (reason := self._reason_to_stop(hello)):
                 del self._unknown[node_id]
             elif self._raft.has_applied_own_vote:
                 self.is_lost = True
-                self._on_lost(recovered_without(self._raft.node_id, node_id))
+                self._on_lost(reason)
                 return
+
+    def _reason_to_stop(self, hello: HelloRequest | HelloResponse) -> str:
+        image, own_id = self._image(), self._raft.node_id
+        if are_different(self._log_id(), hello.log_id):
+            return ""
+        if is_later(hello.recovery, recovery_of(image)):
+            return recovered_without(own_id, hello.node_id)
+        is_alone = self._raft.running and self._raft.status().voters == (own_id,)
+        if is_alone and is_rival(image, hello.recovery, hello.recovery_time):
+            return recovered_twice(own_id, hello.node_id)
+        return ""

@@ -160,6 +160,7 @@ class ControllerNode:
             log_id=self.log_id,
             features=features,
             recovery=self._recovery,
+            recovery_time=lambda: recovery_time_of(self.image),
             on_recovery=self._on_recovery_reported,
             is_voter=lambda: self.raft.has_applied_own_vote,
         )
@@ -186,7 +187,7 @@ class ControllerNode:
             on_formed_again=on_formed_again,
         )
         self._history = LostHistory(
-            self.raft, log_id=self.log_id, recovery=self._recovery, on_lost=on_history_lost
+            self.raft, log_id=self.log_id, image=lambda: self.image, on_lost=on_history_lost
         )
         controller, clock = self.controller, world.clock
         propagation = MetadataPropagation(controller.brokers_behind)
@@ -433,7 +434,7 @@ class ControllerNode:
                 ErrorCode.INCONSISTENT_CLUSTER_ID,
                 f"node {hello.node_id} belongs to cluster {hello.cluster_id}, but this is {ours}",
             )
-        self._history.on_reported(hello.node_id, hello.log_id, hello.recovery)
+        self._history.on_reported(hello)
         if self.active:
             self._formation.check_callers(self.image)
         if is_called_back:
@@ -520,8 +521,8 @@ class ControllerNode:
 
     # -- RaftLinks
 
-    def _on_recovery_reported(self, peer: int, log_id: str, recovery: str) -> None:
-        self._history.on_reported(peer, log_id, recovery)
+    def _on_recovery_reported(self, response: HelloResponse) -> None:
+        self._history.on_reported(response)
 
     def _on_link(self, peer: int) -> None:
         if peer == self._dead_leader:

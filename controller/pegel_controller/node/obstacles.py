@@ -54,6 +54,18 @@ def recovered_without(controller: int, other: int) -> str:
     )
 
 
+def recovered_twice(controller: int, other: int) -> str:
+    """For a sole voter that has met the controller ``other``, which was recovered separately."""
+    return (
+        f"controller {other} has another recovery of the quorum than this node, so there would be "
+        "two clusters. Keep the recovery that clients have used. To keep that of controller "
+        f"{other}, delete its file `raft/history-lost` if it has one, move this node's directory "
+        "`raft` away (its records can stay), start both, and run "
+        f"`pegel cluster quorum add {controller}@HOST:PORT` "
+        f'({_MANUAL}, "Most controllers are lost")'
+    )
+
+
 def left_out(controller: int) -> str:
     """For a controller without a leader, on a node whose broker has found the active one."""
     return (

@@ -43,8 +43,8 @@ class HelloRequest(Wire):
     the metadata log that the caller belongs to, if any. ``called_id``: the controller that the
     caller expects at this address. ``controllers``: id, host and port of each, from a controller.
 
-    ``recovery``: from a controller; as in the response. ``is_voter``: the caller is a controller
-    whose vote is committed.
+    ``recovery``, ``recovery_time``: from a controller; as in the response. ``is_voter``: the caller
+    is a controller whose vote is committed.
     """
 
     node_id: int
@@ -58,6 +58,7 @@ class HelloRequest(Wire):
     controllers: tuple[tuple[int, str, int], ...] = ()
     recovery: str = ""
     is_voter: bool = False
+    recovery_time: str = ""
 
 
 @immutable

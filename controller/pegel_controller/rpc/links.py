@@ -26,6 +26,7 @@ from pegel_controller.rpc.hello import (
     PING,
     ROLE_CONTROLLER,
     HelloRequest,
+    HelloResponse,
     RpcStrangerError,
     open_rpc,
 )
@@ -89,8 +90,9 @@ class RaftLinks:
     Each message carries ``log_id()``, not only the handshake: a connection may be older than the
     metadata log of either end. ``features``: what this controller supports, for the handshake.
 
-    In the handshake, both ends also report their last ``recovery()`` of the quorum. The peer's goes
-    to ``on_recovery(peer, log_id, recovery)``. The caller also says whether it ``is_voter()``.
+    In the handshake, both ends also report their last ``recovery()`` of the quorum and its
+    ``recovery_time()``. The peer's response goes to ``on_recovery``. The caller also says whether
+    it ``is_voter()``.
     """
 
     def __init__(
@@ -108,7 +110,8 @@ class RaftLinks:
         log_id: Callable[[], str] = str,
         features: tuple[tuple[str, int], ...] = (),
         recovery: Callable[[], str] = str,
-        on_recovery: Callable[[int, str, str], None] = lambda _peer, _log_id, _recovery: None,
+        recovery_time: Callable[[], str] = str,
+        on_recovery: Callable[[HelloResponse], None] = lambda _response: None,
         is_voter: Callable[[], bool] = bool,
     ) -> None:
         self._world = world
@@ -119,6 +122,7 @@ class RaftLinks:
         self._log_id = log_id
         self._features = features
         self._recovery = recovery
+        self._recovery_time = recovery_time
         self._on_recovery = on_recovery
         self._is_voter = is_voter
         self._on_connected = on_connected
@@ -253,6 +257,7 @@ class RaftLinks:
                 called_id=peer,
                 controllers=tuple((i, *address) for i, address in self._controllers.items()),
                 recovery=self._recovery(),
+                recovery_time=self._recovery_time(),
                 is_voter=self._is_voter(),
             )
             try:
@@ -281,7 +286,7 @@ class RaftLinks:
                 _log.debug("no connection to controller %d: %s", peer, in_words(error))
             else:
                 self._rejecting.discard(peer)
-                self._on_recovery(peer, response.log_id, response.recovery)
+                self._on_recovery(response)
                 if not connection.closed:
                     self._use_connection(peer, connection, hello.recovery)
                 back_off = BACK_OFF_MIN

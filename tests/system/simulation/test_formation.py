@@ -283,6 +283,43 @@ def test_voters_with_the_log_from_before_a_recovery_stop_until_it_is_moved_away(
         assert [_why_not_ready(machine) for machine in cluster.nodes.values()] == [""] * 3
 
 
+@pytest.mark.parametrize("is_in_use", [False, True])
+def test_a_recovery_on_two_controllers_does_not_make_two_clusters(
+    is_in_use: bool, caplog: pytest.LogCaptureFixture
+) -> None:
+    with _unchecked() as told, caplog.at_level(logging.WARNING, "pegel"):
+        cluster, marker = told.cluster, f"{DATA}/raft/{HISTORY_LOST_FILE}"
+        _start_with_records(told)
+        emptied, kept, rival = cluster.nodes.values()
+        _kill(emptied, kept, rival)
+        emptied.disk.remove_tree(f"{DATA}/raft")
+        for machine in (kept, rival):
+            _wait(told, 1.0)
+            recover_quorum(machine)
+        kept.release()
+        if is_in_use:
+            emptied.release()
+            _wait(told, 3.0)
+            adding = told.client.admin.add_controller(1, *emptied.config.controllers[1])
+            cluster.complete(told.loop, adding, 30.0)
+        rival.release()
+        _wait(told, 3.0)
+        assert rival.disk.exists(marker)
+        assert kept.disk.exists(marker) != is_in_use
+        assert "another recovery of the quorum" in caplog.text
+
+        _kill(rival)
+        rival.disk.remove_tree(f"{DATA}/raft")
+        if not is_in_use:
+            kept.disk.remove(marker)
+            emptied.release()
+        rival.release()
+        _wait(told, 15.0)
+        cluster.complete(told.loop, give_votes_back(cluster, told.client), 30.0)
+        _wait(told, 3.0)
+        assert [_why_not_ready(machine) for machine in cluster.nodes.values()] == [""] * 3
+
+
 def test_a_controller_that_was_removed_does_not_report_a_broken_link() -> None:
     with _unchecked() as told:
         cluster = told.cluster
