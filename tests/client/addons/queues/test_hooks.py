@@ -7,11 +7,13 @@ import re
 import uuid
 from contextlib import asynccontextmanager
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 import pegel
 from dev.support.waiting import until
+from pegel.addons.queues.calls import django_hooks
 from pegel.addons.queues.calls.handler import Handler
 from pegel.addons.queues.calls.in_process import InProcess
 from pegel.addons.queues.calls.processes import Processes
@@ -121,3 +123,14 @@ async def test_the_guides_sessions_keep_concurrent_jobs_apart(is_returned, tmp_p
             assert [row.value for row in session.query(Row)] == [b"good"]
     assert good is None
     assert bad is not None
+
+
+async def test_a_job_is_done_although_django_cannot_close_a_connection(monkeypatch, caplog):
+    django = Mock(close_old_connections=Mock(side_effect=OSError("connection reset")))
+    monkeypatch.setattr(django_hooks, "is_used", lambda: True)
+    monkeypatch.setattr(django_hooks, "import_module", lambda _name: django)
+    done = []
+    async with started(done.append, None, None) as caller:
+        assert await caller.attempt(job(b"1")) is None
+    assert len(done) == 1
+    assert "connection reset" in caplog.text

@@ -44,9 +44,10 @@ def _imported(name: str) -> Any:
         raise click.BadParameter(f"{name!r} is not module:function, {_EXAMPLE}")
     if os.getcwd() not in sys.path:
         sys.path.insert(0, os.getcwd())
-    _set_up_django()
+    from pegel.addons.queues.calls import django_hooks
+
     try:
-        module = importlib.import_module(module_name)
+        module = django_hooks.load(lambda: importlib.import_module(module_name))
     except (Exception, SystemExit) as error:
         missing = error.name if isinstance(error, ModuleNotFoundError) else None
         if missing and f"{module_name}.".startswith(f"{missing}."):
@@ -57,24 +58,13 @@ def _imported(name: str) -> Any:
         traceback.print_exc()
         needs_django = type(error).__name__ in ("ImproperlyConfigured", "AppRegistryNotReady")
         hint = "; set DJANGO_SETTINGS_MODULE, as manage.py does" if needs_django else ""
+        if django_hooks.is_used():
+            hint = ", or Django cannot be set up with this DJANGO_SETTINGS_MODULE"
         raise click.ClickException(f"the module {module_name!r} cannot be imported{hint}") from None
     try:
         return reduce(getattr, path.split("."), module)
     except AttributeError:
         raise click.BadParameter(f"the module {module_name!r} has no {path!r}") from None
-
-
-def _set_up_django() -> None:
-    """Load Django's applications first, because a module with tasks usually imports models."""
-    from pegel.addons.queues.calls import django_hooks
-
-    try:
-        django_hooks.set_up()
-    except Exception:
-        traceback.print_exc()
-        raise click.ClickException(
-            "Django cannot be set up: check DJANGO_SETTINGS_MODULE"
-        ) from None
 
 
 class _ByName:

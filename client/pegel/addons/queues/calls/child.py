@@ -193,8 +193,7 @@ def _print_whole_lines() -> None:
 def _load(setup: Setup) -> Handler:
     IS_LOADING.set()
     spawn.prepare(setup.preparation)
-    django_hooks.set_up()  # the handler's module may import models
-    handler = Handler(*pickle.loads(setup.handler))
+    handler = Handler(*django_hooks.load(partial(pickle.loads, setup.handler)))
     handler.check_hook_fits()
     IS_LOADING.clear()
     return handler

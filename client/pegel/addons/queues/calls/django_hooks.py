@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import sys
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from importlib import import_module
 from importlib.util import find_spec
+from typing import TypeVar
+
+T = TypeVar("T")
+_log = logging.getLogger("pegel.worker")
 
 
 def is_used() -> bool:
@@ -20,8 +25,31 @@ def is_used() -> bool:
 
 def set_up() -> None:
     """Load Django's applications if necessary, so that their models can be imported."""
-    if is_used() and not import_module("django.apps").apps.ready:
+    if _needs_set_up():
         import_module("django").setup()
+
+
+def _needs_set_up() -> bool:
+    return is_used() and not import_module("django.apps").apps.ready
+
+
+def load(import_handler: Callable[[], T]) -> T:
+    """Import the user's code, and set Django up.
+
+    The import is tried first, because a module that calls ``django.setup()`` itself may prepare the
+    environment from which the settings are read, such as the address of the database.
+    """
+    try:
+        loaded = import_handler()
+    except Exception:
+        # If the module's own set-up has failed, Django refuses a second one.
+        if not _needs_set_up() or import_module("django.apps").apps.loading:
+            raise
+    else:
+        set_up()
+        return loaded
+    set_up()
+    return import_handler()
 
 
 @contextmanager
@@ -34,6 +62,16 @@ def around_call() -> Iterator[None]:
         _clean_up()
 
 
+@contextmanager
+def _logging_errors() -> Iterator[None]:
+    """A connection that cannot be closed is no reason to repeat a job, or to give one up."""
+    try:
+        yield
+    except Exception:
+        _log.exception("Django's connections could not be closed")
+
+
+@_logging_errors()
 def _clean_up() -> None:
     if is_used():
         database = import_module("django.db")
@@ -56,6 +94,7 @@ async def around_coroutine() -> AsyncIterator[None]:
             await bridge.sync_to_async(_close_all)()
 
 
+@_logging_errors()
 def _close_all() -> None:
     import_module("django.db").connections.close_all()
     import_module("django.core.cache").close_caches()
