@@ -117,6 +117,7 @@ class TopicNotFoundError(BrokerError):
     """
 
     default_code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    _missing_topic = ""  # set if the message only says that this topic has to be created
 
 
 class TopicExistsError(BrokerError):

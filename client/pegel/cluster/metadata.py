@@ -240,7 +240,9 @@ class Metadata:
 
     def _topic_error(self, name: str, code: ErrorCode, needs: str) -> PegelError:
         if code in NOT_THERE:
-            return TopicNotFoundError(f"there is no topic {name!r}; {CREATE_TOPIC}", code)
+            error = TopicNotFoundError(f"there is no topic {name!r}; {CREATE_TOPIC}", code)
+            error._missing_topic = name
+            return error
         self._pool.name_user()
         return broker_error(code, f"topic {name!r}", needs=needs, name=name)
 

@@ -15,7 +15,7 @@ from pegel.protocol.messages.api_versions import ApiVersion, ApiVersionsResponse
 from pegel.protocol.messages.describe_cluster import DescribeClusterResponse
 from pegel.protocol.schema import Buffer, Message
 
-_OFFERED = (ApiKey.API_VERSIONS, ApiKey.DESCRIBE_CLUSTER)
+_OFFERED = (ApiKey.API_VERSIONS, ApiKey.DESCRIBE_CLUSTER)  # Pegel's client recognises this list
 _ADVICE = "Pegel's controllers do not serve Kafka's clients: use --bootstrap-server with a broker"
 
 

@@ -228,11 +228,13 @@ def explain(error: Exception) -> str:
         NoControllerError,
         NoTokenError,
         RequestTimeoutError,
+        TopicNotFoundError,
         is_shut_out,
     )
-    from pegel.runtime.plurals import CREATE_TOPIC
 
-    text = " ".join(str(error).split()).replace(CREATE_TOPIC, _FIND_TOPIC)
+    text = " ".join(str(error).split())
+    if isinstance(error, TopicNotFoundError) and error._missing_topic:
+        text = f"there is no topic {error._missing_topic!r}; {_FIND_TOPIC}"
     notes = " ".join(getattr(error, "__notes__", ()))
     if notes:
         text = f"{text} ({notes})"

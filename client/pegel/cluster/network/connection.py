@@ -9,6 +9,7 @@ from functools import partial
 from typing import TypeVar
 
 from pegel.cluster.network.other_services import (
+    CONTROLLER_APIS,
     HTTP,
     IS_CONTROLLER,
     IS_HTTP,
@@ -230,7 +231,7 @@ class Connection:
                             if connection.hung_up and await is_controller(network, host, port):
                                 connection.stranger = IS_CONTROLLER
                             raise error from None
-                    await connection._refuse_controller(network)
+                    connection._refuse_controller()
                 else:
                     connection.versions = {
                         i.key: (i.min_version, i.client_version) for i in APIS.values()
@@ -268,11 +269,9 @@ class Connection:
             raise
         return connection
 
-    async def _refuse_controller(self, network: Network) -> None:
+    def _refuse_controller(self) -> None:
         """A controller answers ApiVersions, but only to turn Kafka's tools away."""
-        if ApiKey.METADATA in self.versions or ApiKey.DESCRIBE_CLUSTER not in self.versions:
-            return
-        if await is_controller(network, self.host, self.port):
+        if tuple(key for key, _, _ in self._offered) == CONTROLLER_APIS:
             self.stranger = IS_CONTROLLER
             raise ConnectionFailedError(f"{self.address} {IS_CONTROLLER}")
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+from pegel.protocol.api_keys import ApiKey
 from pegel.runtime import Network
 
 # The start of an HTTP response, read as a frame size.
@@ -12,6 +13,8 @@ HTTP = int.from_bytes(b"HTTP", "big")
 _PORT_ADVICE = "clients use the port of a broker (9092 with `pegel up`)"
 IS_HTTP = f"is an HTTP port, such as that of a node's page and metrics; {_PORT_ADVICE}"
 IS_CONTROLLER = f"is the port of a controller; {_PORT_ADVICE}"
+# All that a controller offers to Kafka's clients.
+CONTROLLER_APIS = (ApiKey.API_VERSIONS, ApiKey.DESCRIBE_CLUSTER)
 
 # A controller RPC frame without a method, and the start of the error with which controllers
 # respond: an array of five, its second element the kind "error", then the same correlation id.
@@ -41,7 +44,7 @@ class _Listening(asyncio.Protocol):
 
 
 async def is_controller(network: Network, host: str, port: int) -> bool:
-    """Whether the peer is a Pegel controller."""
+    """Whether a peer that hung up on ApiVersions is a controller of an earlier release."""
     try:
         transport, protocol = await network.connect(_Listening, host, port)
     except OSError:

@@ -122,13 +122,15 @@ class Position:
         fields = {name: v for name, v in json.loads(value).items() if name in cls.__slots__}
         marks = {key: Mark(*fields[key]) for key in ("source_mark", "copy_mark") if fields.get(key)}
         causes = {
-            f"{key}_cause": Cause(fields.get(f"{key}_cause") or _cause_of(fields.get(key, "")))
+            f"{key}_cause": Cause(
+                fields.get(f"{key}_cause") or _cause_in_old_format(fields.get(key, ""))
+            )
             for key in ("problem", "incident")
         }
         return cls(**{**fields, **marks, **causes, "end": Pair(*fields["end"])})
 
 
-def _cause_of(text: str) -> Cause:
+def _cause_in_old_format(text: str) -> Cause:
     """For positions of earlier releases, which store only the text. Their wording is fixed."""
     if text == "the copy was deleted, and is made again":
         return Cause.COPY_DELETED
