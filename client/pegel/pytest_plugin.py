@@ -38,7 +38,8 @@ _ENTRANCE: pytest.StashKey[Entrance] = pytest.StashKey()
 # faults, or to None if that run failed.
 _ASKED = pytest.StashKey["dict[tuple[str, str], dict[int, int] | None]"]()
 _SCOPES = ("class", "module", "package", "session")
-_FAULT, _CAUSE = "kafka_fault", "kafka_cause"  # user properties of a report
+# User properties of a report.
+_FAULT, _CAUSE, _NOT_RUN = "kafka_fault", "kafka_cause", "kafka_not_run"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -52,6 +53,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "Environment variables that get an address which is the same in all tests.",
         type="args",
     )
+    parser.addini(
+        "kafka_env_per_test",
+        "Set kafka_env only during each test, to an address that closes with the test.",
+        type="bool",
+    )
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -61,7 +67,8 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
 
 
 def _open_entrance(config: pytest.Config) -> None:
-    if _ENTRANCE in config.stash or not config.getini("kafka_env"):
+    is_wanted = config.getini("kafka_env") and not config.getini("kafka_env_per_test")
+    if _ENTRANCE in config.stash or not is_wanted:
         return
     _import_as_usual(config)
     from pegel.testing.suite.stable.entrance import Entrance
@@ -70,12 +77,12 @@ def _open_entrance(config: pytest.Config) -> None:
     patch = pytest.MonkeyPatch()
     config.add_cleanup(entrance.close)
     config.add_cleanup(patch.undo)
-    _set_variables(config, patch)
+    _set_variables(config, patch, entrance.bootstrap)
 
 
-def _set_variables(config: pytest.Config, patch: pytest.MonkeyPatch) -> None:
+def _set_variables(config: pytest.Config, patch: pytest.MonkeyPatch, bootstrap: str) -> None:
     for name in config.getini("kafka_env"):
-        patch.setenv(name, config.stash[_ENTRANCE].bootstrap)
+        patch.setenv(name, bootstrap)
 
 
 def _option(config: pytest.Config, name: str) -> str:
@@ -215,6 +222,8 @@ def kafka(request: pytest.FixtureRequest, kafka_fault: str) -> Iterator[Kafka]:
 
     known, run = request.config.stash.get(_ASKED, {}), _in_calm(request.node.nodeid, kafka_fault)
     if run in known and (why := cannot_strike(kafka_fault, known[run])):
+        if known[run] is None:
+            request.node.user_properties.append((_NOT_RUN, True))
         pytest.skip(why)
     seed = within(kafka_fault, _seed(request.config), known.get(run) or {})
     # Clients that the application keeps cannot move to another cluster.
@@ -260,7 +269,9 @@ def _view(request: pytest.FixtureRequest, owner: str = "") -> Iterator[Kafka]:
     found = Kafka(session)
     try:
         with pytest.MonkeyPatch.context() as patch:
-            _set_variables(request.config, patch)  # a file such as .env may have replaced them
+            # The stable address is set again, because a file such as .env may have replaced it.
+            entrance = request.config.stash.get(_ENTRANCE, None)
+            _set_variables(request.config, patch, (entrance or found).bootstrap)
             yield found
     finally:
         found.close()
@@ -377,13 +388,11 @@ class _Lines:
         terminal: Any = self._config.pluginmanager.get_plugin("terminalreporter")
         if terminal is None or not self._has_line(report):
             return
-        from pegel.testing.suite.matrix import NOT_RUN
-
         known = dict(report.user_properties)
         fault = str(known[_FAULT])
         reason = report.longrepr[2] if isinstance(report.longrepr, tuple) else "skipped"
         reason = reason.removeprefix("Skipped: ")
-        is_not_run = report.skipped and reason == NOT_RUN
+        is_not_run = report.skipped and _NOT_RUN in known
         if is_not_run:  # one line is enough for all faults
             if (run := _in_calm(report.nodeid, fault)) in self._not_run:
                 return

@@ -12,7 +12,7 @@ from os import PathLike
 from pathlib import Path
 from typing import Any, TypeVar
 
-from pegel.errors import PegelError
+from pegel.errors import PegelError, TopicExistsError
 from pegel.protocol.api_keys import APIS
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import span
@@ -140,18 +140,21 @@ class Kafka(ClientSettings, Faults):
         self._made += 1
         topic = Topic(name or f"topic-{self._made}")
         topic._kafka = self
-        stable = self.session.stable
-        if stable is not None and (partitions, replication) == (1, -1) and not config:
-            exist_ok = exist_ok or topic in stable.turn.provided  # a kept client was faster
-        self._run(
-            self.session.client.create_topic(
-                self.names.prefix + topic,
-                partitions=partitions,
-                replication=replication,
-                config=config,
-                exist_ok=exist_ok,
+        try:
+            self._run(
+                self.session.client.create_topic(
+                    self.names.prefix + topic,
+                    partitions=partitions,
+                    replication=replication,
+                    config=config,
+                    exist_ok=exist_ok,
+                )
             )
-        )
+        except TopicExistsError:
+            stable = self.session.stable
+            if stable is None or topic not in stable.turn.provided or replication != -1:
+                raise
+            self._run(stable.turn.adapt(topic, partitions, config or {}))
         self._history.wanted.add(topic)
         return topic
 

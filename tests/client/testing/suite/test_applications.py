@@ -16,6 +16,15 @@ pytestmark = [pytest.mark.process, pytest.mark.long]
 
 STABLE = ("-o", "kafka_env=BROKERS")
 WORK = "-m pegel work --topic votes --group counting --attempts 1 polls.tasks:"
+PER_TEST = """
+import os
+
+def test_with(kafka):
+    assert os.environ["BROKERS"] == kafka.bootstrap
+
+def test_without():
+    assert "BROKERS" not in os.environ
+"""
 STRANDED = """
 from confluent_kafka import Producer
 
@@ -55,6 +64,16 @@ def test_nothing_reaches_the_next_test_and_surprises_are_reported(folder: Path) 
     assert "while several kafka fixtures were active" in said
 
 
+def test_forgotten_clients_do_not_disturb_new_ones(folder: Path) -> None:
+    said = run_pytest(folder, "forgotten_clients.py", "--kafka-brokers=1", *STABLE)
+    assert "records for 'slow' were discarded" in said
+
+
+def test_the_variables_can_end_with_each_test(tmp_path: Path) -> None:
+    (tmp_path / "test_it.py").write_text(PER_TEST)
+    assert "2 passed" in run_pytest(tmp_path, *STABLE, "-o", "kafka_env_per_test=true")
+
+
 def test_a_client_with_an_earlier_tests_address_is_explained(tmp_path: Path) -> None:
     (tmp_path / "test_it.py").write_text(STRANDED)
     assert "has to get its address from kafka_env" in run_pytest(tmp_path, code=1)
@@ -81,8 +100,9 @@ def test_a_project_passes_in_any_order(folder: Path, project: str, order: str) -
         f"{WORK}count --processes 1",
         f"{WORK}count_async --processes 1",
         "worker.py",
+        WORK.replace("polls.tasks:", "own_set_up:count"),
     ],
-    ids=["thread", "loop", "process", "loop in a process", "late import"],
+    ids=["thread", "loop", "process", "loop in a process", "late import", "own set-up"],
 )
 def test_a_django_worker_is_set_up_and_outlasts_a_broken_connection(folder, kafka, command) -> None:
     project = folder / "django_project"

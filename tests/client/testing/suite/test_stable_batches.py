@@ -41,3 +41,11 @@ def test_timestamps_that_an_application_has_chosen_are_kept():
         batches = Batches(opened_ms=100)
         batches.on_turn("a", 1500)
         assert written(batches, 0, timestamp, is_kept=is_kept) == (0, [timestamp])
+
+
+def test_only_open_fixtures_are_remembered():
+    batches = Batches(opened_ms=100)
+    for prefix, expected in [("open", 0), ("closed", 0), ("open", 1), ("closed", 0)]:
+        batches.on_turn(prefix, 200)
+        assert written(batches, 5, 210) == (expected, [210])
+        batches.retain({"open"})

@@ -32,6 +32,7 @@ from pegel.testing.suite.stable.turn import KnownTopics, Turn
 
 # Producers count as drained after a pause that is well above their usual linger time of 5 ms.
 _QUIET_SECONDS, _DRAIN_SECONDS_MAX = 0.025, 1.0
+_RECONNECT_SECONDS_MAX = 15.0  # librdkafka waits the longest between attempts: about 10 s
 
 
 class StableAddress:
@@ -52,6 +53,7 @@ class StableAddress:
         self._client = client
         self._views: list[Proxy] = []
         self._connections: set[Connection] = set()
+        self._cut_off_at: dict[str, float] = {}  # by client id
         self._ports: dict[Address, int] = {}
         self._servers: list[asyncio.Task[asyncio.Server]] = []
         self._known = KnownTopics()
@@ -60,7 +62,7 @@ class StableAddress:
         self._members = Members()
         self._positions = Positions(self._members)
         self.begin_turn()
-        self._listen(entrance.take(), brokers)
+        self._listen(entrance.take(), brokers, is_bootstrap=True)
 
     async def enter(self, view: Proxy) -> None:
         await self.drain()
@@ -86,18 +88,22 @@ class StableAddress:
     def begin_turn(self) -> None:
         """Move all connections to the latest fixture, with the names that it has now."""
         view = self._views[-1] if self._views else self.outside
+        since = real_time.monotonic() - _RECONNECT_SECONDS_MAX
+        self._cut_off_at = {name: at for name, at in self._cut_off_at.items() if at > since}
         self.turn: Turn = Turn(
             view=view,
             prefix=view.names.prefix,
             is_in_test=bool(self._views),
             is_nested=len(self._views) > 1,
             kept={one.client_id for one in self._connections if one.client_id is not None},
+            cut_off=set(self._cut_off_at),
             known=self._known,
             client=self._client,
             warn=self._warn,
         )
         # The middle of the pause, so that the rounding of a client's clock makes no difference.
         self._batches.on_turn(self.turn.prefix, real_time.wall_ms() - int(_QUIET_SECONDS * 500))
+        self._batches.retain({one.names.prefix for one in (self.outside, *self._views)})
         self._epochs.on_turn()
         for connection in self._connections:
             connection.on_turn()
@@ -116,6 +122,8 @@ class StableAddress:
         if connection in self._connections:
             self._connections.remove(connection)
             by_client = connection.transport is None
+            if not by_client and connection.client_id is not None:
+                self._cut_off_at[connection.client_id] = real_time.monotonic()
             self._positions.on_closed(connection, self.turn.prefix, by_client=by_client)
 
     async def serve(
@@ -127,7 +135,9 @@ class StableAddress:
         if isinstance(request, MetadataRequest) and route.client_id in turn.kept:
             turn.provided.update(topic.name for topic in request.topics or () if topic.name)
         if isinstance(request, ProduceRequest):
-            response = await produce(route, self._batches, request, version)
+            response = await produce(
+                route, self._batches, request, version, may_be_late=connection.may_be_late
+            )
         elif (response := await self._members.answer(route, request)) is None:
             response = await self._positions.ask(connection, route, request, version)
             self._members.on_response(route, request, response)
@@ -158,15 +168,17 @@ class StableAddress:
         if broker not in self._ports:
             listener = socket.create_server((HOST, 0))
             self._ports[broker] = listener.getsockname()[1]
-            self._listen(listener, [broker])
+            self._listen(listener, [broker], is_bootstrap=False)
         return HOST, self._ports[broker]
 
-    def _listen(self, listener: socket.socket, brokers: Sequence[Address]) -> None:
+    def _listen(
+        self, listener: socket.socket, brokers: Sequence[Address], *, is_bootstrap: bool
+    ) -> None:
         candidates = deque(brokers)
 
         def connect() -> Connection:
             candidates.rotate()  # a client's next attempt avoids a broker that hangs
-            return Connection(self, list(candidates))
+            return Connection(self, list(candidates), is_bootstrap=is_bootstrap)
 
         loop = asyncio.get_running_loop()
         self._servers.append(loop.create_task(loop.create_server(connect, sock=listener)))

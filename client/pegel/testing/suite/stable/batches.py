@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import NamedTuple
 
 from pegel.protocol.record_batch import BatchHeader, decode_batch, encode_batch, read_header
@@ -28,6 +29,10 @@ class Batches:
     def on_turn(self, prefix: str, began_ms: int) -> None:
         self._prefix, self._began_ms = prefix, began_ms
         self._numberings.clear()
+
+    def retain(self, prefixes: Collection[str]) -> None:
+        """Forget the sequence numbers of all tests but these, which may have another turn."""
+        self._expected = {key: value for key, value in self._expected.items() if key[0] in prefixes}
 
     def fit(self, place: Place, batch: Buffer, *, is_kept: bool) -> tuple[Buffer | None, int]:
         """Return the batch to write, if any, and the number of records that were removed.

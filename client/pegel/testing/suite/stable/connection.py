@@ -41,7 +41,11 @@ class _Request(NamedTuple):
     header: RequestHeader
     frame: memoryview
     turn: Turn  # in which it arrived
-    is_one_way: bool  # a write with acks=0
+    write: ProduceRequest | None  # other requests are decoded anew in each turn that serves them
+
+    @property
+    def is_one_way(self) -> bool:
+        return self.write is not None and self.write.acks == 0
 
 
 class Connection(FrameProtocol):
@@ -51,12 +55,13 @@ class Connection(FrameProtocol):
         produced_at: when the client last did something that may lead to a write.
     """
 
-    def __init__(self, owner: Owner, brokers: Sequence[Address]) -> None:
+    def __init__(self, owner: Owner, brokers: Sequence[Address], *, is_bootstrap: bool) -> None:
         super().__init__()
         self.client_id: str | None = None
         self.produced_at = real_time.monotonic()
         self._owner = owner
         self._brokers = brokers
+        self._is_bootstrap = is_bootstrap
         self.first_turn = owner.turn
         self._greeting: Sequence[Buffer] = ()
         self._requests: deque[_Request] = deque()
@@ -66,6 +71,17 @@ class Connection(FrameProtocol):
     @property
     def is_producing(self) -> bool:
         return any(request.header.api_key in _OF_PRODUCERS for request in self._requests)
+
+    @property
+    def may_be_late(self) -> bool:
+        """Whether the client may have records of an earlier test.
+
+        Clients of one library share a default id, so a new connection with a kept id is ambiguous.
+        """
+        turn = self._owner.turn
+        if self.first_turn is not turn or self.client_id in turn.cut_off:
+            return True
+        return self.client_id in turn.kept and self.client_id not in turn.bootstrapped
 
     def on_connected(self) -> None:
         self._owner.on_opened(self)
@@ -86,8 +102,9 @@ class Connection(FrameProtocol):
         self.client_id = header.client_id or ""
         if turn is not self.first_turn:
             turn.kept.add(self.client_id)
-        is_one_way = isinstance(write, ProduceRequest) and write.acks == 0
-        self._requests.append(_Request(header, frame, turn, is_one_way))
+        elif self._is_bootstrap:
+            turn.bootstrapped.add(self.client_id)
+        self._requests.append(_Request(header, frame, turn, cast("ProduceRequest | None", write)))
         if len(self._requests) >= _REQUESTS_MAX:
             self.pause_reading()
         self._start_serving()
@@ -144,10 +161,10 @@ class Connection(FrameProtocol):
         if header.api_key == ApiKey.API_VERSIONS:  # perhaps in a version that is unknown here
             self._greeting = _framed(waiting.frame)
             return _framed(await route.relay(self._greeting))
-        request = decode_request(header, waiting.frame)
-        if isinstance(request, ProduceRequest) and waiting.turn is not turn:
-            response = discarded(request)
+        if waiting.write is not None and waiting.turn is not turn:
+            response = discarded(turn, waiting.write)
         else:
+            request = waiting.write or decode_request(header, waiting.frame)
             response = await self._owner.serve(self, route, request, header.api_version)
         if response is None:
             return ()

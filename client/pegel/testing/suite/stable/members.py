@@ -2,6 +2,7 @@
 
 A kept member is left in its old assignment until the test has records for it, and is then made to
 join again. If it joined before the test has created its topics, it would wait for minutes.
+A member stays out while the test has a new one in its place, because it was probably forgotten.
 """
 
 from __future__ import annotations
@@ -45,6 +46,7 @@ class _Member:
     client_id: str
     topics: Sequence[str]
     heard_at: float
+    is_new: bool  # its client was not in the group before that test
     is_dismissed: bool = False
 
 
@@ -79,11 +81,15 @@ class Members:
         if isinstance(request, OffsetCommitRequest | ShareFetchRequest | ShareAcknowledgeRequest):
             return refusal(request, ErrorCode.NONE)
         if isinstance(request, JoinGroupRequest):
+            if self._is_replaced(route, group, member):
+                await asyncio.sleep(IDLE_SECONDS)
+                return refusal(request, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
             await self._dismiss(route, group, member)
         elif isinstance(request, HeartbeatRequest) or (
             isinstance(request, _NewHeartbeat) and request.member_epoch > 0
         ):
-            if not await route.turn.has_records(member.topics):
+            has_records = await route.turn.has_records(member.topics)
+            if not has_records or self._is_replaced(route, group, member):
                 return _unchanged(request)
             if isinstance(request, ShareGroupHeartbeatRequest):  # it was there before these jobs
                 earliest = {"share.auto.offset.reset": "earliest"}
@@ -92,6 +98,16 @@ class Members:
             await self._dismiss(route, group, member)
             return refusal(request, ErrorCode.UNKNOWN_MEMBER_ID)
         return None
+
+    def _is_replaced(self, route: Route, group: str, member: _Member) -> bool:
+        """Whether this test has started a member of the group that reads the same topics."""
+        return any(
+            other_group == group
+            and other.is_new
+            and other.prefix == route.turn.prefix
+            and set(member.topics) <= set(other.topics)
+            for (other_group, _), other in self._members.items()
+        )
 
     async def _dismiss(self, route: Route, group: str, member: _Member) -> None:
         for topic in member.topics:
@@ -117,8 +133,12 @@ class Members:
                 self._add(route, key, names or ())
 
     def _add(self, route: Route, key: tuple[str, str], topics: Sequence[str]) -> None:
-        now = real_time.monotonic()
-        self._members[key] = _Member(route.turn.prefix, route.client_id, topics, now)
+        turn, now = route.turn, real_time.monotonic()
+        if (before := self._members.get(key)) is not None:
+            is_new = before.is_new and before.prefix == turn.prefix
+        else:
+            is_new = (route.client_id, key[0]) not in turn.rejoined
+        self._members[key] = _Member(turn.prefix, route.client_id, topics, now, is_new)
 
 
 def _unchanged(heartbeat: Message) -> Message:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 from uuid import UUID
 
+from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.protocol.error_responses import refusal
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import (
@@ -25,7 +26,6 @@ from pegel.testing.suite.events import Place, headers_in
 from pegel.testing.suite.stable.members import IDLE_SECONDS, Members
 from pegel.testing.suite.stable.route import Route
 
-_LATEST, _EARLIEST = -1, -2
 _NO_SESSION = 0, -1
 
 
@@ -205,8 +205,8 @@ async def _list_offsets(route: Route, request: ListOffsetsRequest, version: int)
     for topic in request.topics:
         for part in topic.partitions:
             reader = route.client_id, (topic.name, part.partition_index)
-            if part.timestamp == _LATEST and reader in turn.rewound:
-                part.timestamp = _EARLIEST
+            if part.timestamp == LATEST and reader in turn.rewound:
+                part.timestamp = EARLIEST
     response = await route.ask(request, version)
     for result in response.topics:
         for found in result.partitions:

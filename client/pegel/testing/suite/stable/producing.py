@@ -28,17 +28,24 @@ from pegel.protocol.record_batch import CorruptBatchError
 from pegel.protocol.schema import NULL_UUID, Buffer, Message
 from pegel.testing.suite.stable.batches import Batches
 from pegel.testing.suite.stable.route import Route
+from pegel.testing.suite.stable.turn import Turn
 
 _METADATA_VERSION = 10  # the first one with topic ids
 
 
-def discarded(request: ProduceRequest) -> Message | None:
+def discarded(turn: Turn, request: ProduceRequest) -> Message | None:
     """Acknowledge records whose test is over; after an error, they would be sent to the next."""
+    for topic in request.topic_data:
+        name = topic.name or turn.known.name(topic.topic_id)
+        turn.warn(
+            f"records for {name!r} were discarded, because they were still on their way when a "
+            "kafka fixture began or ended: flush the application's producer before a test ends"
+        )
     return refusal(request, ErrorCode.NONE) if request.acks else None
 
 
 async def produce(
-    route: Route, batches: Batches, request: ProduceRequest, version: int
+    route: Route, batches: Batches, request: ProduceRequest, version: int, *, may_be_late: bool
 ) -> Message | None:
     """Return the response for the client. Raises OSError."""
     turn = route.turn
@@ -52,7 +59,7 @@ async def produce(
         turn.known.written.add((route.client_id, name))
         results[name] = TopicProduceResponse(name=topic.name, topic_id=topic.topic_id)
         for part in topic.partition_data:
-            if not _fit(route, batches, name, part):
+            if not _fit(route, batches, name, part, may_be_late):
                 results[name].partition_responses.append(PartitionProduceResponse(index=part.index))
                 continue
             leader, topic_id = -1, topic.topic_id
@@ -79,13 +86,14 @@ async def produce(
     return response if request.acks else None
 
 
-def _fit(route: Route, batches: Batches, topic: str, part: PartitionProduceData) -> bool:
+def _fit(
+    route: Route, batches: Batches, topic: str, part: PartitionProduceData, may_be_late: bool
+) -> bool:
     """Adapt a partition's batch, and warn of surprises; return whether any record is left."""
     turn, late = route.turn, 0
-    is_kept = route.client_id in turn.kept
     if isinstance(part.records, Buffer):
         with suppress(CorruptBatchError):  # the broker rejects the batch
-            part.records, late = batches.fit((topic, part.index), part.records, is_kept=is_kept)
+            part.records, late = batches.fit((topic, part.index), part.records, is_kept=may_be_late)
     if late:
         turn.warn(
             f"records for {topic!r} were discarded, because their timestamps are from before this "
@@ -98,7 +106,7 @@ def _fit(route: Route, batches: Batches, topic: str, part: PartitionProduceData)
             f"records for {topic!r} were written while no kafka fixture was active, so no test "
             "sees them: let the test or fixture that writes them use kafka or module_kafka"
         )
-    elif turn.is_nested and is_kept:
+    elif turn.is_nested and route.client_id in turn.kept:
         turn.warn(
             f"a kept producer wrote to {topic!r} while several kafka fixtures were active, and "
             "only the latest fixture has these records: use one scope at a time with kafka_env"

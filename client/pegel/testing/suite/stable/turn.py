@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass, field
 from uuid import UUID
 
 from pegel.client import AsyncClient
+from pegel.cluster.list_offsets import LATEST
 from pegel.errors import PegelError
 from pegel.protocol.messages.metadata import MetadataResponse, MetadataResponseTopic
 from pegel.testing.suite.events import Place
@@ -56,9 +57,12 @@ class Turn:
     is_in_test: bool
     is_nested: bool  # a fixture with a wider scope is open too
     kept: set[str]  # the client ids of connections that are older than this turn
+    cut_off: set[str]  # client ids that lost a connection just before, and may still be retrying
     known: KnownTopics
     client: AsyncClient  # bypasses the proxy
     warn: Callable[[str], None]
+    # Client ids that have connected to the bootstrap port in this turn, as a new client does.
+    bootstrapped: set[str] = field(default_factory=set)
     # The latest description of each topic in this turn.
     topics: dict[str, MetadataResponseTopic] = field(default_factory=dict)
     # Topics that may exist only because of a kept client.
@@ -84,6 +88,20 @@ class Turn:
             with suppress(PegelError):  # the client gets the broker's error for its own request
                 await self.client.create_topic(self.prefix + topic, partitions=count, exist_ok=True)
 
+    async def adapt(
+        self, topic: str, partitions: int, config: Mapping[str, str | int | float | bool]
+    ) -> None:
+        """Make a topic what the test asks for, after a kept client was the first to create it."""
+        admin, name = self.client.admin, self.prefix + topic
+        metadata = self.client._cluster.metadata
+        if len((await metadata.topic(name)).partitions) < partitions:
+            await admin.grow_topic(name, partitions)
+        while len((await metadata.topic(name)).partitions) < partitions:
+            await metadata.refresh()
+        if config:
+            await admin.alter_config("topic", name, config)
+        self.topics.pop(topic, None)
+
     async def has_records(self, topics: Collection[str]) -> bool:
         """Whether the test has written to one of these topics; without any, to any topic."""
         if not self.is_in_test:
@@ -103,6 +121,6 @@ class Turn:
             for one in topic.partitions
         ]
         if places:
-            ends = await self.client.admin.list_offsets(dict.fromkeys(places, -1))
+            ends = await self.client.admin.list_offsets(dict.fromkeys(places, LATEST))
             filled = [place.topic for place, end in ends.items() if end.offset > 0]
             self._filled.update(topic.removeprefix(self.prefix) for topic in filled)

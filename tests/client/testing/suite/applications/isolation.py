@@ -42,6 +42,13 @@ def test_gets_none_of_them(kafka):
     assert values(kafka) == [b"second", b"third"]
 
 
+def test_creates_a_topic_that_a_kept_client_has_just_asked_for(kafka):
+    LINGERING.list_topics("raced", timeout=60)
+    kafka.topic("raced", partitions=3, config={"retention.ms": -1})
+    kafka.write("raced", b"1", partition=2)
+    assert [record.partition for record in kafka.read("raced")] == [2]
+
+
 def test_writes_without_the_fixture():
     send(LINGERING, b"outside")
 
