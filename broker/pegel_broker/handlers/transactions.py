@@ -123,12 +123,12 @@ def _receipts(request: Request, wanted: list[MarkerReceipt]) -> list[MarkerRecei
     if not wanted or not request.is_for_brokers:
         return []
     runtime = request.broker.coordinators.transactions
+    keys = [bytes(one.key) for one in wanted]
     return [
-        MarkerReceipt(key=one.key, receipt=receipt)
+        MarkerReceipt(key=key, receipt=receipt)
         for partition in runtime.partitions()
         if not runtime.check(partition)
-        for one in wanted
-        if (receipt := runtime.machine(partition).receipts.get(bytes(one.key))) is not None
+        for key, receipt in runtime.machine(partition).receipts.find(keys).items()
     ]
 
 

@@ -6,7 +6,7 @@ record with a key of its own, so compaction keeps it. Releases without receipts 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from itertools import islice
 from struct import Struct
 
@@ -20,13 +20,17 @@ KEY_PREFIX = (20_000).to_bytes(2)
 _HEAD = Struct(">hq")
 # One write has at most this many receipts, so that it fits into a batch.
 RECEIPTS_PER_WRITE = 1_000
+# A program with a new transactional id for each transaction, as Flink has, would leave millions of
+# receipts in a week. So above this number, the oldest expire after an hour: disks have their
+# markers by then, unless a partition has been offline since a power cut.
+LASTING_MAX, SURPLUS_MS = 2_000, 3_600_000
 
 
 class ReceiptTable:
     """The stored receipts, and those that wait for their transaction to be completed."""
 
     def __init__(self) -> None:
-        self._stored: dict[bytes, bytes] = {}
+        self._stored: dict[bytes, bytes] = {}  # oldest first
         self._unstored: dict[str, dict[bytes, bytes]] = {}
         # The keys that the current check for expired receipts has not looked at yet.
         self._unchecked: list[bytes] = []
@@ -42,15 +46,20 @@ class ReceiptTable:
         elif len(record.value) < _HEAD.size:
             raise RecordError("a receipt without a time")
         else:
+            self._stored.pop(key, None)
             self._stored[key] = record.value
 
-    def get(self, key: bytes) -> bytes | None:
-        """Return the latest receipt. An unstored one counts, because its commit is decided."""
-        for receipts in self._unstored.values():
-            if key in receipts:
-                return receipts[key]
-        value = self._stored.get(key)
-        return None if value is None else value[_HEAD.size :]
+    def find(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
+        """Return the latest receipts. An unstored one counts, because its commit is decided."""
+        unstored = self._all_unstored()
+        return {
+            key: unstored[key] if key in unstored else self._stored[key][_HEAD.size :]
+            for key in keys
+            if key in unstored or key in self._stored
+        }
+
+    def _all_unstored(self) -> dict[bytes, bytes]:
+        return {key: one for receipts in self._unstored.values() for key, one in receipts.items()}
 
     def add(self, transactional_id: str, receipts: Mapping[bytes, bytes]) -> None:
         self._unstored.setdefault(transactional_id, {}).update(receipts)
@@ -74,18 +83,21 @@ class ReceiptTable:
         return bool(self._unchecked)
 
     def begin_expiry(self) -> None:
-        self._unchecked = self._unchecked or list(self._stored)
+        self._unchecked = self._unchecked or list(reversed(self._stored))
 
-    def next_tombstones(self, oldest_ms: int) -> list[Record]:
+    def next_tombstones(self, now_ms: int, lifetime_ms: int) -> list[Record]:
         """Look at the next few receipts, and return tombstones for those that have expired."""
-        tombstones = []
+        tombstones: list[Record] = []
+        unstored = self._all_unstored()
         for _ in range(min(len(self._unchecked), steps.CHECKS_PER_STEP)):
             key = self._unchecked.pop()
             value = self._stored.get(key)
-            if value is None or _HEAD.unpack_from(value)[1] > oldest_ms:
-                continue
             # A tombstone would also delete a newer receipt that is being written.
-            if not any(key in receipts for receipts in self._unstored.values()):
+            if value is None or key in unstored:
+                continue
+            age_ms = now_ms - _HEAD.unpack_from(value)[1]
+            is_surplus = len(self._stored) - len(tombstones) > LASTING_MAX
+            if age_ms >= lifetime_ms or (is_surplus and age_ms >= SURPLUS_MS):
                 tombstones.append(Record(KEY_PREFIX + key, None))
             if len(tombstones) == steps.TOMBSTONES_PER_STEP:
                 break

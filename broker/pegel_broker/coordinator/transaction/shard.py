@@ -547,7 +547,8 @@ class TransactionShard:
 
     def _expire(self, now: Moment, effects: Effects) -> None:
         """Delete the next few transactional ids or receipts that have long been unused."""
-        oldest = now.expiry_ms - self.options.id_expiration_ms
+        now_ms, lifetime_ms = now.expiry_ms, self.options.id_expiration_ms
+        oldest = now_ms - lifetime_ms
         expired: list[str] = []
         for _ in range(min(len(self._unchecked), steps.CHECKS_PER_STEP)):
             transactional_id = self._unchecked.pop()
@@ -562,7 +563,7 @@ class TransactionShard:
         if expired:
             tombstones = [write_record(each, None, 0) for each in expired]
             effects.write(tombstones, _Expired(tuple(expired)))
-        elif tombstones := self.receipts.next_tombstones(oldest):
+        elif tombstones := self.receipts.next_tombstones(now_ms, lifetime_ms):
             effects.write(tombstones, _ExpiredReceipts(len(tombstones)))
         else:
             self._schedule_expiry_step(now.seconds)
