@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from pegel.cluster.cluster import Cluster
@@ -12,9 +13,12 @@ from pegel.config import ConsumerOptions
 from pegel.consumer.offsets import fetch_offsets
 from pegel.consumer.starts import StartPoints, find_start_points
 from pegel.consumer.topics import Topics
-from pegel.errors import ClosedError
+from pegel.errors import ClosedError, PegelError
 from pegel.runtime.timeouts import end_tasks
 from pegel.types import CommittedOffset, TopicPartition
+
+# After so many seconds without new metadata, a consumer starts with what its client knows.
+_REFRESH_SECONDS = 2.0
 
 
 class Origin(NamedTuple):
@@ -35,6 +39,7 @@ class Opening:
     def __init__(self, cluster: Cluster, options: ConsumerOptions) -> None:
         self._cluster, self._options = cluster, options
         self._task: asyncio.Task[Origin] | None = None
+        self._has_older_metadata = bool(cluster.metadata.view.topics)
 
     async def origin(
         self, topics: Topics, partitions: Sequence[TopicPartition], timeout: float | None
@@ -61,6 +66,11 @@ class Opening:
     async def _look_up(self, topics: Topics, partitions: Sequence[TopicPartition]) -> Origin:
         cluster, options = self._cluster, self._options
         timeout = cluster.options.request_timeout
+        if self._has_older_metadata:
+            # If a topic has been created again since, its offsets would be taken for those of the
+            # deleted topic: commits would be dropped, and reading would restart at the beginning.
+            with suppress(PegelError):
+                await cluster.metadata.refresh(timeout=min(timeout, _REFRESH_SECONDS))
         committed: dict[TopicPartition, CommittedOffset] = {}
         if options.group is not None and options.commit == "none":
             if topics:  # such a member would go back to these starts with every rebalance

@@ -31,8 +31,13 @@ def current_caller() -> Caller:
 
 
 def has_failed(caller: Caller) -> bool:
-    """Whether the caller is a task that was cancelled, or that ended with an exception."""
-    if not isinstance(caller, asyncio.Task):
+    """Whether the caller is a task that was cancelled, or that ended with an exception.
+
+    Any thread that has ended counts too, because nothing shows how it ended.
+    """
+    if isinstance(caller, threading.Thread):
+        return not caller.is_alive()
+    if caller is None:
         return False
     # ``exception()`` would keep asyncio from logging an exception that the program never retrieves.
     has_raised = caller.done() and bool(caller.get_stack(limit=1))

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 from contextlib import suppress
 
 import pytest
 
 import pegel
+from pegel.runtime.caller import calling_thread
 from tests.client.consumer.simulated import read, simulated
 from tests.client.sync.served import served
 
@@ -166,3 +168,20 @@ async def test_a_producer_that_has_failed_delays_no_later_consumer(site):
         await site.write(b"order")
         await read(consumer)
         assert await site.offsets() == {0: 1, 1: 1, 2: 1}
+
+
+@simulated
+async def test_what_a_thread_gathered_before_it_died_is_not_committed(site):
+    async def gather():
+        before = calling_thread.set(threading.Thread())  # as in a synchronous call; it is not alive
+        try:
+            await read(consumer)
+        finally:
+            calling_thread.reset(before)
+
+    async with site.client.producer(transactional_id="x") as producer, site.member() as consumer:
+        await site.write(b"order")
+        await asyncio.create_task(gather())
+        await producer.close()
+        await asyncio.sleep(2.0)
+    assert await site.offsets() == STARTS

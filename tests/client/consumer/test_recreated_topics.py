@@ -108,3 +108,27 @@ async def test_a_deletion_is_logged_once_with_the_position(site, caplog):
             await client.admin.delete_topic("orders")
         await read(consumer, 5.0)
     assert caplog.text.count("from offset 50 on") == 1
+
+
+@pytest.mark.parametrize("kind", ["consumer", "classic", "partitions"])
+@pytest.mark.parametrize("commits", [False, True])
+@simulated
+async def test_a_new_consumer_of_a_client_that_knew_the_old_topic_keeps_its_offsets(
+    site, kind, commits
+):
+    await site.client.send("orders", b"old")
+    await recreate(site)
+    async with site.new_client() as client:
+        await client.admin.alter_group_offsets("g", {("orders", 0): 60})
+    options = {"commit": "manual", "offset_reset": "earliest"}
+    if kind == "partitions":
+        opening = site.client.consumer(partitions=[("orders", 0)], group="g", **options)
+    else:
+        opening = site.member(group_protocol=kind, **options)
+    async with opening as consumer:
+        if commits:
+            await consumer.wait_for_assignment()
+            await consumer.commit({("orders", 0): 70})
+        else:
+            assert len(await read(consumer, 5.0)) == 40
+    assert len(await read_as_next_owner(site)) == (30 if commits else 40)
