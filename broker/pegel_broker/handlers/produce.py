@@ -39,7 +39,7 @@ from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import leader_endpoints
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
-from pegel_broker.replication.purgatory import PromptFuture
+from pegel_broker.replication.prompt_future import PromptFuture
 from pegel_broker.replication.results import PartitionProduceResult
 from pegel_broker.security.errors import CloseConnectionError
 from pegel_controller.metadata.image import INTERNAL_TOPICS

@@ -9,7 +9,7 @@ from pegel.protocol.schema import Message
 from pegel_broker.coordinator.runtime.effects import Effects, Handle, Moment, StateMachine
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime
 from pegel_broker.handlers.context import Answer
-from pegel_broker.replication.purgatory import PromptFuture
+from pegel_broker.replication.prompt_future import PromptFuture
 
 S = TypeVar("S", bound=StateMachine)
 # Makes the response from a state machine's reply, or from the ErrorCode if it was not asked.

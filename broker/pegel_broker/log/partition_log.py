@@ -291,7 +291,7 @@ class PartitionLog:
         else:
             self._check_writable(len(records), own=own)
             records = check_client_batch(records, config, now_ms, check)
-        header, batch, found = records
+        header, batch, found = records.header, records.records, records.found
         if header.producer_id >= 0:
             earlier = state.producers.check(header)
             if earlier is not None:
@@ -408,7 +408,7 @@ class PartitionLog:
 
         Args:
             most: the maximum number of batches to append. Any further batches are ignored;
-                ``AppendResult.bytes`` says how much was appended.
+                ``AppendResult.size`` says how much was appended.
 
         The first batch of an empty log may start before the log start, as on the leader. An
         incomplete batch at the end is ignored, because a fetch response may end in the middle of a

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import NamedTuple
 
 from pegel.protocol.schema import Stored
@@ -11,23 +10,42 @@ from pegel.protocol.schema import Stored
 Buffer = bytes | bytearray | memoryview
 
 
-@dataclass(slots=True)
 class AppendResult:
     """The result of one append.
 
     ``log_append_time`` is in ms since the Unix epoch, or -1 for a topic with CreateTime.
     ``duplicate`` means that an idempotent producer has retried: the offsets are those of the first
-    append, and nothing was appended. ``bytes`` and ``count`` are the numbers of bytes and of
+    append, and nothing was appended. ``size`` and ``count`` are the numbers of bytes and of
     records that were appended.
     """
 
-    first_offset: int
-    last_offset: int
-    log_append_time: int
-    log_start_offset: int
-    duplicate: bool
-    bytes: int
-    count: int
+    __slots__ = (
+        "count",
+        "duplicate",
+        "first_offset",
+        "last_offset",
+        "log_append_time",
+        "log_start_offset",
+        "size",
+    )
+
+    def __init__(
+        self,
+        first_offset: int,
+        last_offset: int,
+        log_append_time: int,
+        log_start_offset: int,
+        duplicate: bool,
+        size: int,
+        count: int,
+    ) -> None:
+        self.first_offset = first_offset
+        self.last_offset = last_offset
+        self.log_append_time = log_append_time
+        self.log_start_offset = log_start_offset
+        self.duplicate = duplicate
+        self.size = size
+        self.count = count
 
 
 # This function takes the end offset of a read, and returns the aborted transactions in that read;
@@ -35,7 +53,7 @@ class AppendResult:
 FindAborted = Callable[[int], list[tuple[int, int]]]
 
 
-class ReadResult(NamedTuple):
+class ReadResult:
     """Whole batches that were read from a log. ``records`` is a list of buffers, in log order.
 
     A caller that only forwards the batches may instead get a reference to their place in a file
@@ -47,11 +65,21 @@ class ReadResult(NamedTuple):
     offset in a gap, reading continues at the end of the gap.
     """
 
-    records: list[Buffer]
-    size: int
-    first_offset: int
-    next_offset: int
-    stored: Stored | None = None
+    __slots__ = ("first_offset", "next_offset", "records", "size", "stored")
+
+    def __init__(
+        self,
+        records: list[Buffer],
+        size: int,
+        first_offset: int,
+        next_offset: int,
+        stored: Stored | None = None,
+    ) -> None:
+        self.records = records
+        self.size = size
+        self.first_offset = first_offset
+        self.next_offset = next_offset
+        self.stored = stored
 
 
 def nothing_before(base_offset: int, offset: int, limit_offset: int) -> ReadResult:

@@ -8,9 +8,7 @@ so that no client can store a batch which stops the consumers.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from itertools import chain, islice
-from typing import Any, NamedTuple
+from typing import Any
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import (
@@ -25,17 +23,20 @@ from pegel.protocol.record_batch.batch import (
 )
 from pegel.protocol.record_batch.compression import Codec, CorruptBatchError, compress
 from pegel.protocol.record_batch.decode import DEFAULT_MAX_BYTES, records_section
-from pegel.protocol.record_batch.examine import check_records, examine, list_records
+from pegel.protocol.record_batch.examine import check_records, examine
 from pegel.protocol.record_batch.fields import IS_COMPILED
 from pegel.protocol.record_batch.retain import rewrite_deltas
-from pegel.protocol.record_batch.varint import decode as read_varint
-from pegel.protocol.record_batch.walk import WalkedRecord
 from pegel_broker.log.append_check import AppendCheck
 from pegel_broker.log.config import LogConfig
-from pegel_broker.log.errors import LogError, MissingKeyError, RejectedRecordsError
+from pegel_broker.log.errors import LogError, RejectedRecordsError
+from pegel_broker.log.invalid_records import (
+    REJECTED_RECORDS_MAX,
+    check_record_sizes,
+    refuse_times,
+    refuse_without_key,
+)
 from pegel_broker.log.results import Buffer
 
-NO_TIMESTAMP = -1
 # An uncompressed batch below this size is always checked on the event loop.
 SMALL_BYTES = 16 << 10
 # The event loop can check a batch in about a millisecond if the batch is within the following
@@ -44,9 +45,6 @@ SMALL_BYTES = 16 << 10
 _QUICK_PLAIN_BYTES = 2 << 20 if IS_COMPILED else 256 << 10
 _QUICK_COMPRESSED_BYTES, _QUICK_DECOMPRESSED_BYTES = 32 << 10, 256 << 10
 _QUICK_RECORDS = 32_768 if IS_COMPILED else 2_048
-# A response names at most this many invalid records of a batch, because a compressed batch can have
-# millions.
-REJECTED_RECORDS_MAX = 10_000
 # A producer sets two attributes: the codec, and whether the batch is transactional. The broker sets
 # all other attributes.
 CODEC_MASK, _CLIENT_ATTRIBUTES, _LOG_APPEND_TIME = 0x07, 0x17, 0x08
@@ -66,15 +64,18 @@ _CODECS = {
 _LZ4_FAST, _LZ4_SLOW_MIN, _LZ4_SLOW_MAX = 9, 3, 12
 
 
-class CheckedBatch(NamedTuple):
+class CheckedBatch:
     """A valid batch and its header. The batch may have been corrected by the check.
 
     ``found`` is what an ``AppendCheck`` has read from the batch, or None if no check has read it.
     """
 
-    header: BatchHeader
-    records: Buffer
-    found: object = None
+    __slots__ = ("found", "header", "records")
+
+    def __init__(self, header: BatchHeader, records: Buffer, found: object = None) -> None:
+        self.header = header
+        self.records = records
+        self.found = found
 
 
 class _TooLongError(Exception):
@@ -156,7 +157,7 @@ def check_client_batch(
         section = records_section(records, 0, header, most, strict=True)
         checked = _check_records(records, header, section, config, now_ms)
         if check is not None:
-            checked = checked._replace(found=check.read(checked.records))
+            checked.found = check.read(checked.records)
         return checked
     except CorruptBatchError as error:
         if error.code != ErrorCode.MESSAGE_TOO_LARGE:
@@ -251,18 +252,18 @@ def _check_records(
     attributes = header.attributes
     codec = attributes & CODEC_MASK
     if codec and len(section) > config.max_decompressed_message_bytes:
-        _check_record_sizes(section, config.max_decompressed_message_bytes)
+        check_record_sizes(section, config.max_decompressed_message_bytes)
     if attributes & _LOG_APPEND_TIME and config.log_append_time:
         why = "Producer should not set timestamp type to LogAppendTime."
         count = min(header.record_count, REJECTED_RECORDS_MAX)
         raise RejectedRecordsError([(n, why) for n in range(count)], ErrorCode.INVALID_TIMESTAMP)
     if config.compact_policy and not has_keys:
-        _refuse_without_key(section, header)
+        refuse_without_key(section, header)
     if not config.log_append_time and (
         now_ms - earliest > config.timestamp_before_max_ms
         or latest - now_ms > config.timestamp_after_max_ms
     ):
-        _refuse_times(section, header, config, now_ms)
+        refuse_times(section, header, config, now_ms)
     target = codec if config.compression_type == _KEEP else _CODECS[config.compression_type]
     attributes &= _CLIENT_ATTRIBUTES
     if (
@@ -276,20 +277,6 @@ def _check_records(
         section = rewrite_deltas(section, header, renumber=True)
     true = header._replace(attributes=attributes, max_timestamp=latest)
     return _written(records, true, section, Codec(target), config, same=consecutive)
-
-
-def _check_record_sizes(section: bytes, limit: int) -> None:
-    """Raise LogError (INVALID_RECORD) if a record is larger than ``limit``."""
-    position = 0
-    while position < len(section):
-        size, position = read_varint(section, position)
-        if size > limit:
-            raise LogError(
-                ErrorCode.INVALID_RECORD,
-                f"A record has {size} bytes once it is decompressed, which exceeds "
-                f"max.decompressed.message.bytes ({limit}).",
-            )
-        position += size
 
 
 def _written(
@@ -329,32 +316,3 @@ def _level(codec: Codec, config: LogConfig) -> int | None:
     if codec is Codec.LZ4 and config.compression_lz4_level != _LZ4_FAST:
         return min(max(config.compression_lz4_level, _LZ4_SLOW_MIN), _LZ4_SLOW_MAX)
     return None
-
-
-def _numbered(section: bytes, header: BatchHeader) -> Iterator[tuple[int, WalkedRecord]]:
-    return enumerate(chain.from_iterable(list_records(section, header)))
-
-
-def _refuse_without_key(section: bytes, header: BatchHeader) -> None:
-    """Reject records without a key, because compaction could not keep them."""
-    rejected = (
-        (number, "Compacted topic cannot accept message without key.")
-        for number, (_, _, key, _, _, _) in _numbered(section, header)
-        if key is None
-    )
-    raise MissingKeyError(list(islice(rejected, REJECTED_RECORDS_MAX)))
-
-
-def _refuse_times(section: bytes, header: BatchHeader, config: LogConfig, now_ms: int) -> None:
-    """Check each record against ``message.timestamp.before.max.ms`` and ``…after.max.ms``."""
-    first, last = now_ms - config.timestamp_before_max_ms, now_ms + config.timestamp_after_max_ms
-    outside = (
-        (
-            number,
-            f"Timestamp {time} of message is out of range: it is not within {first} to {last}",
-        )
-        for number, (_, delta, _, _, _, _) in _numbered(section, header)
-        if (time := header.base_timestamp + delta) != NO_TIMESTAMP and not first <= time <= last
-    )
-    if rejected := list(islice(outside, REJECTED_RECORDS_MAX)):
-        raise RejectedRecordsError(rejected, ErrorCode.INVALID_TIMESTAMP)

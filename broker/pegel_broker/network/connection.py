@@ -37,7 +37,7 @@ from pegel_broker.network.accounting import Accounting, ResponseSlot
 from pegel_broker.network.large_response import LargeResponse
 from pegel_broker.network.metering import Metering
 from pegel_broker.network.receiving import ReceivingMemory
-from pegel_broker.replication.purgatory import PromptFuture
+from pegel_broker.replication.prompt_future import PromptFuture
 from pegel_broker.security.errors import CloseConnectionError
 from pegel_broker.security.sasl.sasl import BROKER_MECHANISM, AuthenticationFailedError
 from pegel_broker.security.sasl.session import SaslServer, SaslSession, token_of

@@ -4,75 +4,30 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Callable
-from dataclasses import dataclass, field
-from functools import partial
 from heapq import heappop, heappush
-from typing import Any, TypeVar
+from typing import ClassVar
 
+from pegel.protocol.mypyc_support import mypyc_attr
 from pegel.runtime.ticks import EARLY_MAX
 
 # Finished operations are removed from the heap once there are more than this many of them and they
 # also outnumber the operations that are still waiting.
 _SWEEP_AT = 1_024
 
-T = TypeVar("T")
 
-
-@dataclass(slots=True, eq=False)
+@mypyc_attr(allow_interpreted_subclasses=True)
 class DelayedOperation:
     """A waiting operation. At the deadline, ``on_timeout`` runs unless ``done`` is already set."""
 
-    deadline: float
-    done: bool = field(default=False, init=False)
-    kind = "other"
+    __slots__ = ("deadline", "done")
+    kind: ClassVar[str] = "other"
+
+    def __init__(self, deadline: float) -> None:
+        self.deadline = deadline
+        self.done = False
 
     def on_timeout(self) -> None:
         raise NotImplementedError
-
-
-class PromptFuture(asyncio.Future[Any]):
-    """A future that calls its one listener immediately, not in the next turn of the event loop.
-
-    The listener runs in the middle of the code that sets the result, and must not raise.
-    ``on_cancel`` is called if the future is cancelled, so that the code that would set the result
-    can stop.
-    """
-
-    listener: Callable[[asyncio.Future[Any]], None] | None = None
-    on_cancel: Callable[[PromptFuture], None] | None = None
-
-    def set_result(self, result: object) -> None:
-        super().set_result(result)
-        if self.listener is not None:
-            self.listener(self)
-
-    def set_exception(self, exception: type | BaseException) -> None:
-        super().set_exception(exception)
-        if self.listener is not None:
-            self.listener(self)
-
-    def cancel(self, msg: object = None) -> bool:
-        if self.on_cancel is not None and not self.done():
-            self.on_cancel(self)
-        return super().cancel(msg)
-
-    def set_from(self, build: Callable[[T], object], found: T | asyncio.Future[T]) -> None:
-        """Complete this future with ``build(found)``, waiting first if ``found`` is a future.
-
-        An error in ``build`` is set on this future instead of being raised to the caller.
-        """
-        if isinstance(found, asyncio.Future) and not found.done():
-            found.add_done_callback(partial(self.set_from, build))
-        elif not self.done():
-            try:
-                response = build(found.result() if isinstance(found, asyncio.Future) else found)
-            except asyncio.CancelledError:
-                self.cancel()
-            except Exception as error:
-                self.set_exception(error)
-            else:
-                self.set_result(response)
 
 
 class Purgatory:
@@ -102,7 +57,7 @@ class Purgatory:
 
     def by_kind(self) -> Counter[str]:
         """Number of waiting operations of each kind; safe to call from another thread."""
-        return Counter(entry[2].kind for entry in self._heap.copy() if not entry[2].done)
+        return Counter([entry[2].kind for entry in self._heap.copy() if not entry[2].done])
 
     def add(self, operation: DelayedOperation) -> None:
         self._sequence += 1

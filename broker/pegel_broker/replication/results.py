@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import NamedTuple
 from uuid import UUID
 
@@ -18,7 +17,6 @@ ACKS_LEADER = 1
 ACKS_ALL = -1
 
 
-@dataclass(slots=True)
 class PartitionProduceResult:
     """The result of an append to one partition.
 
@@ -28,14 +26,36 @@ class PartitionProduceResult:
     (KIP-467).
     """
 
-    error: ErrorCode = ErrorCode.NONE
-    base_offset: int = -1
-    log_append_time: int = -1
-    log_start_offset: int = -1
-    message: str | None = None
-    leader_id: int = -1
-    leader_epoch: int = -1
-    record_errors: Sequence[tuple[int, str]] = ()
+    __slots__ = (
+        "base_offset",
+        "error",
+        "leader_epoch",
+        "leader_id",
+        "log_append_time",
+        "log_start_offset",
+        "message",
+        "record_errors",
+    )
+
+    def __init__(
+        self,
+        error: ErrorCode = ErrorCode.NONE,
+        base_offset: int = -1,
+        log_append_time: int = -1,
+        log_start_offset: int = -1,
+        message: str | None = None,
+        leader_id: int = -1,
+        leader_epoch: int = -1,
+        record_errors: Sequence[tuple[int, str]] = (),
+    ) -> None:
+        self.error = error
+        self.base_offset = base_offset
+        self.log_append_time = log_append_time
+        self.log_start_offset = log_start_offset
+        self.message = message
+        self.leader_id = leader_id
+        self.leader_epoch = leader_epoch
+        self.record_errors = record_errors
 
 
 def acknowledged(appended: AppendResult) -> PartitionProduceResult:
@@ -59,7 +79,7 @@ def refused(error: LogError, log_start_offset: int) -> PartitionProduceResult:
     )
 
 
-class FetchItem(NamedTuple):
+class FetchItem:
     """One partition of a fetch; epochs are -1 if the client does not send them.
 
     The topic is identified by its name (``topic``) or, if the name is empty, by ``topic_id``. The
@@ -67,35 +87,80 @@ class FetchItem(NamedTuple):
     the same name during a fetch session.
     """
 
-    topic: str
-    topic_id: UUID
-    partition: int
-    fetch_offset: int
-    max_bytes: int
-    current_leader_epoch: int = -1
-    last_fetched_epoch: int = -1
-    log_start_offset: int = -1
+    __slots__ = (
+        "current_leader_epoch",
+        "fetch_offset",
+        "last_fetched_epoch",
+        "log_start_offset",
+        "max_bytes",
+        "partition",
+        "topic",
+        "topic_id",
+    )
+
+    def __init__(
+        self,
+        topic: str,
+        topic_id: UUID,
+        partition: int,
+        fetch_offset: int,
+        max_bytes: int,
+        current_leader_epoch: int = -1,
+        last_fetched_epoch: int = -1,
+        log_start_offset: int = -1,
+    ) -> None:
+        self.topic = topic
+        self.topic_id = topic_id
+        self.partition = partition
+        self.fetch_offset = fetch_offset
+        self.max_bytes = max_bytes
+        self.current_leader_epoch = current_leader_epoch
+        self.last_fetched_epoch = last_fetched_epoch
+        self.log_start_offset = log_start_offset
 
 
-class FetchPlan(NamedTuple):
+class FetchPlan:
     """The parameters of one fetch, after its fetch session has been looked up.
 
     ``replica_id`` is -1 for a consumer.
     """
 
-    items: Sequence[FetchItem]
-    max_wait_ms: int
-    min_bytes: int
-    max_bytes: int
-    replica_id: int = CONSUMER_ID
-    replica_epoch: int = -1
-    read_committed: bool = False
-    rack: str = ""
-    # Clients that report their rack can be redirected to a follower (Fetch v11, KIP-392).
-    allow_follower: bool = False
+    __slots__ = (
+        "allow_follower",
+        "items",
+        "max_bytes",
+        "max_wait_ms",
+        "min_bytes",
+        "rack",
+        "read_committed",
+        "replica_epoch",
+        "replica_id",
+    )
+
+    def __init__(
+        self,
+        items: Sequence[FetchItem],
+        max_wait_ms: int,
+        min_bytes: int,
+        max_bytes: int,
+        replica_id: int = CONSUMER_ID,
+        replica_epoch: int = -1,
+        read_committed: bool = False,
+        rack: str = "",
+        allow_follower: bool = False,
+    ) -> None:
+        self.items = items
+        self.max_wait_ms = max_wait_ms
+        self.min_bytes = min_bytes
+        self.max_bytes = max_bytes
+        self.replica_id = replica_id
+        self.replica_epoch = replica_epoch
+        self.read_committed = read_committed
+        self.rack = rack
+        # Clients that report their rack can be redirected to a follower (Fetch v11, KIP-392).
+        self.allow_follower = allow_follower
 
 
-@dataclass(slots=True)
 class PartitionFetchResult:
     """What a fetch gets from one partition.
 
@@ -106,19 +171,51 @@ class PartitionFetchResult:
     for ``read_committed`` consumers. The function ``find_aborted`` supplies this list.
     """
 
-    error: ErrorCode = ErrorCode.NONE
-    high_watermark: int = -1
-    last_stable_offset: int = -1
-    log_start_offset: int = -1
-    records: Sequence[Buffer | Stored] = ()
-    size: int = 0
-    next_offset: int = -1
-    aborted: Sequence[tuple[int, int]] = ()
-    find_aborted: FindAborted | None = None
-    diverging: tuple[int, int] | None = None
-    preferred_read_replica: int = -1
-    leader_id: int = -1
-    leader_epoch: int = -1
+    __slots__ = (
+        "aborted",
+        "diverging",
+        "error",
+        "find_aborted",
+        "high_watermark",
+        "last_stable_offset",
+        "leader_epoch",
+        "leader_id",
+        "log_start_offset",
+        "next_offset",
+        "preferred_read_replica",
+        "records",
+        "size",
+    )
+
+    def __init__(
+        self,
+        error: ErrorCode = ErrorCode.NONE,
+        high_watermark: int = -1,
+        last_stable_offset: int = -1,
+        log_start_offset: int = -1,
+        records: Sequence[Buffer | Stored] = (),
+        size: int = 0,
+        next_offset: int = -1,
+        aborted: Sequence[tuple[int, int]] = (),
+        find_aborted: FindAborted | None = None,
+        diverging: tuple[int, int] | None = None,
+        preferred_read_replica: int = -1,
+        leader_id: int = -1,
+        leader_epoch: int = -1,
+    ) -> None:
+        self.error = error
+        self.high_watermark = high_watermark
+        self.last_stable_offset = last_stable_offset
+        self.log_start_offset = log_start_offset
+        self.records = records
+        self.size = size
+        self.next_offset = next_offset
+        self.aborted = aborted
+        self.find_aborted = find_aborted
+        self.diverging = diverging
+        self.preferred_read_replica = preferred_read_replica
+        self.leader_id = leader_id
+        self.leader_epoch = leader_epoch
 
     def take(self, found: ReadResult) -> None:
         """Fill in the records that were read."""

@@ -110,7 +110,7 @@ def read_request_header(frame: memoryview) -> RequestHeader:
             position = _skip_tagged_fields(frame, position) if frame[position] else position + 1
     except (struct.error, UnicodeDecodeError, IndexError) as error:
         raise ProtocolError(f"bad request header: {error}") from None
-    return RequestHeader(api_key, version, correlation_id, client_id, position)
+    return tuple.__new__(RequestHeader, (api_key, version, correlation_id, client_id, position))
 
 
 def _skip_tagged_fields(frame: memoryview, position: int) -> int:

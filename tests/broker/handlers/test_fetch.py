@@ -371,7 +371,7 @@ async def test_read_committed_consumers_get_the_list_of_aborted_transactions() -
     async with running_node() as node:
         client = await _filled(node)
         (log,) = [log for log in node.node.logs.logs() if log.topic == "t"]
-        log.state.aborted = struct.pack(">hqqqq", 0, 7, 1, 3, 4)
+        log.state.aborted = bytearray(struct.pack(">hqqqq", 0, 7, 1, 3, 4))
         for isolation, offset, expected in ((0, 0, None), (1, 0, [(7, 1)]), (1, 4, []), (1, 5, [])):
             request = fetch_request("t", offset)
             request.isolation_level = isolation

@@ -67,7 +67,7 @@ async def test_a_follower_keeps_a_single_copy_of_a_response_appended_in_parts() 
     answer = memoryview(batches + bytes(9 * len(batches)))  # with those of other partitions
     left = answer[: len(batches)]
     while left:
-        left = left[log.append_as_follower(left, 10).bytes :]
+        left = left[log.append_as_follower(left, 10).size :]
     assert await read_all(log) == batches
     kept = {id(piece.obj): len(piece.obj) for piece in map(memoryview, log._tail.batches_from(0))}
     assert sum(kept.values()) == len(batches)

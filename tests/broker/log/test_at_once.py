@@ -87,11 +87,27 @@ async def test_writes_that_need_a_sync_are_left_to_the_queue() -> None:
 async def test_after_a_slow_write_the_queue_takes_over(monkeypatch: pytest.MonkeyPatch) -> None:
     log = await _log(Harness())
     monkeypatch.setattr(log_directory, "LONG_WRITE", -1.0)
-    monkeypatch.setattr(log_directory, "LONG_WRITE_PAUSES", 1e9)
+    monkeypatch.setattr(log_directory, "LONG_WRITE_PAUSES", 10**9)
     assert _append(log) == 2
     assert _append(log) == 2
     await settle(log)
     assert log.stable_offset == 3
+
+
+@pytest.mark.parametrize(("long_write", "written"), [(math.inf, 2), (-1.0, 1)])
+async def test_many_logs_are_written_together_until_that_takes_long(
+    monkeypatch, long_write, written
+):
+    harness = Harness()
+    logs = await _logs(harness, 50)
+    monkeypatch.setattr(log_directory, "LONG_WRITE", long_write)
+    for log in logs:
+        log.append_as_leader(batch(size=5000), 0, NOW)
+    logs[0].write_at_once()
+    assert {log.stable_offset for log in logs} == {written}
+    for log in logs:
+        await settle(log)
+        assert bytes(harness.disk.files[log.segments[0].path()].data) == await read_all(log)
 
 
 async def test_on_a_full_disk_writes_are_left_to_the_queue_which_retries() -> None:

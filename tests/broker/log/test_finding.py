@@ -45,7 +45,7 @@ def test_all_batches_within_the_limit_are_found(seed: int) -> None:
         reads.append(size)
         return data[position : position + size]
 
-    (records, size, first_offset, next_offset, _), end = find_batches(
+    result, end = find_batches(
         read,
         begin,
         len(data),
@@ -58,6 +58,8 @@ def test_all_batches_within_the_limit_are_found(seed: int) -> None:
         window=window,
         known=known,
     )
+    records, size = result.records, result.size
+    first_offset, next_offset = result.first_offset, result.next_offset
     assert max(reads) <= window + 5_000
     candidates = [p for p in places if p[1] > offset]
     start = candidates[0][2]

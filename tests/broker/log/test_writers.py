@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 
+import pytest
+
 from pegel_broker.log.directory.log_directory import Writers
 
 
@@ -44,6 +46,7 @@ class Segment:
         return "log"
 
 
+@pytest.mark.interpreted
 def test_the_cost_of_opening_a_segment_does_not_depend_on_the_number_of_open_ones() -> None:
     disk = Disk()
     writers = Writers(disk, most=500)
@@ -56,6 +59,7 @@ def test_the_cost_of_opening_a_segment_does_not_depend_on_the_number_of_open_one
     assert [s.writer is not None for s in segments] == [False] * 2500 + [True] * 500
 
 
+@pytest.mark.interpreted
 def test_closed_segments_are_evicted_first() -> None:
     disk = Disk()
     writers = Writers(disk, most=3)

@@ -99,6 +99,7 @@ async def test_pipelined_requests_wait_as_well() -> None:
         await ask_in_vain(node, greedy, modest)
 
 
+@pytest.mark.interpreted
 async def test_time_muted_by_a_quota_does_not_count_as_event_loop_delay(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -133,6 +133,7 @@ async def test_an_idempotent_batch_that_times_out_leaves_no_gap() -> None:
         assert (again.error, again.base_offset) == (0, 1)
 
 
+@pytest.mark.interpreted
 async def test_an_internal_error_delays_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     async with Replicas(1) as replicas:
         replicas.create(1, compression_type="gzip")
@@ -160,6 +161,7 @@ async def test_a_producer_that_waits_for_nothing_learns_of_a_new_leader() -> Non
         replicas.members[1].queues.named("log-codec").release()
 
 
+@pytest.mark.interpreted
 async def test_many_quick_checks_do_not_hold_up_the_event_loop(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -207,6 +209,7 @@ async def test_a_large_invalid_batch_without_acks_closes_the_connection(timeout_
             assert await client.is_closed()
 
 
+@pytest.mark.interpreted
 async def test_uncompressed_batches_of_a_few_kilobytes_count_too(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -49,6 +49,7 @@ def taken(it: FetcherSession) -> tuple[dict[int, int], list[int]]:
     return named, [number for t in forgotten for number in t.partitions]
 
 
+@pytest.mark.interpreted
 def test_the_first_request_contains_all_partitions_and_the_next_only_changes() -> None:
     it, partitions = followed(5, 0, 7)
     assert taken(it) == ({0: 5, 1: 0, 2: 7}, [])
@@ -60,6 +61,7 @@ def test_the_first_request_contains_all_partitions_and_the_next_only_changes() -
     assert taken(it) == ({2: 8}, [])
 
 
+@pytest.mark.interpreted
 def test_an_empty_log_sends_no_last_fetched_epoch() -> None:
     it = FetcherSession(1)
     it.add(key(0), partition(5, start=5))
@@ -68,6 +70,7 @@ def test_an_empty_log_sends_no_last_fetched_epoch() -> None:
     assert [p.last_fetched_epoch for p in topics[0].partitions] == [-1, 3]
 
 
+@pytest.mark.interpreted
 def test_a_removed_partition_is_forgotten_once_and_named_when_it_returns() -> None:
     it, partitions = followed(5, 6)
     it.next_request()
@@ -82,6 +85,7 @@ def test_a_removed_partition_is_forgotten_once_and_named_when_it_returns() -> No
     assert taken(it) == ({1: 6}, [])
 
 
+@pytest.mark.interpreted
 def test_a_partition_is_omitted_during_its_truncation() -> None:
     it, partitions = followed(5, 6)
     it.next_request()
@@ -94,6 +98,7 @@ def test_a_partition_is_omitted_during_its_truncation() -> None:
     assert taken(it) == ({1: 6}, [])
 
 
+@pytest.mark.interpreted
 def test_the_session_epoch_wraps_to_one_and_a_reset_starts_again() -> None:
     it, _ = followed(5)
     it.next_request()
@@ -108,6 +113,7 @@ def test_the_session_epoch_wraps_to_one_and_a_reset_starts_again() -> None:
     assert (it.session_id, it.session_epoch) == (0, 0)
 
 
+@pytest.mark.interpreted
 def test_more_partitions_than_fit_are_spread_over_several_requests() -> None:
     """A leader accepts a limited number of elements; here every partition has its own topic."""
     count = 2 * NAMED_MAX + 7
@@ -137,6 +143,7 @@ def test_more_partitions_than_fit_are_spread_over_several_requests() -> None:
 
 
 @pytest.mark.parametrize("seed", range(20))
+@pytest.mark.interpreted
 def test_the_session_ends_up_with_all_followed_partitions_that_are_ready(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -185,6 +192,7 @@ def test_the_session_ends_up_with_all_followed_partitions_that_are_ready(
     }
 
 
+@pytest.mark.interpreted
 def test_discarded_records_are_requested_again_at_the_same_offset() -> None:
     """The leader considers them sent until the partition is named again."""
     it, partitions = followed(5, 6)

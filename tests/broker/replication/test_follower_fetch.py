@@ -22,7 +22,7 @@ from pegel_broker.replication.leader.reading import FollowerReader
 from pegel_broker.replication.partition import fetch_batching
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
-from pegel_broker.replication.purgatory import PromptFuture
+from pegel_broker.replication.prompt_future import PromptFuture
 from pegel_broker.replication.results import FetchItem, FetchPlan, Found, PartitionFetchResult
 from pegel_controller.metadata import records as r
 
@@ -98,6 +98,7 @@ def everything() -> list[FetchItem]:
     return [item(number) for number in range(PARTITIONS)]
 
 
+@pytest.mark.interpreted
 async def test_only_named_or_changed_partitions_are_read(monkeypatch: pytest.MonkeyPatch) -> None:
     async with leading(monkeypatch) as (replicas, follower):
         waiting = follower.waits(*everything())
@@ -128,6 +129,7 @@ async def test_a_record_appended_between_two_fetches_is_returned_at_once(
         assert answered[8].size > 0
 
 
+@pytest.mark.interpreted
 async def test_a_follower_gets_its_response_before_the_leader_reads_for_the_next(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -265,6 +267,7 @@ async def test_forgotten_partitions_wake_no_fetch(monkeypatch: pytest.MonkeyPatc
         assert told(follower.ask(item(7)))[7].size > 0
 
 
+@pytest.mark.interpreted
 async def test_a_full_scan_finds_unmarked_changes(monkeypatch: pytest.MonkeyPatch) -> None:
     async with leading(monkeypatch) as (replicas, follower):
         waiting = follower.waits(*everything())

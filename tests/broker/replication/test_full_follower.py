@@ -79,6 +79,7 @@ async def test_a_full_follower_is_not_sent_the_same_records_again(
         assert stats.sent_bytes == sent
 
 
+@pytest.mark.interpreted
 async def test_a_follower_whose_whole_fetch_is_refused_pauses() -> None:
     def refuse(*_: object, **__: object) -> None:
         raise SessionError(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)

@@ -30,6 +30,7 @@ def counted_reads(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     return reads
 
 
+@pytest.mark.interpreted
 async def test_a_dead_replica_does_not_make_others_read_all_partitions_again(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -76,6 +77,7 @@ async def test_a_follower_outside_the_isr_of_many_partitions_still_waits(
         assert len(reads) < 200
 
 
+@pytest.mark.interpreted
 def test_without_fetch_sessions_all_partitions_are_fetched_in_turn(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -95,6 +95,7 @@ def failed(number: int) -> FetchResponse:
     return FetchResponse(session_id=77, responses=[topic])
 
 
+@pytest.mark.interpreted
 async def test_an_error_of_one_partition_does_not_restart_the_session(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -137,6 +138,7 @@ async def test_an_error_of_one_partition_does_not_restart_the_session(
     await fetcher.close()
 
 
+@pytest.mark.interpreted
 async def test_a_follower_that_can_fetch_nothing_now_does_not_ask(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

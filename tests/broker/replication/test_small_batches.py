@@ -101,6 +101,7 @@ async def test_a_follower_confirms_a_small_batch_in_the_iteration_that_receives_
     assert not any(unstable)
 
 
+@pytest.mark.interpreted
 async def test_a_leader_responds_to_followers_before_it_writes_itself(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

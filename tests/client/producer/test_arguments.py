@@ -61,6 +61,7 @@ def test_a_setting_that_makes_no_sense_says_what_does(setting: Any, message: str
         ProducerOptions(**setting)
 
 
+@pytest.mark.interpreted
 async def test_a_batch_that_nobody_foresaw_fails_alone_and_at_once(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -171,6 +171,7 @@ async def test_a_call_behind_one_that_waits_for_the_buffer_says_that_the_buffer_
             await first
 
 
+@pytest.mark.interpreted
 async def test_one_iteration_of_the_event_loop_encodes_a_bounded_number_of_records(
     monkeypatch,
 ) -> None:

@@ -71,6 +71,7 @@ async def test_records_without_a_key_go_where_somebody_leads() -> None:
 
 
 @pytest.mark.usefixtures("one_turn")
+@pytest.mark.interpreted
 async def test_where_nobody_leads_another_partition_is_looked_for_with_new_metadata_only() -> None:
     """Each record without a key shuffled all partitions anew: 3 ms for each of ten thousand."""
     async with connected() as (cluster, client), client.producer() as producer:

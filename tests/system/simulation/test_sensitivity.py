@@ -75,6 +75,7 @@ def test_rows_are_replaced_and_kept_in_order(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", SAFEGUARDS)
+@pytest.mark.interpreted
 def test_the_code_of_each_safeguard_exists(name: str) -> None:
     """Otherwise, the long run would try to remove something that does not exist."""
     safeguard = SAFEGUARDS[name]

@@ -10,11 +10,11 @@ import asyncio
 import logging
 from collections import OrderedDict, deque
 from collections.abc import Callable
-from dataclasses import dataclass
 from functools import partial
 from typing import Protocol, TypeVar
 
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.mypyc_support import Forwarded
 from pegel.runtime import World
 from pegel.runtime.disk import Disk, DiskResult, File
 from pegel.runtime.disk_retry import RetryingDiskQueue, is_temporary, lacks_room
@@ -48,12 +48,15 @@ TAIL_CACHE_BYTES = 8 << 20
 CACHED_BATCH_BYTES = 512
 # If a write is within these limits, needs no sync and finds the write queue idle, the event loop
 # does the write itself. Writing to the page cache takes a few microseconds, whereas handing the
-# write to a thread and back takes a hundred microseconds. If a write on the event loop is slow, all
-# writes go to the queue for a while: ``LONG_WRITE_PAUSES`` times as long as the slow write took. So
-# a slow disk blocks the event loop for at most a fiftieth of the time. A disk that hangs can still
-# block the event loop once. In that case this broker falls silent, and the other nodes notice.
-AT_ONCE_BYTES, AT_ONCE_PIECES = 64 << 10, 32
-LONG_WRITE, LONG_WRITE_PAUSES = 0.002, 50
+# write to a thread and back takes a hundred, and the thread has to wait for the interpreter's lock
+# after each file. The limits are the bytes of one log, the bytes of all logs, and the files.
+AT_ONCE_BYTES, AT_ONCE_TOTAL_BYTES, AT_ONCE_PIECES = 64 << 10, 1 << 20, 128
+# A write on the event loop is slow after ``LONG_WRITE`` seconds, plus ``LONG_WRITE_FOR_LOG`` for
+# each log. Its rest then goes to the queue, and so do all writes for ``LONG_WRITE_PAUSES`` times as
+# long as the slow write took. So a slow disk blocks the event loop for at most a fiftieth of the
+# time. A disk that hangs can still block the event loop once. In that case this broker falls
+# silent, and the other nodes notice.
+LONG_WRITE, LONG_WRITE_FOR_LOG, LONG_WRITE_PAUSES = 0.002, 0.0002, 50
 # A file stays open while a response is being sent from it, even if its segment has been removed. At
 # most this many files are kept open for that purpose. Beyond this limit, a response is built in
 # memory, which restricts its size.
@@ -67,7 +70,6 @@ LOOK_INTERVAL_FULL = 0.5
 SEGMENTS_PER_DISK = 128
 
 
-@dataclass(slots=True)
 class WriteBatch:
     """The part of a write that belongs to one log: buffers to write, and segments to sync.
 
@@ -75,14 +77,26 @@ class WriteBatch:
     ``synced`` is set.
     """
 
-    log: WritableLog
-    pieces: list[tuple[Segment, list[Buffer]]]
-    sync: list[Segment]
-    synced: bool
-    end_offset: int
-    size: int
-    # The number of ``pieces`` that are written already. A retry skips them.
-    written_pieces: int = 0
+    __slots__ = ("end_offset", "log", "pieces", "size", "sync", "synced", "written_pieces")
+
+    def __init__(
+        self,
+        log: WritableLog,
+        pieces: list[tuple[Segment, list[Buffer]]],
+        sync: list[Segment],
+        synced: bool,
+        end_offset: int,
+        size: int,
+        written_pieces: int = 0,
+    ) -> None:
+        self.log = log
+        self.pieces = pieces
+        self.sync = sync
+        self.synced = synced
+        self.end_offset = end_offset
+        self.size = size
+        # The number of ``pieces`` that are written already. A retry skips them.
+        self.written_pieces = written_pieces
 
 
 class WritableLog(Protocol):
@@ -180,8 +194,8 @@ def write_all(
     return now() - began - sum(syncs), syncs
 
 
-def write_at_once(batches: list[WriteBatch]) -> bool:
-    """Try to write the batches on the event loop.
+def write_at_once(batches: list[WriteBatch], now: Callable[[], float], deadline: float) -> bool:
+    """Try to write the batches on the event loop, and begin no further log after ``deadline``.
 
     Returns False if ``write_all`` has to do the write, or the rest of it.
     """
@@ -191,9 +205,13 @@ def write_at_once(batches: list[WriteBatch]) -> bool:
         pieces += len(batch.pieces)
         if batch.synced:
             return False
-    if size > AT_ONCE_BYTES or pieces > AT_ONCE_PIECES:
+        if batch.size > AT_ONCE_BYTES:
+            return False
+    if size > AT_ONCE_TOTAL_BYTES or pieces > AT_ONCE_PIECES:
         return False
     for batch in batches:
+        if batch is not batches[0] and now() > deadline:
+            return False
         for segment, buffers in batch.pieces:
             if segment.writer is None or not segment.writer.append_at_once(buffers):
                 return False
@@ -231,10 +249,10 @@ class LogDirectory:
         self.unwritten_bytes = 0
         self.room = DiskReserve(reserve)
         self.reserved_space = ReservedSpace(world.disk, path)
-        self.writes, self.reads, self.background = (
+        self.writes, self.reads, self.background = [
             RetryingDiskQueue(world.new_disk_queue(name), partial(self._on_shortage, name))
             for name in ("log-write", "log-read", "log-background")
-        )
+        ]
         self._files = files
         self.segment_bytes_max = files.size_max
         self._writers = Writers(world.disk, files.writers)
@@ -349,7 +367,7 @@ class LogDirectory:
 
         Call this if a client may be waiting for the writes.
         """
-        if self._may_write_at_once(self.clock.monotonic()):
+        if self._dirty and self._may_write_at_once(self.clock.monotonic()):
             self._write(at_once=True)
 
     def _may_write_at_once(self, now: float) -> bool:
@@ -376,13 +394,14 @@ class LogDirectory:
         if now - self._looked_at >= LOOK_INTERVAL and self._look_timer is None:
             self.look()
         if at_once:
+            allowed = LONG_WRITE + len(batches) * LONG_WRITE_FOR_LOG
             try:
-                is_written = write_at_once(batches)
+                is_written = write_at_once(batches, self.clock.monotonic, now + allowed)
             except OSError as error:
                 self._fail_for(error)
                 return
             took = self.clock.monotonic() - now
-            if took > LONG_WRITE:
+            if took > allowed:
                 self._at_once_from = now + took * LONG_WRITE_PAUSES
             if is_written:
                 self._tell_written(batches, took, [])
@@ -659,7 +678,7 @@ class LogDirectory:
             self.background.run(
                 self.reserved_space.give_back, lambda outcome: outcome.settle(given), at_once=True
             )
-            await asyncio.wait([given])
+            await Forwarded(asyncio.wait([given]))
         for queue in (self.writes, self.background, self.reads):
             queue.stop_retrying()
 

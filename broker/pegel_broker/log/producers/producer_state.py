@@ -325,13 +325,14 @@ class ProducerTable:
 
 
 def _produced(header: BatchHeader, first_offset: int) -> ProducedBatch:
-    return ProducedBatch(
+    fields = (
         header.base_sequence,
         header.last_sequence,
         first_offset,
         first_offset + header.last_offset_delta,
         header.max_timestamp,
     )
+    return tuple.__new__(ProducedBatch, fields)  # The constructor would be an interpreted call.
 
 
 def _is_in_transaction(producer: Producer | None, epoch: int) -> bool:

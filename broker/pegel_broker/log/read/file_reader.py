@@ -203,7 +203,7 @@ class FileReader:
                     return ReadResult([], 0, result.first_offset, result.first_offset)
                 directory, size = self._reads.directory, result.size
                 stored = FileSlice(directory, segment, end - size, size, result.next_offset)
-                result = result._replace(stored=stored)
+                result.stored = stored
             self._next_read = (result.next_offset, segment, end)
         return result
 

@@ -14,6 +14,7 @@ import struct
 from bisect import bisect_left
 from collections.abc import Callable
 
+from pegel.protocol.mypyc_support import mypyc_attr
 from pegel_broker.log.columns import column, ordered_prefix
 
 Buffer = bytes | bytearray | memoryview
@@ -127,6 +128,7 @@ def time_entries_below(entries: Buffer, relative_offset: int) -> int:
     return (found + 1) * TIME_ENTRY_SIZE
 
 
+@mypyc_attr(serializable=True)  # for ``copy``
 class SegmentIndex:
     """The offset index and the time index of the active segment, in memory.
 

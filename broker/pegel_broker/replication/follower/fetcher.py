@@ -77,10 +77,10 @@ TAKEN_AT_ONCE = 200
 # A throttled fetcher appends fewer batches per turn of the event loop, because no producer is
 # waiting for those batches.
 THROTTLED_AT_ONCE = 50
-# The maximum number of partitions that are processed in one turn of the event loop. This limit
-# matters when each partition has only a batch or two, because switching to another log takes longer
-# than appending further batches to the same log.
-PARTITIONS_AT_ONCE = 20
+# The most partitions of a response, and the most seconds, in one turn of the event loop. Each
+# further turn delays the acknowledgement, and needs a write of its own.
+PARTITIONS_AT_ONCE, TURN_SECONDS = 100, 0.005
+THROTTLED_TURN_SECONDS = 0.001
 
 
 @dataclass(frozen=True, slots=True)
@@ -392,12 +392,15 @@ class ReplicaFetcher:
         self._followed.on_answered(response.session_id)
         if self._throttled is not None:
             self._throttled.clients.on_leader_has_clients(response.throttle_time_ms / 1000)
-        taken = 0
+        taken, now = 0, self._clock.monotonic
+        turn = TURN_SECONDS if self._throttled is None else THROTTLED_TURN_SECONDS
+        turn_ends = self._answered_at + turn
         for topic in response.responses:
             for data in topic.partitions:
                 taken += 1
-                if taken % PARTITIONS_AT_ONCE == 0:
+                if taken % PARTITIONS_AT_ONCE == 0 or now() > turn_ends:
                     await asyncio.sleep(0)
+                    turn_ends = now() + turn
                 key = (topic.topic_id.int, data.partition_index)
                 following = self._followed.partitions.get(key)
                 if following is None or following.asked is None:
@@ -538,11 +541,11 @@ class ReplicaFetcher:
             if len(records):
                 most = TAKEN_AT_ONCE if self._throttled is None else THROTTLED_AT_ONCE
                 appended = log.append_as_follower(records, most)
-                data.records = records[appended.bytes :]
-                left = 0 < appended.bytes < len(records)
-                self._taken += appended.bytes
+                data.records = records[appended.size :]
+                left = 0 < appended.size < len(records)
+                self._taken += appended.size
                 self._has_stored = True
-                self._stats.received_bytes += appended.bytes
+                self._stats.received_bytes += appended.size
                 self._appended[key] = following
                 self._followed.dirty[key] = None
         self._take_offsets(key, following, data)

@@ -108,7 +108,7 @@ class Appender:
             self._stats.duplicates += 1
             return appended
         stats = replica.stats
-        stats.received_bytes += appended.bytes
+        stats.received_bytes += appended.size
         stats.received_records += appended.count
         self._on_appended(replica, appended, now, awaited=acks == ACKS_ALL)
         return appended
@@ -238,5 +238,5 @@ class Appender:
         self, replica: LocalReplica, appended: AppendResult, now: float, *, awaited: bool
     ) -> None:
         replica.core.on_append(now, appended.first_offset)
-        replica.on_appended(appended.bytes, awaited=awaited)
+        replica.on_appended(appended.size, awaited=awaited)
         self._isr.watch_lag(replica)

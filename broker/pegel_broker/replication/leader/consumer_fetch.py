@@ -7,6 +7,7 @@ from collections.abc import Callable
 from operator import attrgetter
 from typing import Any, TypeVar
 
+from pegel.protocol.mypyc_support import Forwarded
 from pegel_broker.replication.leader.reading import (
     ConsumerReader,
     FollowerReader,
@@ -19,7 +20,8 @@ from pegel_broker.replication.partition.replica import (
     LocalReplica,
     followed_up_to,
 )
-from pegel_broker.replication.purgatory import PromptFuture, Purgatory
+from pegel_broker.replication.prompt_future import PromptFuture
+from pegel_broker.replication.purgatory import Purgatory
 from pegel_broker.replication.results import FetchPlan, PartitionFetchResult
 
 T = TypeVar("T")
@@ -73,9 +75,9 @@ async def _fetch_counted(
 ) -> T:
     """Wait briefly until followers have the records that the leader held back, then fetch."""
     deadline = source.clock.monotonic() + COUNTED_WITHIN
-    await followed_up_to([(replica, replica.alone_until) for replica in held], deadline)
+    await Forwarded(followed_up_to([(replica, replica.alone_until) for replica in held], deadline))
     response = fetch(source, purgatory, plan, respond, is_first=False)
-    return await response if isinstance(response, asyncio.Future) else response
+    return await Forwarded(response) if isinstance(response, asyncio.Future) else response
 
 
 class DelayedFetch(FetchWaiter):

@@ -10,7 +10,6 @@ from collections import OrderedDict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from random import Random
-from typing import NamedTuple
 
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.results import FetchItem, Found, PartitionFetchResult
@@ -49,16 +48,20 @@ class SessionPartition:
     high_watermark: int = -2
     log_start_offset: int = -2
 
-    def note(self, result: PartitionFetchResult) -> bool:
-        """Remember the result, and return whether it tells the client anything new."""
-        is_news = bool(
-            result.size
-            or result.error
+    def is_news(self, result: PartitionFetchResult) -> bool:
+        """Whether the result tells the client anything new."""
+        return (
+            result.size > 0
+            or bool(result.error)
             or result.diverging is not None
             or result.preferred_read_replica >= 0
             or result.high_watermark != self.high_watermark
             or result.log_start_offset != self.log_start_offset
         )
+
+    def note(self, result: PartitionFetchResult) -> bool:
+        """Remember the result, and return whether it was news."""
+        is_news = self.is_news(result)
         if result.error:
             # Make the first response after the error include the high watermark again.
             self.high_watermark = -2
@@ -111,7 +114,7 @@ class FetchSession:
         return SessionRequest(items, self, True, named, gone)
 
 
-class SessionRequest(NamedTuple):
+class SessionRequest:
     """A fetch request together with its session. ``session`` is None if there is no session.
 
     ``named`` holds the partitions that the request itself lists. In an incremental request, these
@@ -120,11 +123,21 @@ class SessionRequest(NamedTuple):
     removed.
     """
 
-    named: Sequence[FetchItem]
-    session: FetchSession | None
-    incremental: bool
-    named_numbers: Sequence[int] = ()
-    forgotten_numbers: Sequence[int] = ()
+    __slots__ = ("forgotten_numbers", "incremental", "named", "named_numbers", "session")
+
+    def __init__(
+        self,
+        named: Sequence[FetchItem],
+        session: FetchSession | None,
+        incremental: bool,
+        named_numbers: Sequence[int] = (),
+        forgotten_numbers: Sequence[int] = (),
+    ) -> None:
+        self.named = named
+        self.session = session
+        self.incremental = incremental
+        self.named_numbers = named_numbers
+        self.forgotten_numbers = forgotten_numbers
 
     @property
     def items(self) -> Sequence[FetchItem]:

@@ -23,12 +23,11 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
-from copy import copy
-from dataclasses import dataclass
 from itertools import islice
-from typing import TypeVar
+from typing import ClassVar, TypeVar
 
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.mypyc_support import Forwarded
 from pegel.runtime.log_events import Event
 from pegel.runtime.ticks import last_tick
 from pegel_broker.log.stats import ReplicationStats
@@ -42,7 +41,8 @@ from pegel_broker.replication.partition.delayed_operations import FetchWaiter, W
 from pegel_broker.replication.partition.fetch_batching import ENOUGH_BYTES, FetchBatching
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
-from pegel_broker.replication.purgatory import DelayedOperation, PromptFuture, Purgatory
+from pegel_broker.replication.prompt_future import PromptFuture
+from pegel_broker.replication.purgatory import DelayedOperation, Purgatory
 from pegel_broker.replication.results import FetchItem, FetchPlan, Found, PartitionFetchResult
 
 _log = logging.getLogger("pegel.broker")
@@ -143,7 +143,6 @@ class FollowerFetches:
         self._by_follower.clear()
 
 
-@dataclass(slots=True, eq=False)
 class _Wait(DelayedOperation):
     """A fetch request that waits for data.
 
@@ -151,10 +150,20 @@ class _Wait(DelayedOperation):
     its memory can be freed earlier.
     """
 
-    follower_fetch: FollowerFetch
-    plan: FetchPlan
-    respond: Callable[[Found], object]
-    kind = "fetch"
+    __slots__ = ("follower_fetch", "plan", "respond")
+    kind: ClassVar[str] = "fetch"
+
+    def __init__(
+        self,
+        deadline: float,
+        follower_fetch: FollowerFetch,
+        plan: FetchPlan,
+        respond: Callable[[Found], object],
+    ) -> None:
+        super().__init__(deadline)
+        self.follower_fetch = follower_fetch
+        self.plan = plan
+        self.respond = respond
 
     def on_timeout(self) -> None:
         self.follower_fetch.expire(self)
@@ -401,7 +410,7 @@ class FollowerFetch(FetchWaiter):
         item = known.item
         before = item.fetch_offset if replica is None else replica.core.end_at(self.follower)
         result = reader.read(known.number, item, replica)
-        if before != item.fetch_offset or copy(known).note(result):
+        if before != item.fetch_offset or known.is_news(result):
             self._on_missed(replica, item)
         return result
 
@@ -447,7 +456,7 @@ class FollowerFetch(FetchWaiter):
         self, results: dict[int, PartitionFetchResult], reader: FollowerReader
     ) -> Found:
         try:
-            await collect(results, reader.pending)
+            await Forwarded(collect(results, reader.pending))
         finally:
             self.heard_at = self._source.clock.monotonic()
         return self._answer(results)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.mypyc_support import Forwarded
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.runtime import Clock
 from pegel_broker.log.errors import LogError
@@ -121,7 +122,7 @@ class ProduceRequests:
     ) -> PartitionProduceResult | DelayedProduce:
         """Append batches from a backup at their original offsets, as with acks=all."""
         try:
-            await self._compression_queue.check_restored(records)
+            await Forwarded(self._compression_queue.check_restored(records))
         except LogError as error:
             return PartitionProduceResult(error.code, message=error.message)
         replica = self._partitions.get(topic, partition)

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import TypeVar
 
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.mypyc_support import Forwarded
 from pegel.runtime import Clock
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.partition_log import PartitionLog
@@ -313,7 +314,7 @@ async def collect(results: Numbered, pending: Pending) -> Numbered:
     """Add the results of reads from disk as they complete."""
     for number, read in pending.items():
         try:
-            found = await read
+            found = await Forwarded(read)
         except LogError as refused:
             results[number].error = refused.code
         else:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from dataclasses import dataclass
 from enum import IntEnum
+from typing import ClassVar
 
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.mypyc_support import mypyc_attr
 from pegel_broker.replication.purgatory import DelayedOperation
 from pegel_broker.replication.results import DeleteRecordsResult, PartitionProduceResult
 
@@ -22,7 +23,6 @@ class WakeUrgency(IntEnum):
     ANYWAY = 3  # The fetch has to respond even without records.
 
 
-@dataclass(slots=True, eq=False)
 class DelayedProduce(DelayedOperation):
     """A produce request that is acknowledged once the replicas reach ``required_offset``.
 
@@ -30,10 +30,20 @@ class DelayedProduce(DelayedOperation):
     the operation.
     """
 
-    required_offset: int
-    result: PartitionProduceResult
-    on_done: Callable[[PartitionProduceResult], None] | None = None
-    kind = "produce"
+    __slots__ = ("on_done", "required_offset", "result")
+    kind: ClassVar[str] = "produce"
+
+    def __init__(
+        self,
+        deadline: float,
+        required_offset: int,
+        result: PartitionProduceResult,
+        on_done: Callable[[PartitionProduceResult], None] | None = None,
+    ) -> None:
+        super().__init__(deadline)
+        self.required_offset = required_offset
+        self.result = result
+        self.on_done = on_done
 
     def complete(self, error: ErrorCode) -> None:
         self.done = True
@@ -78,7 +88,7 @@ class DelayedDeleteRecords(DelayedOperation):
     """Waits until no live replica has any records below ``offset``."""
 
     __slots__ = ("future", "low_watermark", "offset")
-    kind = "delete_records"
+    kind: ClassVar[str] = "delete_records"
 
     def __init__(self, deadline: float, offset: int, low_watermark: int) -> None:
         super().__init__(deadline)
@@ -97,6 +107,7 @@ class DelayedDeleteRecords(DelayedOperation):
         self.complete(ErrorCode.REQUEST_TIMED_OUT)
 
 
+@mypyc_attr(allow_interpreted_subclasses=True)
 class FetchWaiter(DelayedOperation):
     """A fetch that waits for data. ``signal`` is called when one of its partitions changes.
 
@@ -104,7 +115,7 @@ class FetchWaiter(DelayedOperation):
     """
 
     __slots__ = ("follower", "waits_for_appends")
-    kind = "fetch"
+    kind: ClassVar[str] = "fetch"
 
     def __init__(self, deadline: float, follower: int) -> None:
         super().__init__(deadline)

@@ -8,7 +8,7 @@ broker has reached that offset.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from itertools import islice
 from math import inf
 from typing import NamedTuple
@@ -169,14 +169,15 @@ class ReplicaPace:
             if broker not in self._samples and UNKNOWN_END < self._end_at(replica, broker) < end:
                 self._samples[broker] = _Sample(replica, leader, end, now)
 
-    def _watched(self, replica: LocalReplica, leader: Leader) -> Iterator[int]:
-        """Yield the brokers to measure: the ISR, and slow followers that may have recovered."""
-        yield from leader.isr
+    def _watched(self, replica: LocalReplica, leader: Leader) -> tuple[int, ...]:
+        """Return the brokers to measure: the ISR, and slow followers that may have recovered."""
+        watched = leader.isr
         for broker in self._links.slow:
             if broker in leader.followers and broker not in leader.isr:
                 known = self._metadata.image.partition(*replica.key)
                 if known is not None and broker not in known.adding:
-                    yield broker
+                    watched += (broker,)
+        return watched
 
     def _end_at(self, replica: LocalReplica, broker: int) -> int:
         if broker == self._metadata.node_id:

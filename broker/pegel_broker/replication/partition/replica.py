@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Mapping
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.mypyc_support import Forwarded
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.runtime.log_events import Event
 from pegel_broker.log.partition_log import PartitionLog
@@ -441,4 +442,4 @@ async def followed_up_to(asked: Iterable[tuple[LocalReplica, int]], deadline: fl
     behind = [replica.catch_up(deadline, end) for replica, end in asked]
     waiting = [followed for followed in behind if followed is not None]
     if waiting:
-        await asyncio.wait(waiting)
+        await Forwarded(asyncio.wait(waiting))

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from pegel.protocol.mypyc_support import let_other_threads_run
 from pegel.protocol.record_batch.batch import BatchHeader, check_batch, invalid, read_header
 from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
 from pegel.protocol.record_batch.decode import DEFAULT_MAX_BYTES, records_section
@@ -54,6 +55,8 @@ def examine(section: bytes, header: BatchHeader) -> BatchProperties:
     looks = count >= MIN_REPEATS and not IS_COMPILED
     stretch, next_stretch = 1 if looks else _CHECKED_AT_ONCE, 63
     while number < count:
+        if number:
+            let_other_threads_run()
         stop = number + stretch if number + stretch < count else count
         try:
             end, low, high, in_order, keyed = walk(

@@ -118,6 +118,7 @@ def test_a_throttled_request_is_not_slow(caplog: pytest.LogCaptureFixture) -> No
         ((0.0, 0.0, 0.0, 0.0), 2.0, "phase=send"),
     ],
 )
+@pytest.mark.interpreted
 def test_the_log_says_why_a_request_was_slow(
     caplog: pytest.LogCaptureFixture, times: tuple[float, ...], sent: float, reason: str
 ) -> None:
@@ -155,6 +156,7 @@ def _hangs(*, timed_out: bool) -> tuple[Partition, ProduceResponse]:
         (True, "it waited for replicas, broker 1 was last; the ISR is [1, 2, 3]"),
     ],
 )
+@pytest.mark.interpreted
 def test_a_slow_request_names_the_follower_that_hung(
     caplog: pytest.LogCaptureFixture, timed_out: bool, reason: str
 ) -> None:
@@ -166,6 +168,7 @@ def test_a_slow_request_names_the_follower_that_hung(
     assert reason in caplog.text
 
 
+@pytest.mark.interpreted
 def test_brokers_that_left_the_isr_before_a_request_did_not_delay_it(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
