@@ -22,11 +22,15 @@ services:
     image: grafana/grafana:11.3.0
     network_mode: host
     environment:
-      GF_SERVER_HTTP_ADDR: 127.0.0.1
+      GF_SERVER_HTTP_ADDR: "127.0.0.1"
+      GF_SERVER_HTTP_PORT: "3000"
       GF_AUTH_ANONYMOUS_ENABLED: "true"
-      GF_AUTH_ANONYMOUS_ORG_ROLE: Editor
-      PEGEL_PROMETHEUS_URL: http://localhost:9090
-      PEGEL_DASHBOARDS: /etc/pegel/dashboards
+      GF_AUTH_ANONYMOUS_ORG_ROLE: "Viewer"
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: "/etc/pegel/dashboards/pegel-cluster.json"
+      GF_ANALYTICS_REPORTING_ENABLED: "false"
+      GF_PLUGINS_PREINSTALL_AUTO_UPDATE: "false"
+      PEGEL_PROMETHEUS_URL: "http://localhost:9090"
+      PEGEL_DASHBOARDS: "/etc/pegel/dashboards"
     volumes:
       - ./provisioning:/etc/grafana/provisioning:ro
       - ./dashboards:/etc/pegel/dashboards:ro

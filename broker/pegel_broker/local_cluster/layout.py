@@ -21,6 +21,8 @@ from pegel_broker.local_cluster.raft_files import has_entries, was_heard_of
 from pegel_broker.membership.local_nodes import joined_controllers, removed_brokers
 
 FIRST_PORT, LAST_PORT = 9092, 65_535
+# Default ports that Debian's monitoring packages take as soon as they are installed.
+_MONITORING_PORTS = {9093: "Alertmanager", 9094: "Alertmanager", 9100: "Prometheus' node exporter"}
 FILE = "cluster.json"
 # If it exists, clients must authenticate; it contains the first user.
 USERS_FILE = "users"
@@ -402,14 +404,31 @@ def plan(
         if found is None:
             found = Layout(new_cluster_id(), nodes)
         found.nodes = nodes
-    for port in found.ports:
-        if not ports.hold(port):
+    taken = [port for port in found.ports if not ports.hold(port)]
+    for port in taken:
+        # Any other port probably belongs to another cluster, which commands would then reach.
+        if base_port is not None or port not in _MONITORING_PORTS:
             raise click.ClickException(
                 f"port {port} is in use: choose another --base-port (0 picks free ones)"
             )
     _choose_page(found, ports, page_port)
+    _move_ports(found, taken, ports)
     found.save(directory)
     return found
+
+
+def _move_ports(layout: Layout, taken: Collection[int], ports: Ports) -> None:
+    """Replace the ports that monitoring programs have taken, and say so."""
+    for node_id, place in sorted(layout.nodes.items()):
+        moved = {port: _find(ports, 1)[0] for port in place.ports if port in taken}
+        client, controller, http = (moved.get(port, port) for port in place.ports)
+        place.ports = client, controller, http
+        for old, new in moved.items():
+            click.echo(
+                f"pegel: port {old} is in use, perhaps by {_MONITORING_PORTS[old]}: "
+                f"node {node_id} uses {new} instead",
+                err=True,
+            )
 
 
 def _choose_page(layout: Layout, ports: Ports, wanted: int | None) -> None:

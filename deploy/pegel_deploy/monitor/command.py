@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import click
+from click.core import ParameterSource
 
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.parsing.addresses import parse_address, write_address
@@ -22,27 +23,26 @@ from pegel_broker.local_cluster import layout
 from pegel_deploy.monitor import configuration
 from pegel_deploy.monitor.configuration import Targets
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
-from pegel_deploy.monitor.stack import Cluster, Stack, check_ports, prometheus_program
+from pegel_deploy.monitor.stack import (
+    Cluster,
+    Stack,
+    choose_ports,
+    port_problem,
+    prometheus_program,
+)
 from pegel_tools.cli.output import echo
 from pegel_tools.cli.value_types import Directory
 
-_PORTS = {
-    "prometheus": configuration.PROMETHEUS_PORT,
-    "grafana": configuration.GRAFANA_PORT,
-    "alertmanager": configuration.ALERTMANAGER_PORT,
-    "exporter": configuration.EXPORTER_PORT,
-}
-
 
 def _port_options(function: Callable[..., None]) -> Callable[..., None]:
-    for name, port in reversed(_PORTS.items()):
+    for name, port in reversed(configuration.PORTS.items()):
         function = click.option(
             f"--{name}-port",
             name,
             type=click.IntRange(0, 65535),
             default=port,
             show_default=True,
-            help="0 picks a free port.",
+            help="0 picks a free port, as does a default that is in use.",
         )(function)
     return function
 
@@ -112,8 +112,8 @@ def monitor(
 ) -> None:
     """Run Prometheus and Grafana for a cluster, with Pegel's alerts and dashboards.
 
-    Grafana and Alertmanager are started if they are installed. All run until Ctrl-C, and keep no
-    data afterwards.
+    Grafana and Alertmanager are started if they are installed; if one fails, the others go on. All
+    run until Ctrl-C, and keep no data afterwards.
 
     \b
     pegel monitor                              for this directory's `pegel up`
@@ -124,18 +124,25 @@ def monitor(
         raise click.UsageError("--bootstrap needs --node: the address of each node's HTTP listener")
     if docker and not compose:
         raise click.UsageError("--docker needs --compose")
-    if compose and (bootstrap or ports != _PORTS):
-        raise click.UsageError("--compose takes no ports and no --bootstrap: edit its files")
+    source_of = click.get_current_context().get_parameter_source
+    given = {name: ports[name] for name in ports if source_of(name) != ParameterSource.DEFAULT}
+    if compose and (bootstrap or ports["exporter"] != configuration.PORTS["exporter"]):
+        raise click.UsageError("--compose has no exporter, so it takes no --bootstrap or its port")
+    if compose and 0 in ports.values():
+        raise click.UsageError("--compose cannot pick free ports: give their numbers")
     cluster = Cluster(Targets(nodes), bootstrap) if nodes else _local_cluster(Path(data_dir))
     cluster = replace(cluster, targets=replace(cluster.targets, apps=apps))
     if compose:
         desktop = docker == "desktop" if docker else sys.platform != "linux"
-        _write_compose(compose, cluster.targets, desktop)
+        _write_compose(compose, cluster.targets, desktop, ports)
         return
     prometheus_program()
     _check_running(cluster.targets.nodes)
-    check_ports(cluster, ports)
-    _run(cluster, ports)
+    chosen = choose_ports(cluster, given)
+    for name, port in ports.items():
+        if chosen[name] != port:
+            click.echo(f"pegel: port {port} is in use, so {name} gets another one", err=True)
+    _run(cluster, chosen)
 
 
 def _local_cluster(directory: Path) -> Cluster:
@@ -156,8 +163,8 @@ def _local_cluster(directory: Path) -> Cluster:
     return Cluster(Targets(nodes, login=login), found.bootstrap, access)
 
 
-def _write_compose(folder: Path, targets: Targets, desktop: bool) -> None:
-    files = configuration.compose_files(targets, desktop=desktop)
+def _write_compose(folder: Path, targets: Targets, desktop: bool, ports: Mapping[str, int]) -> None:
+    files = configuration.compose_files(targets, desktop=desktop, ports=ports)
     try:
         if folder.exists() and any(folder.iterdir()) and not _has_all(folder, files):
             raise MonitorError(f"{folder} is not empty: name a new directory, or remove this one")
@@ -166,7 +173,10 @@ def _write_compose(folder: Path, targets: Targets, desktop: bool) -> None:
         raise MonitorError(f"{folder} cannot be written: {error.strerror}") from None
     echo(f"wrote {folder}, for Docker {'Desktop' if desktop else 'Engine'} (see --docker)")
     echo(f"start it with: docker compose -f {shlex.quote(str(folder / 'compose.yml'))} up")
-    echo(f"then open Grafana at http://localhost:{configuration.GRAFANA_PORT}")
+    echo(f"then open Grafana at http://localhost:{ports['grafana']}")
+    for name, port in ports.items():
+        if name != "exporter" and port_problem(port):
+            echo(f"port {port} is in use: unless these containers have it, give --{name}-port")
 
 
 def _has_all(folder: Path, files: Mapping[str, str]) -> bool:
@@ -192,7 +202,8 @@ def _run(cluster: Cluster, ports: Mapping[str, int]) -> None:
             for name, where in Stack(processes, folder, ports, free).start(cluster):
                 echo(f"{name:<14}{where}")
             echo("Ctrl-C stops the monitoring")
-            processes.watch()
+            for message in processes.watch(needed="Prometheus"):
+                click.echo(f"pegel: {message}", err=True)
     finally:
         processes.stop()
     shutil.rmtree(folder, ignore_errors=True)

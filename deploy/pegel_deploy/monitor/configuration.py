@@ -9,9 +9,10 @@ from pathlib import Path
 
 from pegel.runtime.parsing.addresses import parse_address
 from pegel_deploy.files import packaged
+from pegel_deploy.monitor import grafana_settings
 
 BENCH = "localhost:9310"
-PROMETHEUS_PORT, ALERTMANAGER_PORT, GRAFANA_PORT, EXPORTER_PORT = 9090, 9393, 3000, 9308
+PORTS = {"prometheus": 9090, "grafana": 3000, "alertmanager": 9393, "exporter": 9308}
 PROMETHEUS_FILE = "prometheus/prometheus.yml"
 ALERTMANAGER_FILE = "prometheus/alertmanager.yml"
 _PASSWORD_FILE = "password"  # Prometheus resolves it against the folder of its configuration
@@ -106,7 +107,9 @@ def program_files(targets: Targets) -> dict[str, str]:
     return files
 
 
-def compose_files(targets: Targets, *, desktop: bool) -> dict[str, str]:
+def compose_files(
+    targets: Targets, *, desktop: bool, ports: Mapping[str, int] = PORTS
+) -> dict[str, str]:
     """``program_files`` as containers need them, and ``compose.yml``.
 
     Local nodes listen on loopback. With Docker Engine, only containers in the host's network reach
@@ -120,9 +123,9 @@ def compose_files(targets: Targets, *, desktop: bool) -> dict[str, str]:
             benches=_from_desktop(targets.benches),
             login=targets.login,
         )
-    alertmanager = f"{'alertmanager' if desktop else 'localhost'}:{ALERTMANAGER_PORT}"
+    alertmanager = f"{'alertmanager' if desktop else 'localhost'}:{ports['alertmanager']}"
     files = program_files(replace(targets, alertmanager=alertmanager))
-    return files | {"compose.yml": _compose_yml(desktop)}
+    return files | {"compose.yml": _compose_yml(desktop, ports)}
 
 
 def _from_desktop(addresses: Sequence[str]) -> list[str]:
@@ -130,43 +133,43 @@ def _from_desktop(addresses: Sequence[str]) -> list[str]:
     return [f"{_DESKTOP_HOST}:{port}" if host in _LOOPBACK else it for it, host, port in parsed]
 
 
-def _compose_yml(desktop: bool) -> str:
+def _compose_yml(desktop: bool, ports: Mapping[str, int]) -> str:
     def network(port: int) -> str:
         return f'ports: ["127.0.0.1:{port}:{port}"]' if desktop else "network_mode: host"
 
     listen = "0.0.0.0" if desktop else "127.0.0.1"
+    prometheus, alertmanager, grafana = ports["prometheus"], ports["alertmanager"], ports["grafana"]
+    source = f"{'prometheus' if desktop else 'localhost'}:{prometheus}"
+    variables = grafana_settings.environment(f"{listen}:{grafana}", source, "/etc/pegel/dashboards")
+    environment = "\n".join(f'      {name}: "{value}"' for name, value in variables.items())
     return f"""\
-# Grafana is at http://localhost:{GRAFANA_PORT} (no login), Prometheus at :{PROMETHEUS_PORT}, \
-Alertmanager at :{ALERTMANAGER_PORT}.
+# Grafana is at http://localhost:{grafana} (no login), Prometheus at :{prometheus}, \
+Alertmanager at :{alertmanager}.
 # For Docker {"Desktop" if desktop else "Engine on Linux"}; \
 `pegel monitor --compose` writes this file for either kind.
 services:
   prometheus:
     image: prom/prometheus:v2.55.1
-    {network(PROMETHEUS_PORT)}
+    {network(prometheus)}
     volumes:
       - ./prometheus:/etc/prometheus:ro
     command:
       - --config.file=/etc/{PROMETHEUS_FILE}
-      - --web.listen-address={listen}:{PROMETHEUS_PORT}
+      - --web.listen-address={listen}:{prometheus}
   alertmanager:
     image: prom/alertmanager:v0.27.0
-    {network(ALERTMANAGER_PORT)}
+    {network(alertmanager)}
     volumes:
       - ./{ALERTMANAGER_FILE}:/etc/alertmanager/alertmanager.yml:ro
     command:
       - --config.file=/etc/alertmanager/alertmanager.yml
-      - --web.listen-address={listen}:{ALERTMANAGER_PORT}
+      - --web.listen-address={listen}:{alertmanager}
       - --cluster.listen-address=
   grafana:
     image: grafana/grafana:11.3.0
-    {network(GRAFANA_PORT)}
+    {network(grafana)}
     environment:
-      GF_SERVER_HTTP_ADDR: {listen}
-      GF_AUTH_ANONYMOUS_ENABLED: "true"
-      GF_AUTH_ANONYMOUS_ORG_ROLE: Editor
-      PEGEL_PROMETHEUS_URL: http://{"prometheus" if desktop else "localhost"}:{PROMETHEUS_PORT}
-      PEGEL_DASHBOARDS: /etc/pegel/dashboards
+{environment}
     volumes:
       - ./provisioning:/etc/grafana/provisioning:ro
       - ./dashboards:/etc/pegel/dashboards:ro

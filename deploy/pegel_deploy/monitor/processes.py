@@ -6,7 +6,7 @@ import os
 import subprocess
 import time
 import urllib.request
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 import click
@@ -40,7 +40,7 @@ class Processes:
         self._logs = logs
         self._is_stopped = is_stopped
         self._running: dict[str, subprocess.Popen[bytes]] = {}
-        self._tethers: list[Tether] = []
+        self._tethers: dict[str, Tether] = {}
 
     def start(
         self,
@@ -50,30 +50,42 @@ class Processes:
         environment: Mapping[str, str] | None = None,
     ) -> None:
         """Start a program, and wait until it serves ``ready_url``. Raises MonitorError."""
-        with self._log_of(name).open("wb") as log:
-            process = self._running[name] = subprocess.Popen(
-                command,
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                start_new_session=True,
-                env={**os.environ, **(environment or {})},
-            )
-        self._tethers.append(Tether(process.pid))
+        try:
+            with self._log_of(name).open("wb") as log:
+                process = self._running[name] = subprocess.Popen(
+                    command,
+                    stdin=subprocess.DEVNULL,
+                    stdout=log,
+                    stderr=log,
+                    start_new_session=True,
+                    env={**os.environ, **(environment or {})},
+                )
+        except OSError as error:
+            raise MonitorError(f"{name} did not start: {error}") from None
+        self._tethers[name] = Tether(process.pid)
         deadline = time.monotonic() + _READY_SECONDS
         while process.poll() is None and time.monotonic() < deadline:
             self._pause()
             if fetch(ready_url) is not None:
                 return
+        self._drop(name)
         raise MonitorError(self._failure(name, "did not start"))
 
-    def watch(self) -> None:
-        """Wait until a program ends (MonitorError), or until the user stops them all."""
+    def watch(self, needed: str) -> Iterator[str]:
+        """Yield a message for each program that ends. Raises MonitorError for the needed one."""
         while True:
             self._pause()
-            for name, process in self._running.items():
-                if process.poll() is not None:
+            for name in [name for name, one in self._running.items() if one.poll() is not None]:
+                self._drop(name)
+                if name == needed:
                     raise MonitorError(self._failure(name, "has ended"))
+                yield self._failure(name, "has ended")
+
+    def _drop(self, name: str) -> None:
+        process = self._running.pop(name)
+        process.kill()
+        process.wait()
+        self._tethers.pop(name).cut()
 
     def stop(self) -> None:
         for process in self._running.values():
@@ -85,7 +97,7 @@ class Processes:
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
-        for tether in self._tethers:
+        for tether in self._tethers.values():
             tether.cut()
 
     def _pause(self) -> None:

@@ -10,11 +10,9 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from pegel.runtime.free_ports import HOST, Ports
-from pegel_deploy.monitor import configuration, programs
+from pegel_deploy.monitor import configuration, grafana_settings, programs
 from pegel_deploy.monitor.configuration import Targets
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
-
-_GRAFANA_HOMES = ("/usr/share/grafana", "/opt/homebrew/share/grafana", "/usr/local/share/grafana")
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,19 +34,30 @@ def prometheus_program() -> str:
     )
 
 
-def check_ports(cluster: Cluster, ports: Mapping[str, int]) -> None:
-    """Raises MonitorError if a needed port is in use: another program would answer in our place."""
+def port_problem(port: int) -> str:
+    """Return why nothing can listen on this port, or an empty string."""
+    try:
+        socket.create_server((HOST, port)).close()
+    except OSError as error:
+        return os.strerror(error.errno or 0)
+    return ""
+
+
+def choose_ports(cluster: Cluster, given: Mapping[str, int]) -> dict[str, int]:
+    """Return the port of each program: the given one, else the default if that is free, else 0.
+
+    Raises MonitorError if a given port is in use: another program would answer in our place.
+    """
+    ports = {**configuration.PORTS, **given}
     for name, port in ports.items():
         is_needed = cluster.bootstrap if name == "exporter" else programs.find(name)
-        if not (port and is_needed):
-            continue
-        try:
-            socket.create_server((HOST, port)).close()
-        except OSError as error:
-            reason = os.strerror(error.errno or 0)
-            raise MonitorError(
-                f"port {port} cannot be used ({reason}): choose another with --{name}-port"
-            ) from None
+        if port and is_needed and (reason := port_problem(port)):
+            if name in given:
+                raise MonitorError(
+                    f"port {port} cannot be used ({reason}): choose another with --{name}-port"
+                )
+            ports[name] = 0
+    return ports
 
 
 class Stack:
@@ -100,7 +109,10 @@ class Stack:
             "--cluster.listen-address=",
             "--log.level=warn",
         ]
-        self._processes.start("Alertmanager", command, f"http://{address}/-/ready")
+        try:
+            self._processes.start("Alertmanager", command, f"http://{address}/-/ready")
+        except MonitorError as error:
+            return None, error.message
         return address, f"http://{address}/"
 
     def _start_prometheus(self, targets: Targets) -> tuple[str, str]:
@@ -125,22 +137,12 @@ class Stack:
         program = programs.find("grafana")
         if program is None:
             return "not installed: get it from grafana.com, or use --compose"
-        command = [program, *(["server"] if Path(program).name == "grafana" else [])]
-        homes = Path(program).resolve().parents[1], *map(Path, _GRAFANA_HOMES)
-        if home := next((home for home in homes if (home / "public").is_dir()), None):
-            command += ["--homepath", str(home)]
+        command = grafana_settings.prepare(program, self._folder)
         address = self._address("grafana")
-        environment = {
-            "GF_SERVER_HTTP_ADDR": HOST,
-            "GF_SERVER_HTTP_PORT": address.rpartition(":")[2],
-            "GF_PATHS_DATA": str(self._folder / "grafana-data"),
-            "GF_PATHS_LOGS": str(self._folder / "grafana-logs"),
-            "GF_PATHS_PROVISIONING": str(self._folder / "provisioning"),
-            "GF_AUTH_ANONYMOUS_ENABLED": "true",
-            "GF_AUTH_ANONYMOUS_ORG_ROLE": "Editor",
-            "GF_ANALYTICS_REPORTING_ENABLED": "false",
-            "PEGEL_PROMETHEUS_URL": f"http://{prometheus}",
-            "PEGEL_DASHBOARDS": str(self._folder / "dashboards"),
-        }
-        self._processes.start("Grafana", command, f"http://{address}/api/health", environment)
-        return f"http://{address}/dashboards"
+        dashboards = str(self._folder / "dashboards")
+        environment = grafana_settings.environment(address, prometheus, dashboards)
+        try:
+            self._processes.start("Grafana", command, f"http://{address}/api/health", environment)
+        except MonitorError as error:
+            return error.message
+        return f"http://{address}/"

@@ -241,3 +241,31 @@ def test_the_latest_state_of_a_broker_counts() -> None:
     assert gone([back, removed]) == set()
     assert updated_departures(back, change(gone=False), 10) is back
     assert gone([removed, updated_departures(back, change(gone=True), 11), back]) == {3}
+
+
+class Beside(Ports):
+    def __init__(self, *taken: int) -> None:
+        super().__init__()
+        self._taken = taken
+
+    def hold(self, port: int) -> bool:
+        return port not in self._taken
+
+
+@pytest.mark.parametrize("existed", [False, True])
+def test_only_the_ports_of_debians_monitoring_packages_move(tmp_path: Path, existed: bool) -> None:
+    if existed:
+        _start(tmp_path, Anywhere())
+    with Beside(9090, 9093, 9094, 9100) as ports:
+        found = plan(tmp_path, None, None, None, None, ports)
+    assert sorted(set(found.ports) - set(RANGE)) == [9092, *range(9095, 9100)]
+    assert (len(set(found.ports)), found.page) == (9, 9101)
+    assert load(tmp_path) == found
+
+
+@pytest.mark.parametrize(("port", "base_port"), [(9092, None), (9096, None), (9100, 9092)])
+def test_ports_of_another_cluster_and_chosen_ports_do_not_move(
+    tmp_path: Path, port: int, base_port: int | None
+) -> None:
+    with pytest.raises(click.ClickException, match=f"port {port} is in use"):
+        _start(tmp_path, Beside(port), base_port)
