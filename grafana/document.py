@@ -62,9 +62,9 @@ COMPARED = Compared("1.9.0", 99, 15)
 _COMPARED = """\
 For a cluster with three brokers and two consumer groups, it exports every series that
 kafka_exporter {0.version} exports, with the same value: {0.series} series with {0.names} names.
-Only the metric for groups in ZooKeeper is missing. Lag in seconds, the time to catch up and the
-`pegel_exporter_` metrics exist only here. `make check-monitoring` compares the two if Go is
-installed."""
+Only the metric for groups in ZooKeeper is missing. `lag_records`, lag in seconds, rates, the time
+to catch up and the `pegel_exporter_` metrics exist only here. `make check-monitoring` compares the
+two if Go is installed."""
 
 # Labels that grow with what a node hosts, and how many of their combinations are shown.
 _GROWING = (
@@ -139,7 +139,7 @@ def _runtime() -> list[str]:
     return [
         "### The process, by prometheus_client",
         "",
-        "The `process_` metrics exist only on Linux, `python_gc_` only in CPython.",
+        "macOS lacks the start time and the virtual memory. `python_gc_` exists only in CPython.",
         "",
         "| metric | type | labels | meaning |",
         "|---|---|---|---|",
@@ -152,8 +152,8 @@ def document() -> str:
     """The page as Markdown."""
     lines = [_HEAD, BROKER.markdown(), *_runtime(), "### Labels", ""]
     lines += [
-        "Topic and group names are the only label values that clients choose. There are no",
-        "labels for client ids or addresses, and no series for each partition of a group.",
+        "Clients choose the names of topics and groups, and their own ids. There are no",
+        "labels for addresses, and no series for each partition of a group.",
         "",
         "| label | values | maximum number |",
         "|---|---|---|",

@@ -264,7 +264,7 @@ def on_describe_groups(
                 error_code=error or _wrong_node(cluster, node_id),
                 group_id=name,
                 group_state=group.state,
-                protocol_type="consumer",
+                protocol_type="consumer" if group.generation or group.members else "",
                 protocol_data=group.protocol,
                 members=[
                     describe_groups.DescribedGroupMember(

@@ -25,7 +25,8 @@ from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.log.stats import ApiStats
 from pegel_broker.network import listener as listener_module
-from pegel_broker.network.accounting import ResponseSlot
+from pegel_broker.network.accounting import ResponseSlot, Sender
+from pegel_broker.network.client_stats import ClientStats
 from pegel_broker.network.listener import ClientListener
 from pegel_broker.node.broker_part import BrokerPart
 from pegel_broker.node.storage_part import StoragePart
@@ -97,7 +98,9 @@ def _makes_connections_wait(node: NodeUnderTest) -> bool:
 def _slow_requests(node: NodeUnderTest) -> int:
     """Of one that took half a second."""
     stats = ApiStats("Metadata")
-    _listener(node).accounting.finished(ResponseSlot(1, 0, stats, arrived=0.0, started=0.0), 0.5)
+    _listener(node).accounting.finished(
+        ResponseSlot(1, 0, stats, arrived=0.0, started=0.0), 0.5, Sender(ClientStats(), "")
+    )
     return stats.slow
 
 

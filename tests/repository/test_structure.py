@@ -278,6 +278,7 @@ OUTERMOST = (
     "tools/pegel_tools/addons/schemas/produce.py",
     "tools/pegel_tools/cli/",
     "client/pegel/runtime/free_ports.py",
+    "client/pegel/runtime/portable_process.py",
     "client/pegel/runtime/process_family.py",
     "client/pegel/runtime/readiness.py",
     "client/pegel/runtime/tether.py",

@@ -122,7 +122,9 @@ def produce(request: Request) -> Answer:
 def _closing(refused: PartitionProduceResult) -> CloseConnectionError:
     """There is no response: the client must notice the closed connection and find the leader."""
     why = refused.error.name + (f": {refused.message}" if refused.message else "")
-    return CloseConnectionError(f"a write with acks=0 was refused, {why}")
+    return CloseConnectionError(
+        f"a write with acks=0 was refused, {why}", (ProduceRequest.api_key, refused.error)
+    )
 
 
 def _close_if_refused(

@@ -1,4 +1,4 @@
-"""Request metrics: where each request spends its time, and a log line for slow ones.
+"""Request metrics: where each request spends its time, and log lines for slow and refused ones.
 
 The phases of a request follow one another without a gap:
 
@@ -13,8 +13,8 @@ The phases of a request follow one another without a gap:
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterable
-from typing import TYPE_CHECKING
+from collections.abc import Hashable, Iterable
+from typing import TYPE_CHECKING, NamedTuple
 from uuid import UUID
 
 from pegel.protocol.api_keys import APIS, ApiKey
@@ -23,11 +23,13 @@ from pegel.protocol.messages.fetch import FetchRequest, FetchResponse
 from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.messages.share_fetch import ShareFetchRequest
 from pegel.protocol.schema import Message
-from pegel.runtime.log_events import Event
+from pegel.runtime.log_events import Event, LogLimit
 from pegel_broker.handlers.registry import advertised
 from pegel_broker.log.stats import ApiStats
-from pegel_broker.network.error_codes import count_errors, finder
+from pegel_broker.network.client_stats import BROKERS, ClientStats, ClientTable
+from pegel_broker.network.error_codes import count_errors, finder, is_failure
 from pegel_broker.replication.partition.partition import Leader
+from pegel_broker.security.errors import CloseConnectionError
 
 if TYPE_CHECKING:
     from pegel_broker.handlers.context import Broker
@@ -37,6 +39,8 @@ _log = logging.getLogger("pegel.request")
 FOLLOWER_FETCH = "FetchFollower"
 # Slow requests logged per second. The next line has the number of those left out.
 MAX_SLOW_LINES = 10
+# The same for refused requests, of which each kind is logged once in ten seconds.
+MAX_REFUSED_LINES = 10
 # These wait for other members of a group or for a change, so their duration means nothing.
 _WAITS_FOR_OTHERS = {
     ApiKey.JOIN_GROUP,
@@ -46,6 +50,13 @@ _WAITS_FOR_OTHERS = {
 }
 _EVER = float("inf")
 _FETCH, _SHARE_FETCH = int(ApiKey.FETCH), int(ApiKey.SHARE_FETCH)
+
+
+class Sender(NamedTuple):
+    """The client at the other end of a connection, and its address."""
+
+    client: ClientStats
+    peer: str
 
 
 class ResponseSlot:
@@ -95,6 +106,7 @@ class Accounting:
             for key in sorted(advertised())
         }
         self.follower_fetch = ApiStats(FOLLOWER_FETCH)
+        self.clients = ClientTable()
         self.in_flight = 0
         self.ahead = 0
         self._configs: object = None  # those of the image for which ``_slow_above`` was looked up
@@ -102,6 +114,9 @@ class Accounting:
         self._second = 0
         self._lines = 0
         self._unlogged = 0
+        self._refused_at = 0.0
+        self._refused_lines = 0  # in that second
+        self._refusals = LogLimit(lambda: self._refused_at)
 
     def all(self) -> Iterable[ApiStats]:
         return (*self.by_api.values(), self.follower_fetch)
@@ -134,7 +149,7 @@ class Accounting:
         self.in_flight -= in_flight
         self.ahead -= max(0, in_flight - 1)
 
-    def finished(self, slot: ResponseSlot, sent: float) -> None:
+    def finished(self, slot: ResponseSlot, sent: float, sender: Sender) -> None:
         """The response has been written, or there is none."""
         stats = slot.stats
         arrived, ready = slot.arrived, slot.ready
@@ -150,14 +165,66 @@ class Accounting:
         if message is not None:
             if stats.has_errors is None:
                 stats.has_errors = finder(type(message))
-            if stats.has_errors(message) and count_errors(message, stats.errors):
+            if stats.has_errors(message) and (code := count_errors(message, stats.errors)):
                 stats.failed += 1
+                self._on_refused(stats.name, code, sender, sent)
         if self._broker.image.configs is not self._configs:
             self._look_up_threshold()
         wanted = min(remote, slot.allowed_wait) + slot.throttled
         if taken - wanted > self._slow_above:
             stats.slow += 1
-            self._log_slow(slot, sent)
+            self._log_slow(slot, sent, sender)
+
+    # -- refused requests
+
+    def on_cut_off(self, error: Exception, sender: Sender, now: float) -> None:
+        """A connection is closed, because its request cannot be answered."""
+        client, failed = sender.client, True
+        if isinstance(error, CloseConnectionError) and error.refused is not None:
+            api_key, code = error.refused
+            failed = is_failure(api_key, code)
+            if stats := self.by_api.get(api_key):
+                stats.count += 1
+                stats.failed += failed
+                stats.errors[code] = stats.errors.get(code, 0) + 1
+        client.refused += failed
+        host = sender.peer.rpartition(":")[0]
+        if (unlogged := self._due((client.name, host, str(error)), now)) is not None:
+            more = f" not_logged={unlogged}" if unlogged else ""
+            _log.warning(
+                "closing the connection of %s: %s; client=%r%s",
+                sender.peer,
+                error,
+                client.name,
+                more,
+            )
+
+    def _on_refused(self, api: str, code: int, sender: Sender, now: float) -> None:
+        client = sender.client
+        client.refused += 1
+        if client.name == BROKERS:  # they log their own problems
+            return
+        unlogged = self._due((client.name, api, code), now)
+        if unlogged is None or self._refused_lines >= MAX_REFUSED_LINES:
+            return
+        self._refused_lines += 1
+        _log.info(
+            Event(
+                "request_refused",
+                api=api,
+                error=ErrorCode(code).name,
+                client=repr(client.name),
+                peer=sender.peer,
+                **({"not_logged": unlogged} if unlogged else {}),
+            )
+        )
+
+    def _due(self, kind: Hashable, now: float) -> int | None:
+        """Like ``LogLimit.due``, for a refusal at the time ``now``."""
+        if int(now) != int(self._refused_at):
+            self._refused_lines = 0
+        self._refused_at = now
+        return self._refusals.due(kind)
 
     # -- slow requests
 
@@ -166,7 +233,7 @@ class Accounting:
         milliseconds = self._broker.number_now("request.slow.log.ms")
         self._slow_above = milliseconds / 1000 if milliseconds > 0 else _EVER
 
-    def _log_slow(self, slot: ResponseSlot, sent: float) -> None:
+    def _log_slow(self, slot: ResponseSlot, sent: float, sender: Sender) -> None:
         if int(sent) != self._second:
             self._second, self._lines = int(sent), 0
         if self._lines >= MAX_SLOW_LINES:
@@ -195,6 +262,8 @@ class Accounting:
                 took_ms=round((sent - slot.arrived) * 1000),
                 **milliseconds,
                 **where,
+                client=repr(sender.client.name),
+                peer=sender.peer,
                 **more,
                 phase=longest,
                 reason=self._why(slot, longest, topic, partition),

@@ -22,7 +22,7 @@ from pegel.protocol.codec import (
     encode_response,
     read_request_header,
 )
-from pegel.protocol.errors import ProtocolError
+from pegel.protocol.errors import ErrorCode, ProtocolError
 from pegel.protocol.framing import FrameProtocol
 from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.messages.sasl_handshake import SaslHandshakeRequest
@@ -33,7 +33,8 @@ from pegel_broker.handlers.authorization.gate import answer as answer_within
 from pegel_broker.handlers.confirmed import UnconfirmedError
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import advertised, handlers
-from pegel_broker.network.accounting import Accounting, ResponseSlot
+from pegel_broker.network.accounting import Accounting, ResponseSlot, Sender
+from pegel_broker.network.client_stats import ClientStats
 from pegel_broker.network.large_response import LargeResponse
 from pegel_broker.network.metering import Metering
 from pegel_broker.network.receiving import ReceivingMemory
@@ -113,6 +114,10 @@ class ClientConnection(FrameProtocol):
         self._broker = shared.broker
         self._apis, self._handlers = advertised(), handlers()
         self._accounting = shared.accounting
+        # The client id of the last request, and its counters. They are attached while connected.
+        self._client_id: str | None = None
+        self._client = ClientStats()
+        self._sender = Sender(self._client, self.peer)
         self._counters = shared.counters
         self._now = shared.now
         self.listener = shared.listener
@@ -154,6 +159,7 @@ class ClientConnection(FrameProtocol):
         assert self.transport is not None
         peer = self.transport.get_extra_info("peername")
         self.peer = f"{peer[0]}:{peer[1]}" if isinstance(peer, tuple) else str(peer)
+        self._count_for(None)
         self.last_used = self.opened_at = self._loop.time()
         sasl_server = self._sasl_server
         if sasl_server is not None:
@@ -162,6 +168,16 @@ class ClientConnection(FrameProtocol):
         elif not self._look_at_certificate(self.transport):
             return
         self._owner.on_opened(self)
+
+    def _count_for(self, client_id: str | None) -> None:
+        self._detach_client()
+        self._client_id, self._client = client_id, self._accounting.clients.attach(client_id)
+        self._sender = Sender(self._client, self.peer)
+
+    def _detach_client(self) -> None:
+        if self._client.connections:
+            self._accounting.clients.detach(self._client)
+            self._client = ClientStats()
 
     def _look_at_certificate(self, transport: asyncio.Transport) -> bool:
         """Use the principal of the client's certificate.
@@ -190,6 +206,7 @@ class ClientConnection(FrameProtocol):
             self._large.close()
             self._large = None
         self._accounting.on_gone(len(self._slots))
+        self._detach_client()
         self._slots.clear()
         waiting, self._waiting = self._waiting, {}
         for future in waiting:
@@ -206,12 +223,15 @@ class ClientConnection(FrameProtocol):
         known = self.session is None or self.session.user is not None
         limit = "socket.request.max.bytes" if known else "the limit before authentication"
         _log.warning(
-            "closing the connection of %s: it announced a request of %d bytes (%s is %d)",
+            "closing the connection of %s: it announced a request of %d bytes (%s is %d); "
+            "client=%r",
             self.peer,
             size,
             limit,
             self.max_frame_bytes,
+            self._sender.client.name,
         )
+        self._sender.client.refused += 1
 
     def may_allocate(self, size: int) -> bool:
         return super().may_allocate(size) and self._receiving.may_allocate(size)
@@ -244,7 +264,7 @@ class ClientConnection(FrameProtocol):
     def _close_for(self, error: Exception) -> None:
         if self.transport is None:
             return
-        _log.warning("closing the connection of %s: %s", self.peer, error)
+        self._accounting.on_cut_off(error, self._sender, self._now())
         self._counters.protocol_errors += 1
         self.abort()
 
@@ -265,6 +285,11 @@ class ClientConnection(FrameProtocol):
     def _handle(self, frame: memoryview) -> None:
         started = self._now()
         header = read_request_header(frame)
+        if header.client_id != self._client_id:
+            self._count_for(header.client_id)
+        client = self._client
+        client.requests += 1
+        client.received_bytes += len(frame)
         info = self._apis.get(header.api_key)
         if info is None or not info.min_version <= header.api_version <= info.max_version:
             self._refuse_version(header)
@@ -309,7 +334,7 @@ class ClientConnection(FrameProtocol):
         if header.api_key == ApiKey.PRODUCE:
             self._await_room(request.message)
         if answer is None:
-            accounting.finished(slot, slot.ready)
+            accounting.finished(slot, slot.ready, self._sender)
             return  # acks=0: no response
         self._slots.append(slot)
         accounting.on_added(len(self._slots))
@@ -484,9 +509,10 @@ class ClientConnection(FrameProtocol):
             return
         known = APIS.get(header.api_key)
         name = known.name if known is not None else f"API {header.api_key}"
-        raise CloseConnectionError(
-            f"{name} version {header.api_version} is not supported (see ApiVersions)"
-        )
+        reason = f"{name} version {header.api_version} is not supported (see ApiVersions)"
+        if known is not None and header.api_version < known.min_version:
+            reason += ": upgrade the client, or remove its setting for an old broker version"
+        raise CloseConnectionError(reason, (header.api_key, ErrorCode.UNSUPPORTED_VERSION))
 
     # -- responses
 
@@ -506,7 +532,7 @@ class ClientConnection(FrameProtocol):
         while slots and slots[0].message is not None and self._send(slots[0]):
             slot = slots.popleft()
             self._accounting.on_written(len(slots))
-            self._accounting.finished(slot, self._now())
+            self._accounting.finished(slot, self._now(), self._sender)
         if self.session is not None and not slots:
             self._widen()
             if self.session.failed:
@@ -531,9 +557,10 @@ class ClientConnection(FrameProtocol):
             assert slot.message is not None
             pieces = encode_response(slot.message, slot.version, slot.correlation_id)
             if _is_small(pieces):
-                self.write(pieces)
+                self._client.sent_bytes += self.write(pieces)
                 self._written = self._unsent > 0
                 return not self._written
+            self._client.sent_bytes += sum(map(len, pieces))
             sending = self._broker.replicas.sending
             self._large = LargeResponse(self, pieces, sending, self._write_ready)
         if not self._large.send():

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from functools import cache
 from typing import Any
 
+from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.pre_encoded import CachedStructs
 from pegel.protocol.schema import Message, StructType
@@ -25,19 +26,31 @@ NO_FAILURES = frozenset({
     ErrorCode.MEMBER_ID_REQUIRED, ErrorCode.TOPIC_ALREADY_EXISTS,
     ErrorCode.FETCH_SESSION_ID_NOT_FOUND, ErrorCode.INVALID_FETCH_SESSION_EPOCH,
 })  # fmt: skip
+# Tools find out the type of a group by trying these APIs in turn.
+_DESCRIBE_GROUPS = frozenset(
+    {ApiKey.DESCRIBE_GROUPS, ApiKey.CONSUMER_GROUP_DESCRIBE, ApiKey.SHARE_GROUP_DESCRIBE}
+)
 
 
-def count_errors(message: Message, into: dict[int, int]) -> bool:
+def is_failure(api_key: int, code: int) -> bool:
+    """Whether this error code means more than that the client has to ask in another way."""
+    if code == ErrorCode.GROUP_ID_NOT_FOUND:
+        return api_key not in _DESCRIBE_GROUPS
+    if code == ErrorCode.UNSUPPORTED_VERSION:
+        return api_key != ApiKey.API_VERSIONS  # newer clients negotiate in this way
+    return code not in NO_FAILURES
+
+
+def count_errors(message: Message, into: dict[int, int]) -> int:
     """Count each non-zero error code in ``message``, once for every place where it occurs.
 
-    Returns whether the request has failed, which means that at least one code is not in
-    ``NO_FAILURES``.
+    Returns the first code that ``is_failure``, or 0.
     """
     found: dict[int, int] = {}
     _counter(type(message))(message, found)
     for code, count in found.items():
         into[code] = into.get(code, 0) + count
-    return not NO_FAILURES.issuperset(found)
+    return next((code for code in found if is_failure(message.api_key, code)), 0)
 
 
 @cache

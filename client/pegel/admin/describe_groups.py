@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from types import MappingProxyType
 from typing import NamedTuple
 
 from pegel.admin.types import GroupDescription, GroupMember
@@ -36,22 +37,31 @@ class GroupResult(NamedTuple):
 
 
 async def describe_at(
-    cluster: Cluster, coordinator: Endpoint, groups: Sequence[str], timeout: float
+    cluster: Cluster,
+    coordinator: Endpoint,
+    groups: Sequence[str],
+    timeout: float,
+    types: Mapping[str, str] = MappingProxyType({}),
 ) -> list[GroupResult]:
     """Ask one coordinator about these groups.
+
+    ``types`` has the type of groups for which it is known. That saves requests which would fail,
+    and which the broker would count among its errors.
 
     Raises:
         PegelError: it does not respond.
     """
-    response = await cluster.pool.ask(
-        coordinator,
-        DescribeGroupsRequest(groups=list(groups)),
-        DescribeGroupsResponse,
-        timeout=timeout,
-    )
-    found = {g.group_id: _classic(g, coordinator.node_id) for g in response.groups}
+    found = {g: GroupResult(g, 0, None) for g in groups if types.get(g) in {"consumer", SHARE}}
+    if classic := [group for group in groups if group not in found]:
+        response = await cluster.pool.ask(
+            coordinator,
+            DescribeGroupsRequest(groups=classic),
+            DescribeGroupsResponse,
+            timeout=timeout,
+        )
+        found |= {g.group_id: _classic(g, coordinator.node_id) for g in response.groups}
     # That API says of all other kinds of groups that they do not exist.
-    if others := _unknown(found):
+    if others := [group for group in _unknown(found) if types.get(group) != SHARE]:
         with suppress(UnsupportedVersionError):
             answer = await cluster.pool.ask(
                 coordinator,

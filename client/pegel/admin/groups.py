@@ -10,7 +10,7 @@ from dataclasses import replace
 from pegel.admin.base import AdminBase, soon_known
 from pegel.admin.describe_groups import describe_at
 from pegel.admin.group_kinds import GroupKind
-from pegel.admin.lag import oldest_unread
+from pegel.admin.lag import find_unread
 from pegel.admin.types import (
     GroupActivity,
     GroupDescription,
@@ -35,6 +35,8 @@ from pegel.errors import (
     left_out,
     to_error_code,
 )
+from pegel.monitoring.lag import Readable, reads_whole_topics
+from pegel.monitoring.leaders import Leader, leaders_in
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.delete_groups import DeleteGroupsRequest, DeleteGroupsResponse
 from pegel.protocol.messages.describe_group_activity import (
@@ -367,6 +369,8 @@ class GroupAdmin(AdminBase):
     ) -> list[PartitionLag]:
         """A group's lag, for the partitions that it reads or has committed offsets for.
 
+        A group whose members subscribe reads all partitions of its topics.
+
         Args:
             seconds: also find the age of the oldest unread record, which requires reading it.
 
@@ -379,8 +383,9 @@ class GroupAdmin(AdminBase):
         wanted = set(committed)
         for member in () if described is None else described.members:
             wanted.update(member.partitions)
-        known = await self._existing(wanted, wait)
-        lags = await self._lags(known, committed, seconds=seconds, wait=wait)
+        is_whole = described is not None and reads_whole_topics(described.protocol_type)
+        known, leaders = await self._existing(wanted, wait, whole_topics=is_whole)
+        lags = await self._lags(known, leaders, committed, seconds=seconds, wait=wait)
         if described is None or described.type not in self._group_kinds:
             return lags
         kind = self._group_kinds[described.type]
@@ -412,6 +417,7 @@ class GroupAdmin(AdminBase):
     async def _lags(
         self,
         known: Mapping[TopicPartition, int],
+        leaders: Mapping[TopicPartition, Leader],
         committed: Mapping[TopicPartition, CommittedOffset],
         *,
         seconds: bool,
@@ -422,16 +428,12 @@ class GroupAdmin(AdminBase):
             list_offsets(self._cluster, dict.fromkeys(led, EARLIEST), timeout=wait),
             list_offsets(self._cluster, dict.fromkeys(led, LATEST), timeout=wait),
         )
-        unread: dict[TopicPartition, int] = {}
-        for tp in led:
-            start, end = starts[tp].offset, ends[tp].offset
-            at = max(start, committed[tp].offset) if tp in committed else start
-            if at < end:
-                unread[tp] = at
-        ages: dict[TopicPartition, float] = {}
-        if seconds:
-            until = {tp: ends[tp].offset for tp in unread}
-            ages = await oldest_unread(self._cluster, unread, until, wait)
+        readable = {tp: Readable(starts[tp].offset, ends[tp].offset) for tp in led}
+        positions = {tp: one.offset for tp, one in committed.items()}
+        unread = await find_unread(
+            self._cluster, positions, readable, leaders, with_ages=seconds, timeout=wait
+        )
+        now = self._cluster.clock.wall_ms() / 1000
         return [
             PartitionLag(
                 topic=tp.topic,
@@ -439,8 +441,8 @@ class GroupAdmin(AdminBase):
                 committed=committed.get(tp),
                 start_offset=starts[tp].offset,
                 end_offset=ends[tp].offset,
-                records=ends[tp].offset - unread[tp] if tp in unread else 0,
-                seconds=ages.get(tp, 0.0) if seconds else None,
+                records=unread[tp].records,
+                seconds=unread[tp].seconds(now) if seconds else None,
             )
             if tp in starts
             else PartitionLag(
@@ -456,19 +458,23 @@ class GroupAdmin(AdminBase):
         ]
 
     async def _existing(
-        self, wanted: set[TopicPartition], wait: float
-    ) -> dict[TopicPartition, int]:
-        """Existing partitions, with their leaders: offsets outlive deleted topics for a while."""
+        self, wanted: set[TopicPartition], wait: float, *, whole_topics: bool
+    ) -> tuple[dict[TopicPartition, int], dict[TopicPartition, Leader]]:
+        """Return the partitions that exist with their leaders' ids, and how to reach the leaders.
+
+        Offsets outlive deleted topics for a while.
+        """
         names = sorted({tp.topic for tp in wanted})
         if not names:
-            return {}
+            return {}, {}
         response = await self._cluster.metadata.fetch(names, timeout=wait)
         leaders = {
             TopicPartition(t.name or "", p.partition_index): p.leader_id
             for t in response.topics
             for p in t.partitions
         }
-        return {tp: leaders[tp] for tp in sorted(wanted) if tp in leaders}
+        known = {tp: leaders[tp] for tp in sorted(leaders) if whole_topics or tp in wanted}
+        return known, leaders_in(response)
 
 
 def _no_group(group: str) -> GroupNotFoundError:

@@ -1,55 +1,48 @@
-"""Finds the age of the oldest record that a group has not read."""
+"""Measures a group's lag once, as ``pegel.monitoring.lag`` defines it."""
 
 from __future__ import annotations
 
-import asyncio
+import logging
 from collections.abc import Mapping
 
 from pegel.cluster.cluster import Cluster
-from pegel.config import ConsumerOptions
-from pegel.consumer.consumer import Consumer
-from pegel.consumer.topics import Topics
 from pegel.errors import PegelError
+from pegel.monitoring.lag import LagClock, Readable, RecordAt, Unread
+from pegel.monitoring.leaders import Leader, LeaderQuestions
 from pegel.types import TopicPartition
 
-# Seconds between checks whether there is anything left to read.
-_LOOK = 0.1
+_log = logging.getLogger("pegel.admin")
+
+# Unless ages are wanted, a partition is read only to see whether any record is left. That is worth
+# a batch for lags that a few markers could explain, and for some more partitions, smallest first.
+_FEW_MARKERS = 10
+_MORE_PARTITIONS = 16
 
 
-async def oldest_unread(
+async def find_unread(
     cluster: Cluster,
     positions: Mapping[TopicPartition, int],
-    ends: Mapping[TopicPartition, int],
+    readable: Mapping[TopicPartition, Readable],
+    leaders: Mapping[TopicPartition, Leader],
+    *,
+    with_ages: bool,
     timeout: float,
-) -> dict[TopicPartition, float]:
-    """Age in seconds of the record at each position, by its timestamp and this host's clock.
+) -> dict[TopicPartition, Unread]:
+    """Return what is unread in each readable partition.
 
-    Reads one batch of each partition. Omits partitions that cannot be read in time, or that have no
-    readable record before the end (only control records, for example).
+    If a partition cannot be read in time, all of its offsets count, and their age is unknown.
     """
-    ages: dict[TopicPartition, float] = {}
-    if not positions:
-        return ages
-    options = ConsumerOptions(offset_reset="earliest", partition_fetch_bytes=1)
-    consumer = Consumer(cluster, Topics(), list(positions), options)
-    try:
-        async with asyncio.timeout(timeout):
-            await consumer.start()
-            for tp, offset in positions.items():
-                consumer.seek(tp, offset)
-            left = dict(ends)
-            while not consumer.reached(left):
-                batch = await consumer.next_batch(timeout=_LOOK)
-                if batch is None:
-                    continue
-                tp = TopicPartition(batch.topic, batch.partition)
-                if tp not in ages:
-                    age = cluster.clock.wall_ms() - batch.timestamps[0]
-                    ages[tp] = max(0.0, age / 1000)
-                    consumer.pause(tp)
-                    del left[tp]
-    except (TimeoutError, PegelError):
-        pass
-    finally:
-        await consumer.close()
-    return ages
+    clock = LagClock()
+    places = [RecordAt(tp, positions.get(tp, known.start)) for tp, known in readable.items()]
+    searches = clock.searches(places, readable)
+    if not with_ages:
+        small = sum(len(offsets) <= _FEW_MARKERS for offsets in searches.values())
+        by_size = sorted(searches.items(), key=lambda search: len(search[1]))
+        searches = dict(by_size[: small + _MORE_PARTITIONS])
+    questions = LeaderQuestions(cluster.pool, cluster.random, timeout=timeout, on_error=_on_error)
+    clock.note_found(await questions.next_records(searches, leaders, at_most=len(searches)))
+    return {place.partition: clock.unread(place, readable[place.partition]) for place in places}
+
+
+def _on_error(error: PegelError) -> None:
+    _log.debug("cannot read a group's next record: %s", error)

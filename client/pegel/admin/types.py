@@ -343,9 +343,10 @@ class PartitionLag:
     """A group's lag in one partition.
 
     ``committed`` is ``None`` if the group has no offset there; ``records`` then counts from the
-    start. ``seconds`` is the age of the oldest unread record, 0.0 if there is none, ``None`` if not
-    requested. If the partition has no leader, the start and end offsets and ``records`` are
-    ``None`` as well.
+    start. ``records`` is 0 if only transaction markers and aborted records are left. ``seconds`` is
+    the age of the oldest unread record's batch, 0.0 if there is none, ``None`` if it was not
+    requested or cannot be read. If the partition has no leader, the start and end offsets and
+    ``records`` are ``None`` as well.
 
     In a share group, everything before ``committed`` is done, and ``records`` is the number of
     records that are not done. ``progress`` is ``None`` for other groups, and if the brokers do not

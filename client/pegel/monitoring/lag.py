@@ -1,28 +1,28 @@
 """Consumer lag: which records has a group not read, and when was the oldest of them written?
 
-The exporter and the brokers both compute it here. Unread records lie between the committed offset
-(or the log start offset, if retention or a deletion has advanced it further) and the high
-watermark. A partition for which these are unknown is omitted, and never counts as read.
+The brokers' metrics, the exporter, the command line and the live page all follow this definition:
+
+- A group reads the topics in which it has offsets or assigned partitions (``reads_whole_topics``).
+- Its position in a partition is its committed offset. It is the log start offset if that is
+  further, or if nothing is committed.
+- The lag is the number of offsets from the position to the high watermark. It is 0 if only
+  transaction markers and aborted records are left.
+- A partition whose offsets are unknown is omitted, and never counts as read (``known_part``).
 
 The time comes from two sources. While a partition is being watched, each collection notes its log
-end offset with the current time; for a committed offset between two of them, the time is
-interpolated. For older offsets, the timestamp of the record itself is requested, once per offset.
+end offset with the current time; for an offset between two of them, the time is interpolated.
+Older records have the timestamp of their batch.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
 from collections import deque
+from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple, TypeVar
 
-from pegel.protocol.record_batch.batch import (
-    HEADER_SIZE,
-    MAGIC,
-    MAGIC_AT,
-    read_header,
-)
-from pegel.protocol.record_batch.compression import Buffer
-from pegel.protocol.record_batch.legacy import first_timestamp
+from pegel.monitoring.next_record import NextRecord
+from pegel.types import TopicPartition
 
 # Collections remembered per partition: an hour at intervals of ten seconds.
 MAX_LOOKS = 360
@@ -30,6 +30,13 @@ MAX_LOOKS = 360
 TREND_LOOKS = 6
 
 Number = TypeVar("Number", int, float)
+
+
+class RecordAt(NamedTuple):
+    """The partition and offset of a record."""
+
+    partition: TopicPartition
+    offset: int
 
 
 class Readable(NamedTuple):
@@ -66,22 +73,18 @@ def known_part(found: Number, *, complete: bool) -> Number | None:
     return found if complete or found > 0 else None
 
 
-def batch_written_at(records: Buffer) -> float | None:
-    """When the first batch in ``records`` was written according to its header, in Unix seconds.
+def total_lag(lags: Collection[int | None]) -> int | None:
+    """Return the ``known_part`` of the sum of these partitions' lags."""
+    return known_part(sum(lag or 0 for lag in lags), complete=None not in lags)
 
-    None if the header is incomplete, or if the producer has not set a timestamp.
+
+def reads_whole_topics(protocol_type: str | None) -> bool:
+    """Whether a group has to read even the partitions for which it has committed nothing.
+
+    That holds if it has, or has had, members that subscribe. Programs that choose their partitions
+    themselves never join, and only their commits show what they read.
     """
-    if len(records) > MAGIC_AT and records[MAGIC_AT] < MAGIC:  # written before Kafka 0.11
-        time_ms = first_timestamp(records)
-        return time_ms / 1000 if time_ms > 0 else None
-    if len(records) < HEADER_SIZE:
-        return None
-    header = read_header(records)
-    # With LogAppendTime, the base timestamp is still the producer's; after compaction, it may be
-    # the delete horizon of tombstones (KIP-534).
-    elsewhere = header.uses_log_append_time or header.has_delete_horizon
-    time_ms = header.max_timestamp if elsewhere else header.base_timestamp
-    return time_ms / 1000 if time_ms > 0 else None
+    return protocol_type == "consumer"
 
 
 class EndHistory:
@@ -146,16 +149,19 @@ class LagTrend:
 
 
 class LagClock:
-    """Computes the lag in seconds of every group. ``now`` is Unix time in seconds.
+    """Computes the lag of every group. ``now`` is Unix time in seconds.
 
-    ``keep`` removes partitions and groups that are no longer collected.
+    A collection notes the ends of the partitions, carries out the ``searches`` and notes what they
+    found, asks what is ``unread``, and ends with ``keep``.
     """
 
     def __init__(self) -> None:
         self._ends: dict[tuple[str, int], EndHistory] = {}
         self._trends: dict[tuple[str, str], LagTrend] = {}
-        # Timestamps that were requested: offset and time in seconds, by partition and group.
-        self._asked: dict[tuple[str, str, int], tuple[int, float]] = {}
+        self._found: dict[RecordAt, NextRecord] = {}  # by position
+        # The positions with a lag in this collection and the last, and their partitions' ends.
+        self._behind: dict[RecordAt, int] = {}
+        self._behind_before: dict[RecordAt, int] = {}
 
     def note_end(self, topic: str, partition: int, end: int, now: float) -> None:
         self._ends.setdefault((topic, partition), EndHistory()).note(end, now)
@@ -163,39 +169,62 @@ class LagClock:
     def note_lag(self, group: str, topic: str, lag: int, now: float) -> None:
         self._trends.setdefault((group, topic), LagTrend()).note(lag, now)
 
-    def note_timestamp(
-        self, group: str, topic: str, partition: int, offset: int, written_at: float
-    ) -> None:
-        """Note the timestamp of the record at ``offset``."""
-        self._asked[group, topic, partition] = (offset, written_at)
+    def searches(
+        self, positions: Iterable[RecordAt], readable: Mapping[TopicPartition, Readable]
+    ) -> dict[RecordAt, range]:
+        """Return the offsets to search for the next record, for the positions that need it.
 
-    def written_at(self, group: str, topic: str, partition: int, offset: int) -> float | None:
-        """When the group's first unread record was written; None: request its timestamp."""
-        known = self._asked.get((group, topic, partition))
-        if known is not None and known[0] == offset:
-            return known[1]
-        history = self._ends.get((topic, partition))
+        Those are positions whose time is unknown, and positions that stand still in a partition
+        that stands still. So a group that keeps up with its producers costs no reads.
+        """
+        wanted = {}
+        for tp, offset in positions:
+            known = readable.get(tp)
+            if known is None or max(offset, known.start) >= known.end:
+                continue
+            position = RecordAt(tp, max(offset, known.start))
+            self._behind[position] = known.end
+            end_before = self._behind_before.get(position, -1)
+            if known.end < end_before:  # the log was truncated, so other records may be there now
+                self._found.pop(position, None)
+            found = self._found.get(position)
+            if found is None or not found.is_final:
+                first = position.offset if found is None else found.offset
+                is_still = end_before == known.end
+                if first < known.end and (is_still or self._seen_at(tp, first) is None):
+                    wanted[position] = range(first, known.end)
+        return wanted
+
+    def note_found(self, found: Mapping[RecordAt, NextRecord]) -> None:
+        self._found.update(found)
+
+    def unread(self, position: RecordAt, readable: Readable, *, in_order: bool = True) -> Unread:
+        """Return what a group at this position has not read.
+
+        For a group that does not read ``in_order``, the position only stands for the number of
+        records that are left, so it does not matter what is stored there.
+        """
+        tp, offset = position.partition, max(position.offset, readable.start)
+        found = self._found.get(RecordAt(tp, offset))
+        first = found.offset if found is not None and in_order else offset
+        if first >= readable.end:
+            return Unread(first, 0, None)
+        written_at = self._seen_at(tp, first)
+        if written_at is None and found is not None:
+            written_at = found.written_at
+        return Unread(first, readable.end - offset, written_at)
+
+    def _seen_at(self, partition: TopicPartition, offset: int) -> float | None:
+        history = self._ends.get(partition)
         return None if history is None else history.written_at(offset)
-
-    def unread(
-        self, group: str, topic: str, partition: int, committed: int, readable: Readable
-    ) -> Unread:
-        """What a group with the committed offset ``committed`` has not read."""
-        first = max(committed, readable.start)
-        records = max(0, readable.end - first)
-        written_at = self.written_at(group, topic, partition, first) if records else None
-        return Unread(first, records, written_at)
 
     def catch_up_seconds(self, group: str, topic: str) -> float | None:
         trend = self._trends.get((group, topic))
         return None if trend is None else trend.catch_up_seconds()
 
     def keep(self, partitions: set[tuple[str, int]], groups: set[str]) -> None:
-        """Remove all other partitions and groups."""
+        """End a collection, and forget all other partitions and groups."""
         self._ends = {key: value for key, value in self._ends.items() if key in partitions}
         self._trends = {key: value for key, value in self._trends.items() if key[0] in groups}
-        self._asked = {
-            key: value
-            for key, value in self._asked.items()
-            if key[0] in groups and (key[1], key[2]) in partitions
-        }
+        self._found = {key: value for key, value in self._found.items() if key in self._behind}
+        self._behind_before, self._behind = self._behind, {}

@@ -8,16 +8,25 @@ from __future__ import annotations
 import asyncio
 import random
 import uuid
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
+from functools import partial
 from typing import NamedTuple
 
 from pegel.cluster.list_offsets import ask_leader
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
 from pegel.cluster.request_splitting import in_portions
 from pegel.errors import PegelError
-from pegel.monitoring.lag import batch_written_at
-from pegel.protocol.messages.fetch import FetchPartition, FetchRequest, FetchResponse, FetchTopic
+from pegel.monitoring.lag import RecordAt
+from pegel.monitoring.next_record import Batches, NextRecord, find_next_record
+from pegel.protocol.messages.fetch import (
+    FetchPartition,
+    FetchRequest,
+    FetchResponse,
+    FetchTopic,
+    PartitionData,
+)
+from pegel.protocol.messages.metadata import MetadataResponse
 from pegel.protocol.schema import NULL_UUID
 from pegel.types import TopicPartition
 
@@ -37,11 +46,17 @@ class Leader(NamedTuple):
     topic_id: uuid.UUID
 
 
-class RecordAt(NamedTuple):
-    """The partition and offset of a record."""
-
-    partition: TopicPartition
-    offset: int
+def leaders_in(metadata: MetadataResponse) -> dict[TopicPartition, Leader]:
+    """Return the leaders of the partitions that have one."""
+    brokers = {b.node_id: Endpoint(b.node_id, b.host, b.port) for b in metadata.brokers}
+    return {
+        TopicPartition(topic.name or "", p.partition_index): Leader(
+            brokers[p.leader_id], p.leader_epoch, topic.topic_id
+        )
+        for topic in metadata.topics
+        for p in topic.partitions
+        if p.leader_id in brokers
+    }
 
 
 class LeaderQuestions:
@@ -91,53 +106,65 @@ class LeaderQuestions:
                 self._on_error(error)
         return found
 
-    async def written_at(
+    async def next_records(
         self,
-        records: Iterable[RecordAt],
+        searches: Mapping[RecordAt, range],
         leaders: Mapping[TopicPartition, Leader],
         *,
         at_most: int,
-    ) -> dict[RecordAt, float]:
-        """When records were written, in Unix seconds; for ``at_most`` randomly chosen ones.
+    ) -> dict[RecordAt, NextRecord]:
+        """Carry out ``at_most`` randomly chosen searches of a ``LagClock``.
 
         Random, so that records whose leaders never respond do not crowd out the others.
         """
-        wanted = sorted({record for record in records if record.partition in leaders})
+        wanted = sorted(record for record in searches if record.partition in leaders)
         if len(wanted) > at_most:
             wanted = self._random.sample(wanted, at_most)
-        found: dict[RecordAt, float] = {}
+        found: dict[RecordAt, NextRecord] = {}
         gate = asyncio.Semaphore(_RECORDS_AT_A_TIME)
 
         async def ask(record: RecordAt) -> None:
+            read = partial(self._read, record.partition, leaders[record.partition])
             async with gate:
                 try:
-                    written_at = await self._ask_record(record, leaders[record.partition])
+                    if next_record := await find_next_record(read, searches[record]):
+                        found[record] = next_record
                 except PegelError as error:
                     self._on_error(error)
-                    return
-            if written_at is not None:
-                found[record] = written_at
 
         with suppress(TimeoutError):  # use what has arrived; the others are requested next time
             async with asyncio.timeout(self._timeout):
                 await asyncio.gather(*map(ask, wanted))
         return found
 
-    async def _ask_record(self, record: RecordAt, leader: Leader) -> float | None:
-        (topic, partition), offset = record
-        wanted = FetchPartition(partition=partition, fetch_offset=offset, partition_max_bytes=1)
+    async def _read(
+        self, tp: TopicPartition, leader: Leader, offset: int, max_bytes: int
+    ) -> Batches | None:
+        wanted = FetchPartition(
+            partition=tp.partition, fetch_offset=offset, partition_max_bytes=max_bytes
+        )
+        # Only the first kind of read names aborted transactions, but it stops at an open one.
+        for committed in (True, False):
+            data = await self._fetch(tp.topic, leader, wanted, committed=committed)
+            if data is None or data.error_code:
+                break
+            if isinstance(data.records, bytes | bytearray | memoryview) and len(data.records):
+                aborted = [(a.producer_id, a.first_offset) for a in data.aborted_transactions or ()]
+                return Batches(data.records, aborted, is_decided=committed)
+        return None
+
+    async def _fetch(
+        self, topic: str, leader: Leader, wanted: FetchPartition, *, committed: bool
+    ) -> PartitionData | None:
         request = FetchRequest(
             max_wait_ms=0,
             min_bytes=0,
-            max_bytes=1,
+            max_bytes=wanted.partition_max_bytes,
+            isolation_level=int(committed),
             topics=[FetchTopic(topic=topic, topic_id=leader.topic_id, partitions=[wanted])],
         )
         by_name = _NAMES_UP_TO if leader.topic_id == NULL_UUID else None
         response = await self._pool.ask(
             leader.broker, request, FetchResponse, timeout=self._timeout, max_version=by_name
         )
-        for answered in response.responses:
-            for data in answered.partitions:
-                if isinstance(data.records, bytes | bytearray | memoryview):
-                    return batch_written_at(data.records)
-        return None
+        return next((data for one in response.responses for data in one.partitions), None)

@@ -429,6 +429,8 @@ class Admin:
     ) -> list[PartitionLag]:
         """A group's lag, for the partitions that it reads or has committed offsets for.
 
+        A group whose members subscribe reads all partitions of its topics.
+
         Args:
             seconds: also find the age of the oldest unread record, which requires reading it.
 

@@ -112,7 +112,7 @@ async def test_time_muted_by_a_quota_does_not_count_as_event_loop_delay(
         waits = iter([Throttle(0.05, "request_percentage", 2e9, Limit(None, None, 1e9), False)])
         monkeypatch.setattr(broker.quotas, "charge", lambda *_: next(waits, None))
         finished: list[ResponseSlot] = []
-        monkeypatch.setattr(listener.accounting, "finished", lambda slot, _: finished.append(slot))
+        monkeypatch.setattr(listener.accounting, "finished", lambda slot, *_: finished.append(slot))
         frame = encode_request(MetadataRequest(topics=[]), 12, 1, "greedy")
         await client.write(b"".join(frame) * 2)
         for _ in range(2):

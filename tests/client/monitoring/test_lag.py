@@ -14,12 +14,17 @@ from pegel.monitoring.lag import (
     LagClock,
     LagTrend,
     Readable,
+    RecordAt,
     Unread,
-    batch_written_at,
     known_part,
 )
+from pegel.monitoring.next_record import NextRecord, batch_written_at
+from pegel.monitoring.speed import Speeds
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.record_batch.batch import set_log_append_time
+from pegel.types import TopicPartition
+
+ORDERS = TopicPartition("orders", 0)
 
 
 def test_the_time_of_a_record_is_interpolated_between_two_samples() -> None:
@@ -91,16 +96,48 @@ def test_a_constant_lag_is_never_caught_up() -> None:
     assert trend.catch_up_seconds() is None
 
 
-def test_a_timestamp_is_requested_once_and_forgotten_with_its_group() -> None:
+def collect(clock, offset, end, now, found=None):
+    """One collection for one position: the offsets that were searched, and what is unread."""
+    position, readable = RecordAt(ORDERS, offset), Readable(0, end)
+    clock.note_end(*ORDERS, end, now)
+    searches = clock.searches([position], {ORDERS: readable})
+    clock.note_found(dict.fromkeys(searches, found) if found else {})
+    unread = clock.unread(position, readable)
+    clock.keep({ORDERS}, set())
+    return searches.get(position), unread
+
+
+def test_a_timestamp_is_requested_once_and_forgotten_with_its_position() -> None:
+    clock, found = LagClock(), NextRecord(7, 123.0, True)
+    assert collect(clock, 7, 9, 200.0, found) == (range(7, 9), Unread(7, 2, 123.0))
+    assert collect(clock, 7, 9, 205.0) == (None, Unread(7, 2, 123.0))
+    collect(clock, 9, 9, 210.0)
+    assert collect(clock, 7, 9, 215.0) == (range(7, 9), Unread(7, 2, None))
+
+
+def test_a_group_that_follows_its_producers_costs_no_reads() -> None:
     clock = LagClock()
-    assert clock.written_at("billing", "orders", 0, 7) is None
-    clock.note_timestamp("billing", "orders", 0, 7, 123.0)
-    assert clock.written_at("billing", "orders", 0, 7) == 123.0
-    assert clock.written_at("billing", "orders", 0, 8) is None
-    clock.keep({("orders", 0)}, {"billing"})
-    assert clock.written_at("billing", "orders", 0, 7) == 123.0
-    clock.keep({("orders", 0)}, set())
-    assert clock.written_at("billing", "orders", 0, 7) is None
+    assert not any(collect(clock, 20 * (n // 2), 10 * n, float(n))[0] for n in range(9))
+
+
+def test_a_record_behind_an_old_marker_has_its_own_age() -> None:
+    clock = LagClock()
+    assert collect(clock, 7, 8, 100.0, NextRecord(8, 1.0, False))[1].records == 0
+    assert collect(clock, 7, 8, 900.0) == (None, Unread(8, 0, None))
+    assert collect(clock, 7, 9, 905.0)[1] == Unread(8, 2, 900.0)
+
+
+def test_records_that_replace_aborted_ones_after_a_truncation_count() -> None:
+    clock = LagClock()
+    assert collect(clock, 7, 50, 100.0, NextRecord(50, 1.0, False))[1].records == 0
+    assert collect(clock, 7, 20, 105.0)[1].records == 13
+
+
+def test_a_steady_speed_is_steady_and_neither_a_rewind_nor_a_first_commit_is_reading() -> None:
+    speeds = Speeds()
+    assert [speeds.note("a", {0: 200 * t}, t) for t in (0, 10, 23, 30)] == [None, 200, 200, 200]
+    offsets = {0: 100_000}, {0: 99_990}, {0: 99_990, 1: 50_000}
+    assert [speeds.note("b", one, t) for t, one in enumerate(offsets)] == [None, 0, 0]
 
 
 def test_deleted_records_do_not_count_as_unread() -> None:
@@ -109,7 +146,7 @@ def test_deleted_records_do_not_count_as_unread() -> None:
     clock.note_end("orders", 0, 100, 200.0)
 
     def unread(committed: int, start: int) -> Unread:
-        return clock.unread("billing", "orders", 0, committed, Readable(start, 100))
+        return clock.unread(RecordAt(ORDERS, committed), Readable(start, 100))
 
     assert unread(10, 0) == Unread(10, 90, 110.0)
     assert unread(10, 50) == Unread(50, 50, 150.0)

@@ -36,6 +36,7 @@ def test_topics_and_groups() -> None:
                 2: GroupLag(-1, -1, None),
             }
         },
+        unread={("billing", "orders"): {0: 10, 1: 0}},
         catch_up={("billing", "orders"): 4.0},
     )
     page = _page(found)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Protocol, Unpack
 
 import click
 
+from pegel.monitoring.lag import total_lag
 from pegel.runtime.plurals import counted, no_partition
 from pegel_tools.addons.queues.group_tables import ShareGroupView
 from pegel_tools.cli.configs import ConfigOptions, config_options, show_configs
@@ -443,20 +444,23 @@ def _details(group: GroupDescription, lags: Sequence[PartitionLag]) -> dict[str,
             }
             for lag in lags
         ],
-        "lag": sum(lag.records or 0 for lag in lags),
+        "lag": total_lag([lag.records for lag in lags]),
     }
 
 
 def _print_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> None:
     assignor = f", {group.assignor}" if group.assignor else ""
     epoch = "" if group.epoch is None else f" (epoch {group.epoch})"
-    left = sum(lag.records or 0 for lag in lags)
+    left = total_lag([lag.records for lag in lags])
     view = _view_of(group)
+    if left is None:
+        total = "lag unknown"
+    else:
+        total = f"{counted(left, 'record')} behind" if view is None else view.describe_lag(left)
     echo(
         f"{group.group}: {group.type} group, {_state(group.state)}{epoch}, "
         f"{counted(len(group.members), 'member')}{assignor}, "
-        f"coordinator {group.coordinator}, "
-        + (f"{counted(left, 'record')} behind" if view is None else view.describe_lag(left))
+        f"coordinator {group.coordinator}, {total}"
     )
     if view is not None:
         view.print_tables(group, lags)

@@ -7,6 +7,7 @@ import logging
 import re
 from collections.abc import Awaitable, Iterable, Mapping
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import NamedTuple, TypeVar
 
 from pegel.admin.describe_groups import describe_at
@@ -18,8 +19,9 @@ from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import Endpoint
 from pegel.consumer.offsets import fetch_offsets
 from pegel.errors import PegelError
-from pegel.monitoring.lag import LagClock, Readable
-from pegel.monitoring.leaders import Leader, LeaderQuestions, RecordAt
+from pegel.monitoring.lag import LagClock, Readable, RecordAt, reads_whole_topics
+from pegel.monitoring.leaders import Leader, LeaderQuestions, leaders_in
+from pegel.monitoring.speed import Speeds
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
 from pegel.protocol.messages.metadata import MetadataResponseTopic
 from pegel.runtime.parsing.addresses import write_address
@@ -55,7 +57,7 @@ class GroupLag(NamedTuple):
     As in kafka_exporter, ``committed`` and ``lag`` are -1 if nothing was committed, and ``lag`` is
     the difference between log end and committed offset, whether or not those records still exist;
     it is negative if the committed offset is beyond the end. ``seconds`` is the age of the oldest
-    unread record.
+    unread record. The lag in records by Pegel's own definition is in ``Snapshot.unread``.
 
     In a share group, everything before ``committed`` is done, and ``lag`` counts what is not.
     ``seconds`` is then as if the group had worked in order, so that one slow job does not look like
@@ -77,7 +79,13 @@ class Snapshot:
     kinds: dict[str, GroupKind] = field(default_factory=dict)  # of groups that commit no offsets
     progress: dict[tuple[str, TopicPartition], ShareProgress] = field(default_factory=dict)
     lags: dict[tuple[str, str], dict[int, GroupLag]] = field(default_factory=dict)
+    # For the partitions that a group has to read; None if unknown.
+    unread: dict[tuple[str, str], dict[int, int | None]] = field(default_factory=dict)
+    # The topics with assigned partitions, for each group that reads whole topics.
+    assigned: dict[str, set[str]] = field(default_factory=dict)
     catch_up: dict[tuple[str, str], float] = field(default_factory=dict)
+    write_rates: dict[str, float] = field(default_factory=dict)
+    read_rates: dict[tuple[str, str], float] = field(default_factory=dict)
 
 
 class ClusterWatch:
@@ -100,6 +108,8 @@ class ClusterWatch:
         self._group_kinds = {kind.type: kind for kind in group_kinds}
         self._timeout = timeout
         self._clock = LagClock()
+        self._writing: Speeds[str] = Speeds()
+        self._reading: Speeds[tuple[str, str]] = Speeds()
         self._leaders = LeaderQuestions(
             cluster.pool, cluster.random, timeout=timeout, on_error=self._on_error
         )
@@ -122,20 +132,16 @@ class ClusterWatch:
             for t in metadata.topics
             if t.name and not t.error_code and self._topics.fullmatch(t.name)
         ]
-        leaders = {
-            TopicPartition(t.name or "", p.partition_index): Leader(
-                brokers[p.leader_id], p.leader_epoch, t.topic_id
-            )
-            for t in topics
-            for p in t.partitions
-            if p.leader_id in brokers
-        }
+        names = {topic.name for topic in topics}
+        leaders = {tp: one for tp, one in leaders_in(metadata).items() if tp.topic in names}
         await self._look_at_topics(found, topics, leaders)
         await asyncio.gather(*(self._look_at_groups(found, e) for e in brokers.values()))
         await self._look_at_lag(found, leaders)
         self._clock.keep(
             {(topic, n) for topic, facts in found.topics.items() for n in facts}, set(found.members)
         )
+        self._writing.keep(found.topics)
+        self._reading.keep(found.lags)
         return found
 
     async def _answer_or_none(self, question: Awaitable[T]) -> T | None:
@@ -175,6 +181,9 @@ class ClusterWatch:
                 )
                 if tp in newest:
                     self._clock.note_end(name, p.partition_index, newest[tp], now)
+            ends = {n: fact.newest for n, fact in facts.items() if fact.newest is not None}
+            if ends and (rate := self._writing.note(name, ends, now)) is not None:
+                found.write_rates[name] = rate
 
     # -- groups
 
@@ -188,11 +197,16 @@ class ClusterWatch:
         names = [g.group_id for g in listed.groups if self._groups.fullmatch(g.group_id)]
         if not names:
             return
-        for one in await self._answer_or_none(describe_at(cluster, broker, names, wait)) or ():
-            if one.description is not None:
-                found.members[one.group] = len(one.description.members)
-                if one.description.type in self._group_kinds:
-                    found.kinds[one.group] = self._group_kinds[one.description.type]
+        types = {g.group_id: g.group_type.lower() for g in listed.groups}
+        described = await self._answer_or_none(describe_at(cluster, broker, names, wait, types))
+        for name, _, group in described or ():
+            if group is None:
+                continue
+            found.members[name] = len(group.members)
+            if group.type in self._group_kinds:
+                found.kinds[name] = self._group_kinds[group.type]
+            elif reads_whole_topics(group.protocol_type):
+                found.assigned[name] = {tp.topic for m in group.members for tp in m.partitions}
 
     async def _look_at_lag(self, found: Snapshot, leaders: Mapping[TopicPartition, Leader]) -> None:
         groups = sorted(found.members)
@@ -206,14 +220,24 @@ class ClusterWatch:
                 for group in groups
             )
         )
-        unknown: dict[tuple[str, TopicPartition], int] = {}
-        for group, offsets in zip(groups, answers, strict=True):
-            committed = offsets or {}
-            for topic in sorted({tp.topic for tp in committed}):
-                facts = found.topics.get(topic)
-                if facts is not None:
-                    unknown |= self._lag_of(found, group, topic, facts, committed)
-        await self._ask_timestamps(found, unknown, leaders)
+        positions: dict[tuple[str, str], list[RecordAt]] = {}
+        for group, committed in zip(groups, answers, strict=True):
+            if committed is not None:
+                topics = {tp.topic for tp in committed} | found.assigned.get(group, set())
+                for topic in sorted(topics & found.topics.keys()):
+                    positions[group, topic] = self._add_offsets(found, group, topic, committed)
+        readable = {
+            TopicPartition(topic, number): fact.readable
+            for topic, facts in found.topics.items()
+            for number, fact in facts.items()
+            if fact.readable is not None
+        }
+        searches = self._clock.searches(chain.from_iterable(positions.values()), readable)
+        self._clock.note_found(
+            await self._leaders.next_records(searches, leaders, at_most=MAX_TIMESTAMPS)
+        )
+        for (group, topic), places in positions.items():
+            self._add_unread(found, group, topic, places)
 
     async def _committed(self, group: str) -> dict[TopicPartition, GroupPosition]:
         offsets = await fetch_offsets(
@@ -232,19 +256,17 @@ class ClusterWatch:
         found.progress |= {(group, tp): progress[tp] for tp in led if tp in progress}
         return positions
 
-    def _lag_of(
+    def _add_offsets(
         self,
         found: Snapshot,
         group: str,
         topic: str,
-        facts: Mapping[int, PartitionFacts],
         committed: Mapping[TopicPartition, GroupPosition],
-    ) -> dict[tuple[str, TopicPartition], int]:
-        """Add a group's lag on one topic; returns offsets whose timestamps must be requested."""
-        now, total, complete = self._now(), 0, True
-        unknown = {}
+    ) -> list[RecordAt]:
+        """Add a group's offsets in one topic; return its positions where it has to read."""
         lags = found.lags[group, topic] = {}
-        for number, fact in facts.items():
+        positions = []
+        for number, fact in found.topics[topic].items():
             tp = TopicPartition(topic, number)
             offset, left = committed.get(tp, _NOWHERE)
             # What it would have committed if it had worked in order; ``left`` may be more recent.
@@ -253,39 +275,30 @@ class ClusterWatch:
                 reached = max(offset, fact.newest - left)
             lag = None if fact.newest is None else fact.newest - reached if offset >= 0 else -1
             lags[number] = GroupLag(offset, lag, None)
-            if offset < 0:
-                continue
-            if fact.readable is None:
-                complete = False
-                continue
-            unread = self._clock.unread(group, topic, number, reached, fact.readable)
-            total += unread.records
-            seconds = unread.seconds(now)
-            if seconds is None:
-                unknown[group, tp] = unread.first
-            lags[number] = GroupLag(offset, lag, seconds)
-        if complete:
-            self._clock.note_lag(group, topic, total, now)
+            if offset >= 0 or group in found.assigned:
+                positions.append(RecordAt(tp, reached))
+        offsets = {tp.partition: offset for tp, offset in positions if offset >= 0}
+        if (rate := self._reading.note((group, topic), offsets, self._now())) is not None:
+            found.read_rates[group, topic] = rate
+        return positions
+
+    def _add_unread(
+        self, found: Snapshot, group: str, topic: str, positions: Iterable[RecordAt]
+    ) -> None:
+        now, lags = self._now(), found.lags[group, topic]
+        records = found.unread[group, topic] = {}
+        for position in positions:
+            number = position.partition.partition
+            records[number] = None
+            if readable := found.topics[topic][number].readable:
+                unread = self._clock.unread(position, readable, in_order=group not in found.kinds)
+                records[number] = unread.records
+                lags[number] = lags[number]._replace(seconds=unread.seconds(now))
+        if None not in records.values():
+            self._clock.note_lag(group, topic, sum(filter(None, records.values())), now)
             catch_up = self._clock.catch_up_seconds(group, topic)
             if catch_up is not None:
                 found.catch_up[group, topic] = catch_up
-        return unknown
-
-    async def _ask_timestamps(
-        self,
-        found: Snapshot,
-        unknown: Mapping[tuple[str, TopicPartition], int],
-        leaders: Mapping[TopicPartition, Leader],
-    ) -> None:
-        wanted = [RecordAt(tp, offset) for (_, tp), offset in unknown.items()]
-        told = await self._leaders.written_at(wanted, leaders, at_most=MAX_TIMESTAMPS)
-        now = self._now()
-        for (group, tp), offset in unknown.items():
-            written_at = told.get(RecordAt(tp, offset))
-            if written_at is not None:
-                self._clock.note_timestamp(group, *tp, offset, written_at)
-                lags = found.lags[group, tp.topic]
-                lags[tp.partition] = lags[tp.partition]._replace(seconds=max(0.0, now - written_at))
 
     def _now(self) -> float:
         return self._cluster.clock.wall_ms() / 1000

@@ -18,6 +18,11 @@ partitions = EXPORTER.gauge("kafka_topic_partitions", "Partitions of the topic."
 current_offset = EXPORTER.gauge(
     "kafka_topic_partition_current_offset", "Offset of the next record.", *_PARTITION
 )
+write_rate = EXPORTER.gauge(
+    "kafka_topic_current_offset_rate",
+    "Records written per second, over the last four refreshes.",
+    "topic",
+)
 oldest_offset = EXPORTER.gauge(
     "kafka_topic_partition_oldest_offset", "Offset of the first record.", *_PARTITION
 )
@@ -55,6 +60,21 @@ group_offset_sum = EXPORTER.gauge(
 )
 group_lag_sum = EXPORTER.gauge(
     "kafka_consumergroup_lag_sum", "Sum of the known lags; 0 only if all are known.", *_GROUP
+)
+read_rate = EXPORTER.gauge(
+    "kafka_consumergroup_current_offset_rate",
+    "Records committed per second, over the last four refreshes. A rewind counts as 0.",
+    *_GROUP,
+)
+group_lag_records = EXPORTER.gauge(
+    "kafka_consumergroup_lag_records",
+    "The lag as Pegel's brokers and commands report it. Unlike kafka_consumergroup_lag, it counts "
+    "partitions without a commit, and leaves out deleted records and a last transaction marker.",
+    *_GROUP,
+    "partition",
+)
+group_lag_records_sum = EXPORTER.gauge(
+    "kafka_consumergroup_topic_lag_records", "Sum of these lags; 0 only if all are known.", *_GROUP
 )
 group_lag_seconds = EXPORTER.gauge(
     "kafka_consumergroup_lag_seconds",

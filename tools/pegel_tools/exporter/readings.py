@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from operator import itemgetter
 
 from pegel.metrics import Point, Reading
@@ -33,6 +33,7 @@ def readings(found: Snapshot) -> Iterator[Reading]:
                 if (value := read(facts)) is not None
             ],
         )
+    yield d.write_rate, [((topic,), rate) for topic, rate in found.write_rates.items()]
     yield from _groups(found)
     yield from _shares(found)
 
@@ -61,23 +62,35 @@ def _groups(found: Snapshot) -> Iterator[Reading]:
         d.group_offset_sum,
         [(key, sum(one.committed for one in lags.values())) for key, lags in sums],
     )
-    yield d.group_lag_sum, _over_partitions(found, lambda lag: lag.lag, sum)
+    committed = {key: [x.lag for x in lags.values() if x.committed >= 0] for key, lags in sums}
+    yield d.group_lag_sum, _over_partitions(committed, sum)
+    yield d.read_rate, sorted(found.read_rates.items())
+    unread = sorted(found.unread.items())
+    yield (
+        d.group_lag_records,
+        [
+            ((*key, str(number)), records)
+            for key, partitions in unread
+            for number, records in partitions.items()
+            if records is not None
+        ],
+    )
+    yield d.group_lag_records_sum, _over_partitions({key: x.values() for key, x in unread}, sum)
     yield (
         d.group_lag_seconds,
         [(labels, lag.seconds) for labels, lag in _lags(found) if lag.seconds is not None],
     )
-    yield d.group_lag_seconds_max, _over_partitions(found, lambda lag: lag.seconds, max)
+    ages = {key: [found.lags[key][n].seconds for n in partitions] for key, partitions in unread}
+    yield d.group_lag_seconds_max, _over_partitions(ages, max)
     yield d.group_catch_up, sorted(found.catch_up.items())
 
 
 def _over_partitions(
-    found: Snapshot,
-    read: Callable[[GroupLag], float | None],
+    by_topic: Mapping[tuple[str, str], Collection[float | None]],
     combine: Callable[[list[float]], float],
 ) -> Iterator[Point]:
-    """One value per group and topic, over the partitions with a committed offset."""
-    for key, lags in sorted(found.lags.items()):
-        values = [read(lag) for lag in lags.values() if lag.committed >= 0]
+    """One value per group and topic, from those of its partitions."""
+    for key, values in by_topic.items():
         known = [value for value in values if value is not None]
         if known:
             told = known_part(combine(known), complete=len(known) == len(values))

@@ -94,15 +94,16 @@ class _MetricsPage:
         for name in () if self._writer else _NEEDED:
             import_module(name)
             give_way()
-        from prometheus_client import GC_COLLECTOR, PROCESS_COLLECTOR
+        from prometheus_client import GC_COLLECTOR
 
         from pegel.metrics.exposition import Writer, wants_openmetrics
+        from pegel.runtime.portable_process import process_collector
 
         node = self._components()
         clock, process_stats = node.clock, node.process_stats
         began = clock.monotonic()
         if self._writer is None:
-            self._writer = Writer((PROCESS_COLLECTOR, GC_COLLECTOR), give_way)
+            self._writer = Writer((process_collector(), GC_COLLECTOR), give_way)
         content_type, body = self._writer.page(
             self._collector.readings(), openmetrics_format=wants_openmetrics(request.accept)
         )

@@ -24,6 +24,7 @@ from pegel_broker.monitoring.metrics import declared as d
 from pegel_broker.monitoring.metrics import partitions
 from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.monitoring.metrics.process_stats import ProcessStats
+from pegel_broker.monitoring.metrics.top_clients import TopClients
 from pegel_broker.network.listener import ClientListener
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.image import NO_LEADER
@@ -33,7 +34,7 @@ _EMPTY: Sequence[str] = ()
 # Partitions of the metadata to read without yielding.
 IMAGE_SLICE = 2_000
 # Series for each group and topic.
-_SERIES_PER_LAG = 5
+_SERIES_PER_LAG = 7
 STARTING, RECOVERING, RUNNING, FENCED, LEAVING = 1, 2, 3, 4, 6
 
 Readings = Callable[[NodeComponents], Iterable[Reading]]
@@ -68,6 +69,7 @@ class NodeCollector:
         self._further = further
         self._pause = pause
         self._partitions = partitions.PartitionReadings(pause)
+        self._top_clients = TopClients(pause)
         self._image: MetadataImage | None = None
         self._image_facts = (0, 0, 0.0)
         self._build = (current_version(), ".".join(map(str, sys.version_info[:3])))
@@ -87,6 +89,8 @@ class NodeCollector:
             yield one(d.certificate_expiry, node.certificate.valid_until.timestamp())
         if node.listener is not None:
             yield from _requests(node.listener, node)
+            clients = node.listener.accounting.clients.all()
+            yield from self._top_clients.readings(clients, node.process_stats.uptime_seconds())
         if node.replicas is not None:
             yield from self._partitions.readings(node.replicas)
         yield from self._disks(node)
@@ -302,6 +306,8 @@ def _groups(node: NodeComponents) -> Iterator[Reading]:
     # Other brokers may coordinate these groups by now, and their consumers would look stalled.
     known = None if node.is_out_of_touch else node.group_lag
     lags, progress, members = (known.lags, known.progress, known.members) if known else ({}, {}, {})
+    waiting, read_rates = (known.waiting, known.read_rates) if known else ({}, {})
+    yield d.group_read_rate, read_rates.items()
     yield by_label(d.group_members, members.items())
     yield d.group_offsets, [(key, found.offsets) for key, found in progress.items()]
     yield d.group_partition_lag_max, [(key, found.lag_max) for key, found in progress.items()]
@@ -309,6 +315,7 @@ def _groups(node: NodeComponents) -> Iterator[Reading]:
     now = node.clock.wall_ms() / 1000
     for metric, values in (
         (d.group_lag_seconds, [(key, lag.seconds(now)) for key, lag in lags.items()]),
+        (d.group_waiting_seconds, [(key, lag.seconds(now)) for key, lag in waiting.items()]),
         (d.group_catch_up, [(key, lag.catch_up) for key, lag in lags.items()]),
     ):
         yield metric, [(key, seconds) for key, seconds in values if seconds is not None]

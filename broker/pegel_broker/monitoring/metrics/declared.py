@@ -1,6 +1,6 @@
 """The declarations of all metrics of a node; ``pegel server --list-metrics`` prints this table.
 
-The number of label values is limited: no client ids, no addresses, no combination of group and
+The number of label values is limited: few client ids, no addresses, no combination of group and
 partition. ``LABELS`` describes each label, and how many values it can have on one node.
 """
 
@@ -18,6 +18,8 @@ from pegel_controller.raft.stats import RaftStats
 MAX_PARTITION_SERIES_REPLICAS = 2_000
 # The same for topics.
 MAX_TOPIC_SERIES = 1_000
+# Clients in each ranking.
+TOP_CLIENTS = 10
 
 PHASES = ("queue", "local", "remote", "throttle", "send")
 RAFT_STATES = ("follower", "precandidate", "candidate", "leader")
@@ -40,10 +42,11 @@ LABELS = {
     "listener": ("the listener: client, controller or http", 3),
     "api": ("name of the API, as in Kafka; a follower's Fetch is FetchFollower", 70),
     "error": ("name of the error code, as in Kafka", 140),
+    "client": (f"client ids: the {TOP_CLIENTS} with the highest values", TOP_CLIENTS),
     "outcome": ("successful, failed", 2),
     "phase": (", ".join(PHASES), len(PHASES)),
     "type": ("the types that the meaning lists", 5),
-    "group": ("groups with committed offsets, at most 1,000 with their topics", 1_000),
+    "group": ("groups with offsets or members, at most 1,000 with their topics", 1_000),
     "topic": (f"topics with a replica here, at most {MAX_TOPIC_SERIES:,}", MAX_TOPIC_SERIES),
     "partition": (
         f"replicas here, at most {MAX_PARTITION_SERIES_REPLICAS:,}", MAX_PARTITION_SERIES_REPLICAS,
@@ -144,6 +147,19 @@ request_phase = BROKER.counter(
 )
 in_flight = BROKER.gauge("requests_in_flight", "Requests whose response has not been written yet.")
 purgatory = BROKER.gauge("purgatory_size", f"Delayed operations: {', '.join(PURGATORIES)}.", "type")
+
+BROKER.begin("busiest clients, over the last 20 seconds or since the previous scrape")
+client_requests = BROKER.gauge("client_requests_per_second", "Requests of a client.", "client")
+client_refused = BROKER.gauge(
+    "client_refused_requests_per_second",
+    "Requests that failed, or for which the connection was closed, as with a client that is too "
+    "old.",
+    "client",
+)
+client_received = BROKER.gauge(
+    "client_received_bytes_per_second", "Bytes of a client's requests.", "client"
+)
+client_sent = BROKER.gauge("client_sent_bytes_per_second", "Bytes sent to a client.", "client")
 
 BROKER.begin("quota")
 quota_counters = BROKER.counters(ThrottleCounters, "quota")
@@ -279,6 +295,20 @@ group_lag_seconds = BROKER.gauge(
     "group",
     "topic",
 )
+group_waiting_seconds = BROKER.gauge(
+    "group_waiting_seconds",
+    "The lag in seconds, as alerts use it. It leaves out what a group may have passed without a "
+    "commit: topics in which it has no offsets, and what a partition without an offset held when "
+    "this coordinator first looked.",
+    "group",
+    "topic",
+)
+group_read_rate = BROKER.gauge(
+    "group_read_records_per_second",
+    "How fast a group's offsets have advanced lately. A rewind counts as 0.",
+    "group",
+    "topic",
+)
 group_partition_lag_max = BROKER.gauge(
     "group_partition_lag_max_records",
     "The largest lag of a group in a single partition of a topic.",
@@ -291,7 +321,7 @@ group_offsets = BROKER.gauge(
     "group",
     "topic",
 )
-group_members = BROKER.gauge("group_members", "Members of a group that has offsets.", "group")
+group_members = BROKER.gauge("group_members", "Members of a group whose lag is exported.", "group")
 group_catch_up = BROKER.gauge(
     "group_catch_up_seconds",
     "Time until the group has caught up at its present speed; absent if its lag does not shrink.",

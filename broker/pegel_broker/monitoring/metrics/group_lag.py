@@ -14,6 +14,7 @@ import logging
 import random
 from bisect import insort
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import partial
 from typing import NamedTuple, Protocol
 from uuid import UUID
 
@@ -24,13 +25,17 @@ from pegel.errors import PegelError
 from pegel.monitoring.lag import (
     LagClock,
     Readable,
+    RecordAt,
     Unread,
-    batch_written_at,
     known_part,
+    reads_whole_topics,
 )
-from pegel.monitoring.leaders import Leader, LeaderQuestions, RecordAt
+from pegel.monitoring.leaders import Leader, LeaderQuestions
+from pegel.monitoring.next_record import Batches, NextRecord, find_next_record
+from pegel.monitoring.speed import Speeds
 from pegel.runtime import World
 from pegel.types import TopicPartition
+from pegel_broker.coordinator.group.classic.group import ClassicGroup
 from pegel_broker.coordinator.group.registry import Group
 from pegel_broker.coordinator.inter_broker_client import CONNECT_TIMEOUT
 from pegel_broker.coordinator.manager import CoordinatorManager
@@ -59,6 +64,9 @@ _ASKED_TOGETHER = 50
 # The event loop handles other work after this many offsets.
 _SLICE = 500
 _TIMEOUT = 3.0
+
+# The position in a partition for which a group has committed nothing.
+_NO_COMMIT = -1
 
 Key = tuple[str, str]
 
@@ -118,6 +126,9 @@ class GroupLag:
     ) -> None:
         self.lags: dict[Key, Lag] = {}  # replaced as a whole, so readers can keep it
         self.progress: dict[Key, OffsetProgress] = {}  # likewise, and for the same keys
+        # Likewise, but without records that a group may have passed without a commit.
+        self.waiting: dict[Key, Lag] = {}
+        self.read_rates: dict[Key, float] = {}  # likewise, in records per second
         self.members: dict[str, int] = {}  # likewise, by group
         self.dropped = 0
         self._world = world
@@ -125,6 +136,9 @@ class GroupLag:
         self._coordinators = coordinators
         self._further = further
         self._clock = LagClock()
+        self._speeds: Speeds[Key] = Speeds()
+        # For partitions without a commit: where they ended when this broker first saw the group.
+        self._first_ends: dict[Key, dict[int, int]] = {}
         self._pool: ConnectionPool | None = None
         self._questions: LeaderQuestions | None = None
         self._secret = b""  # used by the pool to authenticate
@@ -169,6 +183,7 @@ class GroupLag:
             self._secret, self._questions = secret, None
         committed = await self._committed()
         self._cost = _OFFSET_COST * sum(map(len, committed.values()))
+        in_order = set(committed)
         for source in self._further:
             await self._add_progress(source, committed)
         lowest: dict[TopicPartition, int] = {}  # over all groups
@@ -181,27 +196,65 @@ class GroupLag:
         now = self._now()
         for tp, known in readable.items():
             self._clock.note_end(*tp, known.end, now)
-        unread: dict[Key, dict[int, Unread]] = {}
-        for key, partitions in committed.items():
-            found = unread[key] = {}
-            for number, offset in partitions.items():
-                offsets = readable.get(TopicPartition(key[1], number))
-                if offsets is not None:
-                    found[number] = self._clock.unread(*key, number, offset, offsets)
-            await self._give_way(len(partitions))
-        await self._find_times(unread)
-        lags, progress = {}, {}
-        for key, found in unread.items():
-            lag = self._lag_of(key, found.values(), complete=len(found) == len(committed[key]))
-            if lag is not None:
-                lags[key] = lag
-                lag_max = max((one.records for one in found.values()), default=0)
-                progress[key] = OffsetProgress(sum(committed[key].values()), lag_max)
-            await self._give_way(len(found))
-        self.lags, self.progress = lags, progress
+        await self._note_offsets(committed, readable, now)
+        await self._search(committed, readable)
+        await self._measure(committed, readable, in_order)
         included = {group for group, _ in committed}
         self._clock.keep(set(lowest), included)
         self.members = await self._count_members(included)
+
+    async def _note_offsets(
+        self,
+        committed: Mapping[Key, Mapping[int, int]],
+        readable: Mapping[TopicPartition, Readable],
+        now: float,
+    ) -> None:
+        rates, first_ends = {}, {}
+        for key, partitions in committed.items():
+            offsets = {number: at for number, at in partitions.items() if at != _NO_COMMIT}
+            if (rate := self._speeds.note(key, offsets, now)) is not None:
+                rates[key] = rate
+            if offsets:  # a group that never commits may be reading everything
+                before = self._first_ends.get(key, {})
+                ends = first_ends[key] = {n: at for n, at in before.items() if n not in offsets}
+                for number in sorted(partitions.keys() - offsets.keys()):
+                    if known := readable.get(TopicPartition(key[1], number)):
+                        ends.setdefault(number, known.end)
+            await self._give_way(len(partitions))
+        self._speeds.keep(committed)
+        self.read_rates, self._first_ends = rates, first_ends
+
+    async def _measure(
+        self,
+        committed: Mapping[Key, Mapping[int, int]],
+        readable: Mapping[TopicPartition, Readable],
+        in_order: Collection[Key],
+    ) -> None:
+        def unread(key: Key, offsets: Mapping[int, int]) -> dict[int, Unread]:
+            return {
+                at.partition.partition: self._clock.unread(at, known, in_order=key in in_order)
+                for at in _positions(key, offsets)
+                if (known := readable.get(at.partition))
+            }
+
+        lags, progress, waiting = {}, {}, {}
+        for key, partitions in committed.items():
+            found = unread(key, partitions)
+            complete = len(found) == len(partitions)
+            if lag := _sum_up(found.values(), complete=complete):
+                if complete:  # otherwise, missing partitions would look like progress
+                    self._clock.note_lag(*key, lag.records, self._now())
+                    lag = lag._replace(catch_up=self._clock.catch_up_seconds(*key))
+                lags[key] = lag
+                lag_max = max((one.records for one in found.values()), default=0)
+                offsets = sum(at for at in partitions.values() if at != _NO_COMMIT)
+                progress[key] = OffsetProgress(offsets, lag_max)
+            certain = {n: one for n, one in found.items() if partitions[n] != _NO_COMMIT}
+            certain |= unread(key, self._first_ends.get(key, {}))
+            if lag := _sum_up(certain.values(), complete=complete):
+                waiting[key] = lag
+            await self._give_way(len(found))
+        self.lags, self.progress, self.waiting = lags, progress, waiting
 
     async def _count_members(self, included: Collection[str]) -> dict[str, int]:
         found = {}
@@ -212,24 +265,28 @@ class GroupLag:
         return found
 
     async def _committed(self) -> dict[Key, dict[int, int]]:
-        """Committed offsets by partition, for the groups and topics that are included."""
-        first: list[Group] = []  # by name; each has at least one topic
+        """Committed offsets or ``_NO_COMMIT`` by partition, for the included groups and topics."""
+        first: list[Group] = []  # by name, but those without offsets last
         others = 0  # topics of the other groups
         for number, group in enumerate(self.groups(), 1):
-            if len(group.offsets):
-                insort(first, group, key=lambda one: one.group_id)
+            if len(group.offsets) or (group.members and reads_whole_topics(group.protocol_type)):
+                insort(first, group, key=lambda one: (not len(one.offsets), one.group_id))
             if len(first) > MAX_SERIES:
-                others += len(first.pop().offsets.topics)
+                others += len(first.pop().offsets.topics) or 1
             if number % _SLICE == 0:
                 await asyncio.sleep(0)
         found: dict[Key, dict[int, int]] = {}
         for group in first:
             if len(found) >= MAX_SERIES:
-                others += len(group.offsets.topics)
+                others += len(group.offsets.topics) or 1
                 continue
+            for name in _whole_topics(group):
+                if known := self._replicas.image.topics_by_name.get(name):
+                    numbers = range(len(known.partitions))
+                    found[group.group_id, name] = dict.fromkeys(numbers, _NO_COMMIT)
             for topic, partition, offset in group.offsets:
                 found.setdefault((group.group_id, topic), {})[partition] = offset.offset
-            await self._give_way(len(group.offsets))
+            await self._give_way(len(group.offsets) + len(group.members))
         shown = sorted(found)[:MAX_SERIES]
         self.dropped = others + len(found) - len(shown)
         return {key: found[key] for key in shown}
@@ -264,20 +321,6 @@ class GroupLag:
                 return {}
             found |= offsets
         return found
-
-    def _lag_of(self, key: Key, unread: Collection[Unread], *, complete: bool) -> Lag | None:
-        """``complete``: ``unread`` has all partitions. None if nothing can be said."""
-        now = self._now()
-        records = known_part(sum(one.records for one in unread), complete=complete)
-        if records is None:
-            return None
-        times = [one.written_at for one in unread if one.records]
-        oldest = min((time for time in times if time is not None), default=None)
-        catch_up = None
-        if complete:  # otherwise, missing partitions would look like progress
-            self._clock.note_lag(*key, records, now)
-            catch_up = self._clock.catch_up_seconds(*key)
-        return Lag(records, oldest if times else 0.0, catch_up)
 
     # -- log start offsets and high watermarks
 
@@ -330,47 +373,45 @@ class GroupLag:
             self._questions = LeaderQuestions(self._pool, rng, timeout=_TIMEOUT, on_error=_on_error)
         return self._questions
 
-    # -- timestamps
+    # -- the next record of each group
 
-    async def _find_times(self, unread: Mapping[Key, dict[int, Unread]]) -> None:
-        """Add the timestamps of records that the clock cannot determine."""
-        asked: dict[tuple[Key, int], RecordAt] = {}
-        for key, partitions in unread.items():
-            for number, one in partitions.items():
-                if one.records and one.written_at is None:
-                    asked[key, number] = RecordAt(TopicPartition(key[1], number), one.first)
-            await self._give_way(len(partitions))
-        timestamps: dict[RecordAt, float] = {}
+    async def _search(
+        self,
+        committed: Mapping[Key, Mapping[int, int]],
+        readable: Mapping[TopicPartition, Readable],
+    ) -> None:
+        searches: dict[RecordAt, range] = {}
+        for key, offsets in (*committed.items(), *self._first_ends.items()):
+            searches |= self._clock.searches(_positions(key, offsets), readable)
+            await self._give_way(len(offsets))
+        found: dict[RecordAt, NextRecord] = {}
         elsewhere: dict[TopicPartition, Leader] = {}
-        for record in dict.fromkeys(asked.values()):
-            written_at = await self._written_at(record)
-            if written_at is not None:
-                timestamps[record] = written_at
-            elif (leader := self._leader(record.partition)) is not None:
-                elsewhere[record.partition] = leader
+        for position, searched in searches.items():
+            read = partial(self._read_here, position.partition)
+            if next_record := await find_next_record(read, searched):
+                found[position] = next_record
+            elif (leader := self._leader(position.partition)) is not None:
+                elsewhere[position.partition] = leader
         if elsewhere:
-            missing = [record for record in asked.values() if record not in timestamps]
-            timestamps |= await self._leaders().written_at(
-                missing, elsewhere, at_most=MAX_TIMESTAMPS
-            )
-        for (key, number), record in asked.items():
-            if record in timestamps:
-                self._clock.note_timestamp(*key, number, record.offset, timestamps[record])
-                unread[key][number] = unread[key][number]._replace(written_at=timestamps[record])
+            missing = {at: searched for at, searched in searches.items() if at not in found}
+            found |= await self._leaders().next_records(missing, elsewhere, at_most=MAX_TIMESTAMPS)
+        self._clock.note_found(found)
 
-    async def _written_at(self, record: RecordAt) -> float | None:
-        """In Unix time in seconds, from the local replica; None if it does not have the record."""
-        replica = self._replicas.replica(*record.partition)
+    async def _read_here(self, tp: TopicPartition, offset: int, max_bytes: int) -> Batches | None:
+        """Read from the local replica; None if there is none, or if it lacks the offset."""
+        await asyncio.sleep(0)  # reads from memory do not yield
+        replica = self._replicas.replica(*tp)
         if replica is None:
             return None
-        await asyncio.sleep(0)  # reads from memory do not yield
+        log, end = replica.log, replica.core.high_watermark
+        stable, find_aborted = log.last_stable_offset(end), log.aborted_from(offset)
         try:
-            found = replica.log.read(record.offset, 1, limit_offset=replica.core.high_watermark)
+            found = log.read(offset, max_bytes, limit_offset=stable if offset < stable else end)
             if not isinstance(found, ReadResult):
                 found = await found
         except LogError:
             return None
-        return batch_written_at(found.records[0]) if found.records else None
+        return Batches(b"".join(found.records), find_aborted(found.next_offset), offset < stable)
 
     async def _give_way(self, offsets: int) -> None:
         """Yield to the event loop, if enough offsets have been processed since the last time."""
@@ -381,6 +422,31 @@ class GroupLag:
 
     def _now(self) -> float:
         return self._world.clock.wall_ms() / 1000
+
+
+def _whole_topics(group: Group) -> list[str]:
+    """Return the topics in which the group has to read all partitions."""
+    if not reads_whole_topics(group.protocol_type):
+        return []
+    if isinstance(group, ClassicGroup):
+        subscribed: Collection[str] = group.roster.subscription(group.protocol_name) or ()
+    else:
+        subscribed = group.topic_names
+    return sorted({*subscribed, *group.offsets.topics})
+
+
+def _positions(key: Key, offsets: Mapping[int, int]) -> list[RecordAt]:
+    return [RecordAt(TopicPartition(key[1], number), at) for number, at in offsets.items()]
+
+
+def _sum_up(unread: Collection[Unread], *, complete: bool) -> Lag | None:
+    """``complete``: no partition is unknown. Returns None if nothing can be said."""
+    records = known_part(sum(one.records for one in unread), complete=complete)
+    if records is None:
+        return None
+    times = [one.written_at for one in unread if one.records]
+    oldest = min((time for time in times if time is not None), default=None)
+    return Lag(records, oldest if times else 0.0, None)
 
 
 def readable_here(replica: LocalReplica | None) -> Readable | None:

@@ -44,6 +44,7 @@ class ProcessStats:
         # Total and free bytes by directory, as last reported by its disk.
         self.disk_usage: dict[str, tuple[int, int]] = {}
         self._now = world.clock.monotonic
+        self._began = self._now()
         self._world = world
         self._logs: LogManager | None = None
         # A separate queue, so that a hanging disk does not delay the metadata log's writes even
@@ -121,6 +122,9 @@ class ProcessStats:
                 self.disk_usage[path] = future.result()
 
         queue.submit(lambda: disk.usage(path)).add_done_callback(answered)
+
+    def uptime_seconds(self) -> float:
+        return self._now() - self._began
 
     def busy_seconds(self) -> float:
         """CPU time of the thread that created this object, which runs the event loop."""

@@ -131,6 +131,9 @@ async def test_partitions_without_a_committed_offset_are_counted_and_reset_too()
         async with _client(node) as client:
             for partition in range(3):
                 await client.send_many("t", [b"x"] * 10, partition=partition)
+            async with client.consumer("t", group="g") as member:  # so the group reads all of t
+                await member.wait_for_assignment(60)
+            await client.admin.delete_group_offsets("g", [("t", 1), ("t", 2)])
             await client.admin.alter_group_offsets("g", {("t", 0): 4})  # type: ignore[dict-item]
         (found,) = (await get(node, "groups"))["groups"]
         assert (found["lag"], found["topics"]) == (26, ["t"])

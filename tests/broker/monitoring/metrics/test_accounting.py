@@ -24,11 +24,14 @@ from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import advertised
 from pegel_broker.log.stats import ApiStats
 from pegel_broker.network import accounting as module
-from pegel_broker.network.accounting import Accounting, ResponseSlot
+from pegel_broker.network.accounting import Accounting, ResponseSlot, Sender
+from pegel_broker.network.client_stats import ClientStats
 from pegel_broker.network.error_codes import NO_FAILURES, count_errors, finder
 from pegel_broker.replication.partition.isr import ReplicaProgress
 from pegel_broker.replication.partition.partition import Leader, Partition
 from pegel_controller.metadata.image import PartitionState
+
+SENDER = Sender(ClientStats("till"), "10.0.0.7:1234")
 
 
 def _accounting(slow_after: float = 1.0, replica: object = None) -> Accounting:
@@ -57,7 +60,7 @@ def _produced(*errors: int) -> ProduceResponse:
 def test_phases_follow_each_other_without_a_gap() -> None:
     counted = _accounting()
     stats = counted.by_api[ApiKey.PRODUCE]
-    counted.finished(_slot(stats, 10.0, 10.125, 10.375, 10.875), 11.0)
+    counted.finished(_slot(stats, 10.0, 10.125, 10.375, 10.875), 11.0, SENDER)
     assert (stats.queue, stats.local, stats.remote, stats.send) == (0.125, 0.25, 0.5, 0.125)
     assert stats.queue + stats.local + stats.remote + stats.send == stats.duration.total == 1.0
     assert stats.count == stats.duration.count == 1
@@ -79,7 +82,7 @@ def test_fetches_of_followers_are_counted_separately() -> None:
 def test_a_worker_that_waits_for_jobs_is_not_slow() -> None:
     counted = _accounting()
     stats, allowed_wait = counted.of(ApiKey.SHARE_FETCH, ShareFetchRequest(max_wait_ms=30_000))
-    counted.finished(_slot(stats, 0.0, 0.0, 0.0, 30.0, allowed_wait=allowed_wait), 30.5)
+    counted.finished(_slot(stats, 0.0, 0.0, 0.0, 30.0, allowed_wait=allowed_wait), 30.5, SENDER)
     assert stats.slow == 0
 
 
@@ -88,9 +91,9 @@ def test_a_fetch_that_waits_up_to_its_maximum_is_not_slow(
 ) -> None:
     counted = _accounting(slow_after=1.0)
     stats = counted.by_api[ApiKey.FETCH]
-    counted.finished(_slot(stats, 0.0, 0.0, 0.0, 30.0, allowed_wait=30.0), 30.5)
+    counted.finished(_slot(stats, 0.0, 0.0, 0.0, 30.0, allowed_wait=30.0), 30.5, SENDER)
     assert stats.slow == 0
-    counted.finished(_slot(stats, 0.0, 0.0, 0.0, 32.0, allowed_wait=30.0), 32.0)
+    counted.finished(_slot(stats, 0.0, 0.0, 0.0, 32.0, allowed_wait=30.0), 32.0, SENDER)
     assert stats.slow == 1
     assert "phase=remote" in caplog.text
 
@@ -100,10 +103,10 @@ def test_a_throttled_request_is_not_slow(caplog: pytest.LogCaptureFixture) -> No
     stats = counted.by_api[ApiKey.METADATA]
     slot = _slot(stats, 0.0, 30.5, 30.5, 30.5)
     slot.throttled = 30.0
-    counted.finished(slot, 30.5)
+    counted.finished(slot, 30.5, SENDER)
     assert (stats.slow, stats.queue) == (0, 0.5)
     slot.started = slot.returned = slot.ready = 32.0
-    counted.finished(slot, 32.0)
+    counted.finished(slot, 32.0, SENDER)
     assert stats.slow == 1
     assert "queue_ms=2000" in caplog.text
     assert "throttle_ms=30000" in caplog.text
@@ -130,7 +133,7 @@ def test_the_log_says_why_a_request_was_slow(
     counted = _accounting(1.0, SimpleNamespace(core=SimpleNamespace(state=leader)))
     slot = _slot(counted.by_api[ApiKey.PRODUCE], *times)
     slot.message = _produced(0)
-    counted.finished(slot, sent)
+    counted.finished(slot, sent, SENDER)
     (line,) = [r.getMessage() for r in caplog.records if r.name == "pegel.request"]
     assert line.startswith("slow_request api=Produce took_ms=2000")
     assert reason in line
@@ -164,7 +167,7 @@ def test_a_slow_request_names_the_follower_that_hung(
     counted = _accounting(1.0, SimpleNamespace(core=core))
     slot = _slot(counted.by_api[ApiKey.PRODUCE], 0.0, 0.0, 0.0, 10.0)
     slot.message = response
-    counted.finished(slot, 10.0)
+    counted.finished(slot, 10.0, SENDER)
     assert reason in caplog.text
 
 
@@ -176,7 +179,7 @@ def test_brokers_that_left_the_isr_before_a_request_did_not_delay_it(
     counted = _accounting(1.0, SimpleNamespace(core=core))
     slot = _slot(counted.by_api[ApiKey.PRODUCE], 11.0, 11.0, 11.0, 13.0)
     slot.message = response
-    counted.finished(slot, 13.0)
+    counted.finished(slot, 13.0, SENDER)
     assert "broker 2 was last; the ISR is [2, 3]" in caplog.text
 
 
@@ -187,9 +190,9 @@ def test_slow_request_messages_are_limited_and_the_omitted_ones_counted(
     stats = counted.by_api[ApiKey.PRODUCE]
     with caplog.at_level(logging.WARNING, "pegel.request"):
         for _ in range(module.MAX_SLOW_LINES + 25):
-            counted.finished(_slot(stats, 0.0, 0.0, 2.0, 2.0), 2.0)
+            counted.finished(_slot(stats, 0.0, 0.0, 2.0, 2.0), 2.0, SENDER)
         assert len(caplog.records) == module.MAX_SLOW_LINES
-        counted.finished(_slot(stats, 1.0, 1.0, 3.5, 3.5), 3.5)
+        counted.finished(_slot(stats, 1.0, 1.0, 3.5, 3.5), 3.5, SENDER)
     assert "not_logged=25" in caplog.records[-1].getMessage()
     assert stats.slow == module.MAX_SLOW_LINES + 26
 
@@ -198,14 +201,14 @@ def test_the_threshold_can_be_a_millisecond() -> None:
     counted = _accounting(slow_after=0.001)
     stats = counted.by_api[ApiKey.PRODUCE]
     for taken, slow in ((0.0009, 0), (0.0011, 1)):
-        counted.finished(_slot(stats, 0.0, 0.0, 0.0, taken), taken)
+        counted.finished(_slot(stats, 0.0, 0.0, 0.0, taken), taken, SENDER)
         assert stats.slow == slow
 
 
 def test_a_threshold_of_zero_disables_slow_request_messages() -> None:
     counted = _accounting(slow_after=0.0)
     stats = counted.by_api[ApiKey.PRODUCE]
-    counted.finished(_slot(stats, 0.0, 0.0, 900.0, 900.0), 900.0)
+    counted.finished(_slot(stats, 0.0, 0.0, 900.0, 900.0), 900.0, SENDER)
     assert stats.slow == 0
 
 
@@ -223,7 +226,7 @@ def _failed(counted: Accounting, *responses: Message) -> int:
     for response in responses:
         slot = _slot(stats, 0.0, 0.0, 0.0, 0.0)
         slot.message = response
-        counted.finished(slot, 0.0)
+        counted.finished(slot, 0.0, SENDER)
     return stats.failed
 
 

@@ -53,6 +53,7 @@ async def _coordinator(
     groups: dict[str, Any] = {
         name: SimpleNamespace(
             group_id=name,
+            protocol_type=None,
             members={"only": None},
             offsets=[(TOPIC, n, SimpleNamespace(offset=at)) for n, at in offsets.items()],
         )

@@ -17,6 +17,7 @@ from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.errors import GroupNotFoundError, PegelError
 from pegel.metrics.access import Access
 from pegel.metrics.http_types import Page
+from pegel.monitoring.lag import total_lag
 from pegel.protocol.shared_state import ELECTIONS
 from pegel.types import TopicPartition
 from pegel_tools.addons.locks.waiting import Place, lock_queues
@@ -24,7 +25,7 @@ from pegel_tools.addons.page import changes, subjects
 from pegel_tools.addons.page.arguments import INT_MAX, ArgumentError, Arguments
 from pegel_tools.addons.page.browse import ask_to_read, newest_first, onwards, read_window
 from pegel_tools.addons.page.contents import DecodedRecord, document, parts_of
-from pegel_tools.addons.page.group_topics import all_partitions, whole_lag
+from pegel_tools.addons.page.group_topics import all_partitions
 from pegel_tools.addons.page.search import search
 from pegel_tools.addons.page.search_filter import SearchFilter
 from pegel_tools.addons.queues.job_counts import progress_document
@@ -223,12 +224,12 @@ async def _groups(client: AsyncClient, _given: Arguments) -> Told:
         [g.group for g in listed if g.protocol_type in {"consumer", "share", ""}], timeout=TIMEOUT
     )
 
-    async def lag(group: str) -> tuple[int, list[str]] | None:
+    async def lag(group: str) -> tuple[int | None, list[str]] | None:
         try:
-            lags = await whole_lag(client, group, timeout=TIMEOUT)
+            lags = await client.admin.group_lag(group, timeout=TIMEOUT)
         except PegelError:
             return None
-        return sum(one.records or 0 for one in lags), sorted({one.topic for one in lags})
+        return total_lag([one.records for one in lags]), sorted({one.topic for one in lags})
 
     names = [g.group for g in listed]
     lags = dict(zip(names, await asyncio.gather(*map(lag, names[:LAGS_MAX])), strict=False))
@@ -251,7 +252,7 @@ async def _group(client: AsyncClient, given: Arguments) -> Told:
     name = given.text("group")
     found, lags = await asyncio.gather(
         client.admin.describe_group(name, timeout=TIMEOUT),
-        whole_lag(client, name, seconds=True, timeout=TIMEOUT),
+        client.admin.group_lag(name, seconds=True, timeout=TIMEOUT),
     )
     names = found.member_names()
     owner = {tp: names[m.member_id] for m in found.members for tp in m.partitions}

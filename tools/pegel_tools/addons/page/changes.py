@@ -11,7 +11,6 @@ from pegel.runtime.plurals import counted, span
 from pegel.security.acl import wording
 from pegel.types import TopicPartition
 from pegel_tools.addons.page.arguments import INT_MAX, ArgumentError, Arguments
-from pegel_tools.addons.page.group_topics import whole_lag
 
 TIMEOUT = 10.0
 
@@ -129,7 +128,7 @@ async def delete_topic(client: AsyncClient, given: Arguments) -> Mapping[str, ob
 async def delete_group(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
     """The group must not have members."""
     group = given.text("group")
-    lags = await whole_lag(client, group, timeout=TIMEOUT)
+    lags = await client.admin.group_lag(group, timeout=TIMEOUT)
     if given.has("execute"):
         await client.admin.delete_group(group, timeout=TIMEOUT)
     offsets = sum(lag.committed is not None for lag in lags)

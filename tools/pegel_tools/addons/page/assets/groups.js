@@ -35,6 +35,8 @@ function Group({ name, access }) {
   const [found, error, again] = useAnswer("group", { group: name }, 3);
   const partitions = found?.partitions ?? [];
   const behind = partitions.reduce((sum, p) => sum + (p.lag ?? 0), 0);
+  // A partition without a leader may have unread records.
+  const isUnknown = !behind && partitions.some((p) => p.lag === null);
   // The members of a share group have every partition together.
   const isShare = found?.type === "share";
   return html`
@@ -42,7 +44,7 @@ function Group({ name, access }) {
     <${Name} text=${name} />
     <${Problem} text=${error} />
     ${found && html`
-      <p class="lead">${found.state} · ${found.type} · ${t("groups.members", { n: found.members.length })} · <strong class=${behind ? "warn" : "good"}>${t(isShare ? "groups.left" : "groups.behind", { n: number(behind) })}</strong></p>
+      <p class="lead">${found.state} · ${found.type} · ${t("groups.members", { n: found.members.length })} · <strong class=${behind || isUnknown ? "warn" : "good"}>${t(isShare ? "groups.left" : "groups.behind", { n: isUnknown ? "?" : number(behind) })}</strong></p>
       ${isShare && html`<${Totals} partitions=${partitions} /><${Failures} partitions=${partitions} />`}
       <${Table} label=${t("column.partitions")} right=${isShare ? [1, 2, 3, 4, 5, 6, 7, 8, 9, 10] : [1, 2, 3, 4, 5]}
         head=${["topic", "partition", ...(isShare ? ["left", ...Object.keys(JOBS), "again", "oldestJob", "read", "end"] : ["lag", "age", "read", "end", "member"])].map((key) => t(`column.${key}`))}
