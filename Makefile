@@ -63,7 +63,7 @@ demo: $(INSTALLED) ## stream the standard library through three brokers, kill a 
 install: $(INSTALLED) ## install Pegel alone into .venv
 
 up: $(INSTALLED) ## run a three-broker cluster on port 9092 until Ctrl-C
-	@exec $(BIN)/pegel up --brokers 3 --base-port 9092
+	@exec $(BIN)/pegel up --brokers 3
 
 monitor: $(INSTALLED) ## run a cluster with Prometheus (and Alertmanager and Grafana, if installed); FETCH=1 unpacks Debian's packages; ARGS=--help
 	@exec $(BIN)/python -m grafana.monitor $(if $(FETCH),--fetch) $(ARGS)
@@ -83,7 +83,7 @@ format: $(STAMP) ## format the code, and fix what can be fixed automatically
 	$(BIN)/ruff format .
 	$(BIN)/ruff check --fix .
 
-docs: $(STAMP) ## write all generated pages: settings, ACLs, metrics, differences, commands, Python API; and the dashboards
+docs: $(STAMP) ## write all generated pages: settings, ACLs, metrics, differences, commands, Python API; dashboards and alerts
 	$(BIN)/python -m dev.conformance --page
 	$(BIN)/python -m pegel_controller.config.document > docs/reference/settings.md.new && mv docs/reference/settings.md.new docs/reference/settings.md
 	$(BIN)/python -m pegel_broker.handlers.authorization.document > docs/reference/acl-operations.md.new && mv docs/reference/acl-operations.md.new docs/reference/acl-operations.md
@@ -162,8 +162,8 @@ test-real: $(STAMP) $(VENV)/.compiled ## run all tests with a real Apache Kafka,
 test-released: $(STAMP) ## run the last release's tests of the public interface, unchanged, against this source
 	$(BIN)/python -m dev.public_interface.released_tests $(ARGS)
 
-check-monitoring: $(STAMP) ## cause each alert on a running cluster, and follow the runbook; fetches Prometheus and what else it needs
-	$(BIN)/python -m dev.install_programs prometheus
+check-monitoring: $(STAMP) ## cause each alert, follow the runbook, and check what the dashboards draw (needs npm and Chromium)
+	$(BIN)/python -m dev.install_programs prometheus browser
 	$(BIN)/python -m pytest -q -m 'prometheus or monitoring' tests/grafana
 
 # Variables of other targets. A tool would ignore them, and run for much longer than was asked.

@@ -50,6 +50,7 @@ TOOLS = {
     "page-viewers": Tool(
         "dev.page.viewers", "check that a node does not grow while many watch its live page"
     ),
+    "dashboards": Tool("dev.dashboards", "draw every dashboard while a cluster fails and recovers"),
     "page-picture": Tool("dev.page.picture", "take the README's screenshot of the live page"),
     "page-libraries": Tool("dev.page.vendor", "fetch the live page's newest libraries from npm"),
 }

@@ -2,21 +2,22 @@
 
 from __future__ import annotations
 
-from grafana.panels import NODES as N
-from grafana.panels import RATE, Dashboard, Panel, Row, q
+from grafana.panels import PER_SECOND, Dashboard, Panel, Row, side_by_side, tile
+from grafana.queries import (
+    ALL_NODES_REPORT,
+    RATE,
+    Query,
+    by_node,
+    or_none,
+    q,
+    rate_from_zero,
+)
+from grafana.queries import NODES as N
 
 
-def _quantiles(metric: str, matchers: str, by: str = "") -> tuple[object, ...]:
-    grouped = f"le, {by}" if by else "le"
-    legend = f"{{{{{by}}}}} " if by else ""
-    return tuple(
-        q(
-            f"histogram_quantile({quantile}, sum by ({grouped}) (rate("
-            f"{metric}_bucket{{{matchers}}}{RATE})))",
-            f"{legend}p{quantile * 100:g}",
-        )
-        for quantile in (0.5, 0.99)
-    )
+def _p99_by_node(metric: str) -> tuple[Query]:
+    buckets = f"sum by (le, instance) (rate({metric}_bucket{{{N}}}{RATE}))"
+    return (by_node(f"histogram_quantile(0.99, {buckets})", "p99"),)
 
 
 def _phases(api: str, normal: str, act: str) -> Panel:
@@ -39,10 +40,69 @@ def _phases(api: str, normal: str, act: str) -> Panel:
 BROKER = Dashboard(
     uid="pegel-broker",
     title="Pegel / Broker",
-    about="One broker, or several side by side: choose them by instance.",
+    about="Is a broker at its limit, and where do its requests spend their time?",
     job="pegel",
     probe="pegel_node_info",
     panels=(
+        *side_by_side(
+            tile(
+                "Busiest event loop",
+                f"max(rate(pegel_event_loop_busy_seconds_total{{{N}}}{RATE}))",
+                "below 70 %.",
+                "runbook: PegelEventLoopSaturated.",
+                ((0, "green"), (0.7, "orange"), (0.9, "red")),
+                unit="percentunit",
+                green_needs=ALL_NODES_REPORT,
+            ),
+            tile(
+                "Fullest disk",
+                f"max(1 - pegel_log_dir_free_bytes{{{N}}} / pegel_log_dir_total_bytes{{{N}}})",
+                "below 80 %.",
+                "runbook: PegelDiskNearlyFull.",
+                ((0, "green"), (0.8, "orange"), (0.95, "red")),
+                unit="percentunit",
+                green_needs=ALL_NODES_REPORT,
+            ),
+            tile(
+                "Offline replicas",
+                f"sum(pegel_offline_replicas{{{N}}})",
+                "0.",
+                "runbook: PegelLogDirectoryOffline, PegelLogCorruption.",
+                ((0, "green"), (1, "red")),
+                green_needs=ALL_NODES_REPORT,
+            ),
+            tile(
+                "Since the last start of a node",
+                f"clamp_min(time() - max(pegel_start_time_seconds{{{N}}}), 0)",
+                "the time since you last started one.",
+                "a node has crashed: its log says why.",
+                unit="s",
+            ),
+        ),
+        Panel(
+            "Share of the event loop in use",
+            (by_node(f"rate(pegel_event_loop_busy_seconds_total{{{N}}}{RATE})"),),
+            "percentunit",
+            "below 0.7.",
+            "move leaders away from it, or add brokers.",
+            limits=((0.7, "orange"), (0.9, "red")),
+            maximum=1,
+        ),
+        Panel(
+            "Lag of the event loop",
+            _p99_by_node("pegel_event_loop_lag_seconds"),
+            "s",
+            "p99 below 25 ms.",
+            "something blocks the loop, or the host has no CPU left; runbook: PegelEventLoopSaturated.",
+            limits=((0.1, "orange"), (0.5, "red")),
+        ),
+        Panel(
+            "CPU of the process",
+            (by_node(f"rate(process_cpu_seconds_total{{{N}}}{RATE})"),),
+            "percentunit",
+            "the event loop's share and a little for the disk threads.",
+            "far above that: metrics pages are being compressed, or a disk thread spins.",
+        ),
         Row("Requests"),
         _phases(
             "Produce",
@@ -60,73 +120,56 @@ BROKER = Dashboard(
             "mostly remote: a follower at the log's end waits up to replica.fetch.wait.max.ms.",
             "send grew: the follower or the network to it is slow.",
         ),
-        Panel(
-            "Time of a request, by API",
-            (
-                q(
-                    "histogram_quantile(0.99, sum by (le, api) (rate("
-                    f"pegel_request_duration_seconds_bucket{{{N}}}{RATE})))",
-                    "{{api}} p99",
+        *side_by_side(
+            Panel(
+                "Time of a request, by API",
+                (
+                    q(
+                        "histogram_quantile(0.99, sum by (le, api) (rate("
+                        f"pegel_request_duration_seconds_bucket{{{N}}}{RATE})))",
+                        "{{api}} p99",
+                    ),
                 ),
+                "s",
+                "Fetch and FetchFollower up to their waiting time, others milliseconds.",
+                "see the phases above; the log has a line slow_request with the reason.",
             ),
-            "s",
-            "Fetch and FetchFollower up to their waiting time, others milliseconds.",
-            "see the phases above; the log has a line slow_request with the reason.",
-        ),
-        Panel(
-            "Slow requests",
-            (q(f"sum by (api) (rate(pegel_slow_requests_total{{{N}}}{RATE}))", "{{api}}"),),
-            "cps",
-            "0.",
-            "grep slow_request in the node's log: each line says why.",
-            limits=((0.1, "orange"),),
-        ),
-        Panel(
-            "Waiting requests",
-            (
-                q(f"sum by (type) (pegel_purgatory_size{{{N}}})", "purgatory: {{type}}"),
-                q(f"sum(pegel_requests_in_flight{{{N}}})", "in flight"),
+            Panel(
+                "Slow requests",
+                or_none(
+                    f"sum by (api) {rate_from_zero(f'pegel_slow_requests_total{{{N}}}')} > 0",
+                    "{{api}}",
+                    "none",
+                ),
+                PER_SECOND,
+                "0.",
+                "grep slow_request in the node's log: each line names the client and the reason.",
+                limits=((0.1, "orange"),),
             ),
-            "short",
-            "fetch: one for each idle consumer and follower. produce: few.",
-            "produce grows: a follower does not acknowledge; see replication.",
         ),
-        Panel(
-            "Throttled clients",
-            (q(f"sum by (quota) (pegel_quota_throttled_clients{{{N}}})", "{{quota}}"),),
-            "short",
-            "few, and only briefly.",
-            "`pegel quotas list` names them. Raise the quota, or ask the client's owner.",
-        ),
-        Row("Event loop"),
-        Panel(
-            "Lag of the event loop",
-            _quantiles("pegel_event_loop_lag_seconds", N, "instance"),  # type: ignore[arg-type]
-            "s",
-            "p99 below 25 ms.",
-            "something blocks the loop, or the host has no CPU left; runbook: PegelEventLoopSaturated.",
-            limits=((0.1, "orange"), (0.5, "red")),
-        ),
-        Panel(
-            "Share of the event loop in use",
-            (q(f"rate(pegel_event_loop_busy_seconds_total{{{N}}}{RATE})", "{{instance}}"),),
-            "percentunit",
-            "below 0.7.",
-            "move leaders away from it, or add brokers.",
-            limits=((0.7, "orange"), (0.9, "red")),
-            maximum=1,
-        ),
-        Panel(
-            "CPU of the process",
-            (q(f"rate(process_cpu_seconds_total{{{N}}}{RATE})", "{{instance}}"),),
-            "percentunit",
-            "the event loop's share and a little for the disk threads.",
-            "far above that: metrics pages are being compressed, or a disk thread spins.",
+        *side_by_side(
+            Panel(
+                "Waiting requests",
+                (
+                    q(f"sum by (type) (pegel_purgatory_size{{{N}}})", "purgatory: {{type}}"),
+                    q(f"sum(pegel_requests_in_flight{{{N}}})", "in flight"),
+                ),
+                "short",
+                "fetch: one for each idle consumer and follower. produce: few.",
+                "produce grows: a follower does not acknowledge; see replication.",
+            ),
+            Panel(
+                "Throttled clients",
+                (q(f"sum by (quota) (pegel_quota_throttled_clients{{{N}}})", "{{quota}}"),),
+                "short",
+                "few, and only briefly.",
+                "`pegel quotas list` names them. Raise the quota, or ask the client's owner.",
+            ),
         ),
         Row("Log"),
         Panel(
             "Time of a write",
-            _quantiles("pegel_log_append_duration_seconds", N, "instance"),  # type: ignore[arg-type]
+            _p99_by_node("pegel_log_append_duration_seconds"),
             "s",
             "below 5 ms: a write goes to the page cache.",
             "the kernel throttles writers: the disk is behind; see unwritten bytes.",
@@ -134,10 +177,10 @@ BROKER = Dashboard(
         Panel(
             "Time of a sync",
             (
-                q(
+                by_node(
                     "histogram_quantile(0.99, sum by (le, instance) (rate("
                     f"pegel_log_flush_duration_seconds_bucket{{{N}}}{RATE})))",
-                    "{{instance}} p99",
+                    "p99",
                     "no syncs: flush.messages and flush.ms are not set, as by default in Kafka",
                 ),
             ),
@@ -147,7 +190,7 @@ BROKER = Dashboard(
         ),
         Panel(
             "Appended, but not yet written",
-            (q(f"pegel_log_unwritten_bytes{{{N}}}", "{{instance}} {{dir}}"),),
+            (by_node(f"max by (instance) (pegel_log_unwritten_bytes{{{N}}})"),),
             "bytes",
             "near 0; short peaks.",
             "at 64 MiB, writes are refused: the disk is too slow.",
@@ -162,13 +205,13 @@ BROKER = Dashboard(
                     "deleted: {{reason}}",
                 ),
             ),
-            "cps",
+            PER_SECOND,
             "as many deleted as new, over a day.",
             "none deleted: check the retention.",
         ),
         Panel(
             "Damage found",
-            (q(f"pegel_log_corrupt_batches_total{{{N}}}", "{{instance}}"),),
+            (by_node(f"pegel_log_corrupt_batches_total{{{N}}}"),),
             "short",
             "0.",
             "runbook: PegelLogCorruption.",
@@ -176,15 +219,15 @@ BROKER = Dashboard(
         ),
         Panel(
             "Time to open the logs at the last start",
-            (q(f"pegel_log_recovery_seconds{{{N}}}", "{{instance}}"),),
+            (by_node(f"pegel_log_recovery_seconds{{{N}}}"),),
             "s",
             "well under a second after a clean stop.",
             "seconds after a crash: segments are checked.",
         ),
         Row("Network and process"),
         Panel(
-            "Connections",
-            (q(f"pegel_connections{{{N}}}", "{{instance}} {{listener}}"),),
+            "Connections of clients",
+            (by_node(f'pegel_connections{{{N},listener="client"}}'),),
             "short",
             "steady.",
             "growth without end: a client leaks connections.",
@@ -205,20 +248,20 @@ BROKER = Dashboard(
                     "{{listener}} closed after invalid data",
                 ),
             ),
-            "cps",
+            PER_SECOND,
             "a few a minute; nothing refused.",
             "many opened: clients reconnect in a loop. closed after invalid data: not a Kafka client.",
         ),
         Panel(
             "Bytes on the network",
             (
-                q(
-                    f"sum by (instance) (rate(pegel_network_receive_bytes_total{{{N}}}{RATE}))",
-                    "{{instance}} in",
+                by_node(
+                    f"sum by (instance) (rate(pegel_network_receive_bytes_total{{{N}}}{RATE}) or rate(pegel_replication_received_bytes_total{{{N}}}{RATE}))",
+                    "in",
                 ),
-                q(
+                by_node(
                     f"sum by (instance) (rate(pegel_network_transmit_bytes_total{{{N}}}{RATE}))",
-                    "{{instance}} out",
+                    "out",
                 ),
             ),
             "Bps",
@@ -227,7 +270,7 @@ BROKER = Dashboard(
         ),
         Panel(
             "File descriptors in use",
-            (q(f"process_open_fds{{{N}}} / process_max_fds{{{N}}}", "{{instance}}"),),
+            (by_node(f"process_open_fds{{{N}}} / process_max_fds{{{N}}}"),),
             "percentunit",
             "below 0.5.",
             "runbook: PegelFileDescriptors.",
@@ -237,7 +280,7 @@ BROKER = Dashboard(
         ),
         Panel(
             "Memory",
-            (q(f"process_resident_memory_bytes{{{N}}}", "{{instance}}"),),
+            (by_node(f"process_resident_memory_bytes{{{N}}}"),),
             "bytes",
             "40 to 150 MB, stable over hours.",
             "steady growth: report it with the load.",
@@ -245,7 +288,7 @@ BROKER = Dashboard(
         ),
         Panel(
             "Time to write a metrics page",
-            (q(f"pegel_metrics_last_scrape_seconds{{{N}}}", "{{instance}}"),),
+            (by_node(f"pegel_metrics_last_scrape_seconds{{{N}}}"),),
             "s",
             "below 0.5 s.",
             "scrape less often, or host fewer replicas on a broker.",
@@ -253,7 +296,7 @@ BROKER = Dashboard(
         ),
         Panel(
             "Omitted series",
-            (q(f"pegel_metrics_series_dropped{{{N}}}", "{{instance}}"),),
+            (by_node(f"pegel_metrics_series_dropped{{{N}}}"),),
             "short",
             "0.",
             "runbook: PegelDroppedSeries.",

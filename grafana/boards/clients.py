@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
-from grafana.panels import NODES as N
-from grafana.panels import RATE, Dashboard, Panel, Row, q
+from grafana.panels import PER_SECOND, RECORDS, Dashboard, Panel, Row
+from grafana.queries import NODES as N
+from grafana.queries import (
+    RATE,
+    q,
+    rate_from_zero,
+)
 
 CLIENTS = Dashboard(
     uid="pegel-clients",
     title="Pegel / Clients",
-    about="Metrics of applications that export `pegel.metrics.clients`.",
+    about="Do the applications' records get through, and how fast? They have to export `pegel.metrics.clients`.",
     job="pegel-clients",
     probe="pegel_producer_records_total",
     panels=(
@@ -21,24 +26,24 @@ CLIENTS = Dashboard(
                     "{{instance}}",
                 ),
             ),
-            "cps",
+            RECORDS,
             "what the application sends.",
             "lower: see errors, then the brokers' Produce panel.",
-            width=6,
+            width=8,
         ),
         Panel(
             "Records that failed, by error",
             (
                 q(
-                    f"sum by (instance, error) (rate(pegel_producer_errors_total{{{N}}}{RATE}))",
+                    f"sum by (instance, error) {rate_from_zero(f'pegel_producer_errors_total{{{N}}}', 'pegel_producer_records_total')}",
                     "{{instance}} {{error}}",
                     "no record failed",
                 ),
             ),
-            "cps",
+            RECORDS,
             "none.",
             "they were not written: the application must send them again.",
-            width=6,
+            width=16,
         ),
         *(
             Panel(
@@ -53,7 +58,7 @@ CLIENTS = Dashboard(
                 "s",
                 "milliseconds, including linger.",
                 "above what brokers report: the network is slow, or the application's event loop is busy.",
-                width=6,
+                width=12,
             )
             for quantile in (0.99,)
         ),
@@ -69,7 +74,7 @@ CLIENTS = Dashboard(
             "bytes",
             "kilobytes under load.",
             "small batches cost brokers: raise linger_ms.",
-            width=6,
+            width=12,
         ),
         Row("Consumers"),
         Panel(
@@ -80,7 +85,7 @@ CLIENTS = Dashboard(
                     "{{instance}}",
                 ),
             ),
-            "cps",
+            RECORDS,
             "as many as are written.",
             "lower: see lag.",
             width=6,
@@ -115,7 +120,7 @@ CLIENTS = Dashboard(
                     "{{instance}}",
                 ),
             ),
-            "cps",
+            PER_SECOND,
             "0, except when members join or leave.",
             "runbook: PegelRebalanceStorm.",
             width=6,

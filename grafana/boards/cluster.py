@@ -2,107 +2,115 @@
 
 from __future__ import annotations
 
-from grafana.panels import CLUSTER as C
-from grafana.panels import NODES as N
-from grafana.panels import RATE, Dashboard, Panel, Row, q
+from grafana.boards.tiles import (
+    ACTIVE_CONTROLLERS,
+    FENCED,
+    OFFLINE,
+    UNDER_MIN_ISR,
+    UNDER_REPLICATED,
+    consumer_lag,
+)
+from grafana.panels import PER_SECOND, RECORDS, Dashboard, Panel, Row, side_by_side, tile
+from grafana.queries import (
+    ALL_NODES_REPORT,
+    NODES_DOWN,
+    RATE,
+    UP,
+    USER_TOPICS,
+    Query,
+    by_node,
+    or_none,
+    q,
+    rate_from_zero,
+)
+from grafana.queries import CLUSTER as C
+from grafana.queries import NODES as N
+
+_FIRING = f'ALERTS{{{C},alertstate="firing"}}'
+# Tools get that code while they find out the type of a group.
+_ERRORS = f'pegel_request_errors_total{{{N},error!="GROUP_ID_NOT_FOUND"}}'
 
 
-def _stat(title: str, expr: str, normal: str, act: str, **more: object) -> Panel:
-    options = {"unit": "short", "width": 4, "height": 4} | more
-    return Panel(title, (q(expr),), normal=normal, act=act, kind="stat", **options)  # type: ignore[arg-type]
+def _by_topic(metric: str) -> tuple[Query, ...]:
+    rate = rate_from_zero(f"{metric}{{{N},{USER_TOPICS}}}")
+    return or_none(f"sum by (topic) {rate}", "{{topic}}", "no topics")
+
+
+def _by_client(metric: str) -> tuple[Query, ...]:
+    return or_none(f"sum by (client) ({metric}{{{N}}})", "{{client}}", "none")
 
 
 CLUSTER = Dashboard(
     uid="pegel-cluster",
     title="Pegel / Cluster overview",
-    about="Start here: health in one row, then load, latency and the load of each broker.",
+    about="Is anything wrong, and where? A grey tile means that the answer is unknown.",
     job="pegel",
     probe="pegel_node_info",
     panels=(
-        Row("Health"),
-        _stat(
-            "Nodes up",
-            f"count(pegel_node_info{{{C}}}) or vector(0)",
-            "all nodes of the cluster.",
-            "see which instance is missing in the Nodes table; runbook: PegelBrokerDown.",
+        *side_by_side(
+            tile(
+                "Nodes down",
+                NODES_DOWN,
+                "0.",
+                "the table Nodes names them; runbook: PegelBrokerDown, PegelClusterMissing.",
+                ((0, "green"), (1, "red")),
+            ),
+            ACTIVE_CONTROLLERS,
+            OFFLINE,
+            UNDER_MIN_ISR,
+            UNDER_REPLICATED,
+            FENCED,
+            consumer_lag(C),
+            tile(
+                "Alerts firing",
+                f"count(count by (alertname) ({_FIRING})) or vector(0)",
+                "0. It is unknown if Prometheus lacks Pegel's rules.",
+                "the runbook has a section for each alert.",
+                ((0, "green"), (1, "red")),
+                green_needs=f"cluster:pegel_targets:count1d{{{C}}} and on () {ALL_NODES_REPORT}",
+            ),
         ),
-        _stat(
-            "Active controllers",
-            f"sum(pegel_controller_active{{{C}}})",
-            "exactly 1.",
-            "0: no majority of controllers (PegelNoActiveController). 2 for more than a scrape: "
-            "PegelSeveralActiveControllers.",
-            limits=((0, "red"), (1, "green"), (2, "red")),
-        ),
-        _stat(
-            "Offline partitions",
-            f"max(pegel_controller_offline_partitions{{{C}}})",
-            "0.",
-            "every replica that may lead is down; runbook: PegelOfflinePartitions.",
-            limits=((1, "red"),),
-        ),
-        _stat(
-            "Under min ISR",
-            f"sum(pegel_under_min_isr_partitions{{{C}}})",
-            "0.",
-            "writes with acks=all are refused; runbook: PegelUnderMinIsr.",
-            limits=((1, "red"),),
-        ),
-        _stat(
-            "Under-replicated",
-            f"sum(pegel_under_replicated_partitions{{{C}}})",
-            "0, except briefly while a broker restarts.",
-            "one more failure may stop writes; runbook: PegelUnderReplicated.",
-            limits=((1, "orange"),),
-        ),
-        _stat(
-            "Fenced brokers",
-            f'max(pegel_controller_brokers{{{C},state="fenced"}})',
-            "0.",
-            "a broker is dead, hung or cut off; runbook: PegelFencedBrokers.",
-            limits=((1, "orange"),),
-        ),
-        Row("Load"),
         Panel(
-            "Bytes in, by topic",
+            "Nodes",
             (
                 q(
-                    f"sum by (topic) (rate(pegel_topic_received_bytes_total{{{N}}}{RATE}))",
-                    "{{topic}}",
+                    f"{UP} * on (instance) group_left (node_id, roles) topk by (instance) (1, last_over_time(pegel_node_info{{{C}}}[1d])) or on (instance) {UP}",
+                    "state",
                 ),
             ),
-            "Bps",
-            "follows your producers.",
-            "a sudden drop: producers cannot connect, or are refused; see Produce errors.",
-            stack=True,
+            "short",
+            "all are up.",
+            "runbook: PegelBrokerDown.",
+            kind="table",
+            columns=("node_id", "instance", "roles"),
+            sort_by="node",
+            words=("down", "up"),
+            limits=((0, "red"), (1, "green")),
         ),
         Panel(
-            "Bytes out to consumers, by topic",
-            (q(f"sum by (topic) (rate(pegel_topic_sent_bytes_total{{{N}}}{RATE}))", "{{topic}}"),),
-            "Bps",
-            "bytes in times the number of groups that read.",
-            "lower: consumers lag; see the dashboard of consumer groups.",
+            "Alerts",
+            (q(f"count by (alertname, severity) ({_FIRING})", "firing", "no alert fires"),),
+            "short",
+            "none.",
+            "the runbook has a section for each alert.",
+            kind="table",
+            columns=("alertname", "severity"),
+            sort_by="severity",
+        ),
+        Panel(
+            "Leaders, by broker",
+            (by_node(f"pegel_leader_partitions{{{N}}}"),),
+            "short",
+            "about the same on each broker.",
+            "runbook: PegelPreferredLeaderImbalance.",
             stack=True,
         ),
         Panel(
             "Records in, by topic",
-            (
-                q(
-                    f"sum by (topic) (rate(pegel_topic_received_records_total{{{N}}}{RATE}))",
-                    "{{topic}}",
-                ),
-            ),
-            "cps",
+            _by_topic("pegel_topic_received_records_total"),
+            RECORDS,
             "follows your producers.",
             "compare with bytes in: perhaps the size of records changed.",
-            stack=True,
-        ),
-        Panel(
-            "Requests, by API",
-            (q(f"sum by (api) (rate(pegel_requests_total{{{N}}}{RATE}))", "{{api}}"),),
-            "reqps",
-            "Produce, Fetch and FetchFollower make up nearly all.",
-            "many Metadata or ApiVersions: clients reconnect in a loop.",
         ),
         Panel(
             "Produce: time until acknowledged",
@@ -119,172 +127,118 @@ CLUSTER = Dashboard(
             "see which phase grew on the broker dashboard, then runbook: PegelSlowRequests.",
         ),
         Panel(
-            "Errors, by API and code",
-            (
-                q(
-                    f"sum by (api, error) (rate(pegel_request_errors_total{{{N}}}{RATE}))",
-                    "{{api}} {{error}}",
-                    "no request has failed",
-                ),
-            ),
-            "cps",
-            "none, or a burst of NOT_LEADER_OR_FOLLOWER while a leader moves.",
-            "the code says what is wrong; runbook: PegelRequestErrors.",
-        ),
-        Row("Consumer groups and share groups"),
-        Panel(
             "Lag in seconds, by group and topic",
-            (q(f"max by (group, topic) (pegel_group_lag_seconds{{{N}}})", "{{group}} {{topic}}"),),
+            or_none(
+                f"max by (group, topic) (pegel_group_lag_seconds{{{N}}})",
+                "{{group}} {{topic}}",
+                "none reported",
+            ),
             "s",
             "below what your consumers need.",
             "runbook: PegelLagGrowing, PegelStalledConsumer.",
-            width=6,
         ),
         Panel(
-            "Lag in records, by group and topic",
-            (q(f"max by (group, topic) (pegel_group_lag_records{{{N}}})", "{{group}} {{topic}}"),),
-            "short",
-            "rises and falls with the load. For a share group, it is the jobs that are left.",
-            "only rises: add members, or make them faster.",
-            width=6,
-        ),
-        Panel(
-            "Groups, by state",
-            (q(f"sum by (state) (pegel_groups{{{N}}})", "{{state}}"),),
-            "short",
-            "Stable, and Empty for groups that you have stopped.",
-            "PreparingRebalance or Reconciling for long: a member is busy, and neither rejoins nor "
-            "gives partitions up.",
-            width=6,
-        ),
-        Panel(
-            "Rebalances and lost members",
-            (
-                q(f"sum(rate(pegel_group_rebalances_total{{{N}}}{RATE}))", "rebalances"),
-                q(
-                    f"sum(rate(pegel_group_heartbeat_expirations_total{{{N}}}{RATE}))",
-                    "members lost",
-                ),
-                q(f"sum(rate(pegel_offset_commits_total{{{N}}}{RATE}))", "offsets committed"),
+            "Errors, by API and code",
+            or_none(
+                f"sum by (api, error) {rate_from_zero(_ERRORS)} > 0",
+                "{{api}} {{error}}",
+                "no errors",
             ),
-            "cps",
-            "commits only.",
-            "runbook: PegelRebalanceStorm.",
-            width=6,
+            PER_SECOND,
+            "none, or a burst of NOT_LEADER_OR_FOLLOWER while a leader moves.",
+            "the code says what is wrong; runbook: PegelRequestErrors.",
+            width=12,
         ),
         Panel(
-            "Share groups: jobs in flight",
-            (
-                q(
-                    f"sum by (group) (pegel_share_group_in_flight_records{{{N}}})",
-                    "{{group}}",
-                    "no share group is at work",
-                ),
-                q(
-                    f"sum by (group) (pegel_share_group_retrying_records{{{N}}})",
-                    "{{group}}: waiting for a retry",
-                    "no share group is at work",
-                ),
-            ),
-            "short",
-            "about as many as the workers take at once, and none waits for a retry.",
-            "many wait for a retry, or close to share.partition.max.record.locks: `pegel explain --group` says why.",
+            "Most refused clients",
+            _by_client("pegel_client_refused_requests_per_second"),
+            "reqps",
+            "none.",
+            "search the nodes' logs for the client id: they have its address and the reason.",
+            width=12,
+        ),
+        Row("Which client is it?"),
+        *(
+            Panel(
+                f"Busiest clients: {what}",
+                _by_client(metric),
+                unit,
+                "the applications that you expect. Each broker reports its first ten client ids.",
+                "ask the client's owner, or limit it with `pegel quotas`.",
+            )
+            for what, metric, unit in (
+                ("requests", "pegel_client_requests_per_second", "reqps"),
+                ("bytes in", "pegel_client_received_bytes_per_second", "Bps"),
+                ("bytes out", "pegel_client_sent_bytes_per_second", "Bps"),
+            )
+        ),
+        Row("Load"),
+        Panel(
+            "Bytes in, by topic",
+            _by_topic("pegel_topic_received_bytes_total"),
+            "Bps",
+            "follows your producers.",
+            "a sudden drop: producers cannot connect, or are refused; see the errors.",
+            width=12,
         ),
         Panel(
-            "Share groups: deliveries",
-            (
-                q(
-                    f"sum by (type) (rate(pegel_share_group_delivered_records_total{{{N}}}{RATE}))",
-                    "{{type}}",
-                ),
-                q(
-                    f"sum(rate(pegel_share_group_lock_timeouts_total{{{N}}}{RATE}))",
-                    "not answered in time",
-                ),
-                q(f"sum(rate(pegel_share_group_given_up_records_total{{{N}}}{RATE}))", "given up"),
-            ),
-            "cps",
-            "nearly all are first deliveries.",
-            "records that are not answered in time or given up: a worker hangs or crashes.",
+            "Bytes out to consumers, by topic",
+            _by_topic("pegel_topic_sent_bytes_total"),
+            "Bps",
+            "bytes in times the number of groups that read.",
+            "lower: consumers lag; see the dashboard of consumer groups.",
+            width=12,
         ),
         Panel(
-            "Share groups: what workers answer",
-            (
-                q(
-                    f"sum by (type) (rate(pegel_share_group_acknowledged_records_total{{{N}}}{RATE}))",
-                    "{{type}}",
-                ),
-                q(
-                    f"sum by (group) (rate(pegel_share_group_failed_records_total{{{N}}}{RATE}))",
-                    "{{group}}: given up",
-                    "no job was given up",
-                ),
-            ),
-            "cps",
-            "nearly all are accepted.",
-            "release: the work fails, and is tried again. reject or given up: runbook: PegelJobsGivenUp.",
+            "Requests, by API",
+            (q(f"sum by (api) (rate(pegel_requests_total{{{N}}}{RATE}))", "{{api}}"),),
+            "reqps",
+            "Produce, Fetch and FetchFollower make up nearly all.",
+            "many Metadata or ApiVersions: clients reconnect in a loop.",
+            width=24,
         ),
         Row("Every node"),
-        Panel(
-            "Leaders, by broker",
-            (q(f"pegel_leader_partitions{{{N}}}", "{{instance}}"),),
-            "short",
-            "about the same on each broker.",
-            "runbook: PegelPreferredLeaderImbalance.",
-        ),
-        Panel(
-            "Share of the event loop in use",
-            (q(f"rate(pegel_event_loop_busy_seconds_total{{{N}}}{RATE})", "{{instance}}"),),
-            "percentunit",
-            "below 0.7.",
-            "a broker is one core: add brokers, or move leaders; runbook: PegelEventLoopSaturated.",
-            limits=((0.7, "orange"), (0.9, "red")),
-            maximum=1,
-        ),
-        Panel(
-            "Memory",
-            (q(f"process_resident_memory_bytes{{{N}}}", "{{instance}}"),),
-            "bytes",
-            "40 to 150 MB, stable over hours.",
-            "steady growth without more connections or partitions: report it.",
-        ),
-        Panel(
-            "Nodes",
-            (q(f"max by (instance, node_id, roles, rack) (pegel_node_info{{{N}}})"),),
-            "short",
-            "one line for each node.",
-            "a missing line: the node is down or not scraped.",
-            kind="table",
-            width=12,
-        ),
-        Panel(
-            "Free disk",
-            (
-                q(
-                    f"pegel_log_dir_free_bytes{{{N}}} / pegel_log_dir_total_bytes{{{N}}}",
-                    "{{instance}} {{dir}}",
-                ),
+        *side_by_side(
+            Panel(
+                "Share of the event loop in use",
+                (by_node(f"rate(pegel_event_loop_busy_seconds_total{{{N}}}{RATE})"),),
+                "percentunit",
+                "below 0.7.",
+                "a broker is one core: add brokers, or move leaders; runbook: PegelEventLoopSaturated.",
+                limits=((0.7, "orange"), (0.9, "red")),
+                maximum=1,
             ),
-            "percentunit",
-            "above 0.2.",
-            "runbook: PegelDiskNearlyFull.",
-            width=12,
-            limits=((0, "red"), (0.05, "orange"), (0.2, "green")),
-            maximum=1,
-        ),
-        Panel(
-            "Free space above the reserve",
-            (
-                q(
-                    f"pegel_log_dir_free_bytes{{{N}}} - on (cluster, job, instance, dir) "
-                    f"pegel_log_dir_reserved_bytes{{{N}}}",
-                    "{{instance}} {{dir}}",
-                ),
+            Panel(
+                "Memory",
+                (by_node(f"process_resident_memory_bytes{{{N}}}"),),
+                "bytes",
+                "40 to 150 MB, stable over hours.",
+                "steady growth without more connections or partitions: report it.",
             ),
-            "bytes",
-            "many times what you write in a day.",
-            "at 0, writes are refused; runbook: PegelDiskFull.",
-            width=12,
+            Panel(
+                "Free disk",
+                (
+                    by_node(
+                        f"min by (instance) (pegel_log_dir_free_bytes{{{N}}} / pegel_log_dir_total_bytes{{{N}}})"
+                    ),
+                ),
+                "percentunit",
+                "above 0.2.",
+                "runbook: PegelDiskNearlyFull.",
+                limits=((0, "red"), (0.05, "orange"), (0.2, "green")),
+                maximum=1,
+            ),
+            Panel(
+                "Free space above the reserve",
+                (
+                    by_node(
+                        f"min by (instance) (pegel_log_dir_free_bytes{{{N}}} - pegel_log_dir_reserved_bytes{{{N}}})"
+                    ),
+                ),
+                "bytes",
+                "many times what you write in a day.",
+                "at 0, writes are refused; runbook: PegelDiskFull.",
+            ),
         ),
     ),
 )

@@ -2,29 +2,77 @@
 
 from __future__ import annotations
 
-from grafana.panels import CLUSTER as C
-from grafana.panels import NODES as N
-from grafana.panels import RATE, Dashboard, Panel, Row, q
+from grafana.boards.tiles import (
+    ACTIVE_CONTROLLERS,
+    FENCED,
+    OFFLINE,
+)
+from grafana.panels import PER_SECOND, Dashboard, Panel, Row, side_by_side, tile
+from grafana.queries import (
+    ALL_NODES_REPORT,
+    RATE,
+    by_node,
+    of_active_controller,
+    on_controller,
+    q,
+)
+from grafana.queries import CLUSTER as C
+from grafana.queries import NODES as N
 
 CONTROLLER = Dashboard(
     uid="pegel-controller",
     title="Pegel / Controller and Raft",
-    about="Controllers, elections and the metadata log.",
+    about="Which controller leads, and can the cluster react to the next failure?",
     job="pegel",
     probe="pegel_node_info",
     panels=(
-        Row("Controller"),
+        *side_by_side(
+            ACTIVE_CONTROLLERS,
+            tile(
+                "Controllers behind",
+                f"sum(pegel_raft_follower_behind_seconds{{{C}}} > bool 10) or vector(0)",
+                "0.",
+                "runbook: PegelControllerBehind.",
+                ((0, "green"), (1, "orange")),
+                green_needs=f"{ALL_NODES_REPORT} and on () pegel_controller_active{{{C}}} == 1",
+            ),
+            FENCED,
+            OFFLINE,
+        ),
+        Panel(
+            "Roles",
+            (
+                q(
+                    by_node(
+                        f"pegel_raft_state{{{N}}} * on (instance) group_left () pegel_raft_has_vote{{{N}}} and pegel_raft_state{{{N}}} == 1"
+                    ).expr,
+                    "votes",
+                ),
+            ),
+            "short",
+            "one leader, the others followers.",
+            "candidates: no majority can be reached.",
+            kind="table",
+            columns=("node_id", "state"),
+            sort_by="node",
+            words=("no", "yes"),
+        ),
         Panel(
             "Active controller",
-            (q(f"pegel_controller_active{{{N}}}", "{{instance}}"),),
+            (by_node(f"pegel_controller_active{{{N}}}"),),
             "short",
             "1 on exactly one node.",
             "runbook: PegelNoActiveController.",
-            maximum=2,
+            stack=True,
         ),
         Panel(
             "Brokers",
-            (q(f"max by (state) (pegel_controller_brokers{{{C}}})", "{{state}}"),),
+            (
+                q(
+                    f"max by (state) ({of_active_controller(f'pegel_controller_brokers{{{C}}}')})",
+                    "{{state}}",
+                ),
+            ),
             "short",
             "all active.",
             "runbook: PegelFencedBrokers.",
@@ -33,16 +81,16 @@ CONTROLLER = Dashboard(
         Panel(
             "Topics and partitions",
             (
-                q(f"max(pegel_controller_topics{{{C}}})", "topics"),
-                q(f"max(pegel_controller_partitions{{{C}}})", "partitions"),
-                q(f"max(pegel_controller_offline_partitions{{{C}}})", "offline partitions"),
+                q(on_controller("pegel_controller_topics"), "topics"),
+                q(on_controller("pegel_controller_partitions"), "partitions"),
+                q(on_controller("pegel_controller_offline_partitions"), "offline partitions"),
             ),
             "short",
             "no partition offline.",
             "runbook: PegelOfflinePartitions.",
         ),
         Panel(
-            "Leader changes, by type",
+            "Leader changes in five minutes, by type",
             (
                 q(
                     f"sum by (type) (increase(pegel_controller_leader_elections_total{{{N}}}[5m]))",
@@ -55,7 +103,7 @@ CONTROLLER = Dashboard(
         ),
         Panel(
             "Partitions not led by their preferred leader",
-            (q(f"max(pegel_controller_preferred_leader_imbalance{{{C}}})", "share"),),
+            (q(on_controller("pegel_controller_preferred_leader_imbalance"), "share"),),
             "percentunit",
             "0 within a minute of the last restart.",
             "runbook: PegelPreferredLeaderImbalance.",
@@ -64,14 +112,14 @@ CONTROLLER = Dashboard(
         ),
         Panel(
             "Metadata applied",
-            (q(f"pegel_metadata_last_applied_offset{{{N}}}", "{{instance}}"),),
+            (by_node(f"pegel_metadata_last_applied_offset{{{N}}}"),),
             "short",
             "the same everywhere, within a scrape.",
             "one stays behind: it cannot reach the controller, and will be fenced.",
         ),
         Panel(
             "Broken links",
-            (q(f"max(pegel_controller_cut_links{{{C}}})", "pairs of nodes"),),
+            (q(on_controller("pegel_controller_cut_links"), "pairs of nodes"),),
             "short",
             "0.",
             "runbook: PegelCutLink.",
@@ -79,7 +127,7 @@ CONTROLLER = Dashboard(
         ),
         Panel(
             "Clock offset from the active controller",
-            (q(f"pegel_clock_ahead_seconds{{{N}}}", "{{instance}}"),),
+            (by_node(f"pegel_clock_ahead_seconds{{{N}}}"),),
             "s",
             "0.",
             "runbook: PegelClockOff.",
@@ -88,12 +136,11 @@ CONTROLLER = Dashboard(
         Panel(
             "Metadata errors",
             (
-                q(
+                by_node(
                     f"sum by (instance) (rate(pegel_metadata_errors_total{{{N}}}{RATE}))",
-                    "{{instance}}",
                 ),
             ),
-            "cps",
+            PER_SECOND,
             "0.",
             "runbook: PegelMetadataErrors.",
             limits=((0.001, "orange"),),
@@ -126,15 +173,8 @@ CONTROLLER = Dashboard(
         ),
         Row("Raft"),
         Panel(
-            "Role",
-            (q(f"pegel_raft_state{{{N}}} == 1", "{{instance}} {{state}}"),),
-            "short",
-            "one leader, the others followers.",
-            "candidates: no majority can be reached.",
-        ),
-        Panel(
             "Term",
-            (q(f"pegel_raft_term{{{N}}}", "{{instance}}"),),
+            (by_node(f"pegel_raft_term{{{N}}}"),),
             "short",
             "stable, and the same everywhere.",
             "rising: runbook PegelRaftLeaderFlapping.",
@@ -143,16 +183,16 @@ CONTROLLER = Dashboard(
         Panel(
             "Elections and leader changes",
             (
-                q(
+                by_node(
                     f"sum by (instance) (rate(pegel_raft_elections_total{{{N}}}{RATE}))",
-                    "{{instance}} elections",
+                    "elections",
                 ),
-                q(
+                by_node(
                     f"sum by (instance) (rate(pegel_raft_leader_changes_total{{{N}}}{RATE}))",
-                    "{{instance}} changes",
+                    "changes",
                 ),
             ),
-            "cps",
+            PER_SECOND,
             "0.",
             "runbook: PegelRaftLeaderFlapping.",
         ),
@@ -174,8 +214,8 @@ CONTROLLER = Dashboard(
         Panel(
             "Log, committed and last",
             (
-                q(f"pegel_raft_commit_index{{{N}}}", "{{instance}} committed"),
-                q(f"pegel_raft_last_log_index{{{N}}}", "{{instance}} last"),
+                by_node(f"pegel_raft_commit_index{{{N}}}", "committed"),
+                by_node(f"pegel_raft_last_log_index{{{N}}}", "last"),
             ),
             "short",
             "committed and last are equal, on all nodes.",
@@ -184,14 +224,24 @@ CONTROLLER = Dashboard(
         ),
         Panel(
             "Followers behind the leader",
-            (q(f"pegel_raft_follower_lag_entries{{{N}}}", "controller {{follower}}"),),
+            (
+                q(
+                    f"max by (follower) (pegel_raft_follower_lag_entries{{{N}}})",
+                    "controller {{follower}}",
+                ),
+            ),
             "short",
             "0.",
             "a controller is down or slow; losing another may stop the cluster.",
         ),
         Panel(
             "Time that followers have been behind",
-            (q(f"pegel_raft_follower_behind_seconds{{{N}}}", "controller {{follower}}"),),
+            (
+                q(
+                    f"max by (follower) (pegel_raft_follower_behind_seconds{{{N}}})",
+                    "controller {{follower}}",
+                ),
+            ),
             "s",
             "below 1 s.",
             "runbook: PegelControllerBehind.",
@@ -199,12 +249,12 @@ CONTROLLER = Dashboard(
         ),
         Panel(
             "Size of the snapshot",
-            (q(f"pegel_raft_snapshot_bytes{{{N}}}", "{{instance}}"),),
+            (by_node(f"pegel_raft_snapshot_bytes{{{N}}}"),),
             "bytes",
             "a few hundred bytes per partition.",
             "growth without new topics: report it.",
         ),
-        Row("Locks and shared state"),
+        Row("Locks and shared state", collapsed=True),
         Panel(
             "Sessions and keys",
             (
@@ -226,14 +276,14 @@ CONTROLLER = Dashboard(
         Panel(
             "Changes",
             (q(f"max(rate(pegel_shared_state_changes_total{{{C}}}{RATE}))", "changes"),),
-            "cps",
+            PER_SECOND,
             "far below 500, the limit.",
             "data that changes all the time belongs in topics.",
         ),
         Panel(
             "Late writes that were refused",
             (q(f"sum(rate(pegel_fenced_batches_total{{{N}}}{RATE}))", "batches"),),
-            "cps",
+            PER_SECOND,
             "0.",
             "a program went on writing after it had lost its lock, or has a wrong token.",
         ),

@@ -2,12 +2,22 @@
 
 from __future__ import annotations
 
-from grafana.panels import CLUSTER as C
-from grafana.panels import NODES as N
-from grafana.panels import RATE, Dashboard, Panel, Row, q
+from grafana.boards.tiles import (
+    consumer_lag,
+)
+from grafana.panels import PER_SECOND, RECORDS, Dashboard, Panel, Row, side_by_side, tile
+from grafana.queries import CLUSTER as C
+from grafana.queries import NODES as N
+from grafana.queries import (
+    RATE,
+    USER_TOPICS,
+    q,
+    rate_from_zero,
+)
 
 G = f'{N},group=~"$group",topic=~"$topic"'
 MEMBERS = f'max by (group) (pegel_group_members{{{N},group=~"$group"}})'
+_WRITTEN = f'pegel_topic_received_records_total{{{C},topic=~"$topic",{USER_TOPICS}}}'
 EACH = "{{group}} {{topic}}"
 
 
@@ -19,7 +29,7 @@ def _by_group(metric: str) -> str:
 GROUPS = Dashboard(
     uid="pegel-groups",
     title="Pegel / Consumer groups",
-    about="Groups with committed offsets, and share groups; each broker reports up to 1,000.",
+    about="Which group is behind, and will it catch up? Each broker reports up to 1,000.",
     job="pegel",
     probe="pegel_build_info",
     extra=(
@@ -27,7 +37,21 @@ GROUPS = Dashboard(
         ("topic", "Topic", f"label_values(pegel_group_lag_records{{{C}}}, topic)"),
     ),
     panels=(
-        Row("Lag"),
+        *side_by_side(
+            consumer_lag(G),
+            tile(
+                "Unread records",
+                f"sum({_by_group('pegel_group_lag_records')})",
+                "what is written between two commits.",
+                "the graphs name the group.",
+            ),
+            tile(
+                "Groups",
+                f"sum(pegel_groups{{{N}}})",
+                "as many as you have applications.",
+                "growth without end: a program makes up a new group at each start.",
+            ),
+        ),
         Panel(
             "Lag in seconds, by group and topic",
             (q(_by_group("pegel_group_lag_seconds"), EACH),),
@@ -44,35 +68,28 @@ GROUPS = Dashboard(
         ),
         Panel(
             "Time to catch up",
-            (q(_by_group("pegel_group_catch_up_seconds"), EACH, "no group is catching up"),),
+            (
+                q(
+                    _by_group("pegel_group_catch_up_seconds") + " > 0",
+                    EACH,
+                    "no group is catching up",
+                ),
+            ),
             "s",
             "empty, or falling. Assumes the current speed.",
             "rising: the group will not catch up without more consumers.",
         ),
-        Row("Speed"),
         Panel(
             "Records read",
-            (
-                q(
-                    "max by (group, topic) (clamp_min("
-                    f"deriv(pegel_group_committed_offsets{{{G}}}{RATE}), 0))",
-                    EACH,
-                ),
-            ),
-            "cps",
+            (q(_by_group("pegel_group_read_records_per_second"), EACH),),
+            RECORDS,
             "as many as are written.",
             "0 with lag: runbook PegelStalledConsumer.",
         ),
         Panel(
             "Records written",
-            (
-                q(
-                    "sum by (topic) (rate("
-                    f'pegel_topic_received_records_total{{{C},topic=~"$topic"}}{RATE}))',
-                    "{{topic}}",
-                ),
-            ),
-            "cps",
+            (q(f"sum by (topic) {rate_from_zero(_WRITTEN)}", "{{topic}}"),),
+            RECORDS,
             "follows the producers.",
             "compare with records read.",
         ),
@@ -83,42 +100,108 @@ GROUPS = Dashboard(
             "as many as you started.",
             "fewer: some died or cannot join. Changing often: runbook PegelRebalanceStorm.",
         ),
-        Row("What needs attention"),
         Panel(
             "Largest lag of one partition",
-            (q(f"topk(15, {_by_group('pegel_group_partition_lag_max_records')})"),),
+            (q(f"topk(15, {_by_group('pegel_group_partition_lag_max_records')})", "records"),),
             "short",
             "a topic's lag divided by its partitions.",
             "close to the whole lag: one consumer is stuck, or the keys are skewed. "
             "`pegel groups describe GROUP` names the partition.",
             kind="table",
+            columns=("group", "topic"),
             width=12,
         ),
         Panel(
             "Groups without members",
-            (q(f"{MEMBERS} == 0", silent="every group has members"),),
+            (q(f"{MEMBERS} == 0", "members", "every group has members"),),
             "short",
             "only groups that you have stopped.",
             "start their consumers.",
             kind="table",
+            columns=("group",),
             width=12,
         ),
         Row("Coordinators"),
         Panel(
             "Offset commits",
             (q(f"sum(rate(pegel_offset_commits_total{{{N}}}{RATE}))", "partitions"),),
-            "cps",
+            PER_SECOND,
             "follows the number of consumers and their partitions.",
             "0 while records are written: runbook PegelStalledConsumer.",
-            width=12,
         ),
         Panel(
             "Rebalances",
-            (q(f"sum(rate(pegel_group_rebalances_total{{{N}}}{RATE}))", "rebalances"),),
-            "cps",
+            (
+                q(f"sum(rate(pegel_group_rebalances_total{{{N}}}{RATE}))", "rebalances"),
+                q(
+                    f"sum(rate(pegel_group_heartbeat_expirations_total{{{N}}}{RATE}))",
+                    "members lost",
+                ),
+            ),
+            PER_SECOND,
             "0, except while consumers start or stop.",
             "runbook: PegelRebalanceStorm.",
-            width=12,
+        ),
+        Panel(
+            "Groups, by state",
+            (q(f"sum by (state) (pegel_groups{{{N}}})", "{{state}}"),),
+            "short",
+            "Stable, and Empty for groups that you have stopped.",
+            "PreparingRebalance or Reconciling for long: a member is busy, and neither rejoins nor "
+            "gives partitions up.",
+        ),
+        Row("Share groups", collapsed=True),
+        Panel(
+            "Share groups: jobs in flight",
+            (
+                q(
+                    f"sum by (group) (pegel_share_group_in_flight_records{{{N}}})",
+                    "{{group}}",
+                    "no share group is at work",
+                ),
+                q(
+                    f"sum by (group) (pegel_share_group_retrying_records{{{N}}})",
+                    "{{group}}: waiting for a retry",
+                    "no share group is at work",
+                ),
+            ),
+            "short",
+            "about as many as the workers take at once, and none waits for a retry.",
+            "many wait for a retry, or close to share.partition.max.record.locks: `pegel explain --group` says why.",
+        ),
+        Panel(
+            "Share groups: deliveries",
+            (
+                q(
+                    f"sum by (type) (rate(pegel_share_group_delivered_records_total{{{N}}}{RATE}))",
+                    "{{type}}",
+                ),
+                q(
+                    f"sum(rate(pegel_share_group_lock_timeouts_total{{{N}}}{RATE}))",
+                    "not answered in time",
+                ),
+                q(f"sum(rate(pegel_share_group_given_up_records_total{{{N}}}{RATE}))", "given up"),
+            ),
+            PER_SECOND,
+            "nearly all are first deliveries.",
+            "records that are not answered in time or given up: a worker hangs or crashes.",
+        ),
+        Panel(
+            "Share groups: what workers answer",
+            (
+                q(
+                    f"sum by (type) (rate(pegel_share_group_acknowledged_records_total{{{N}}}{RATE}))",
+                    "{{type}}",
+                ),
+                q(
+                    f"sum by (group) {rate_from_zero(f'pegel_share_group_failed_records_total{{{N}}}')}",
+                    "{{group}}: given up",
+                    "no job was given up",
+                ),
+            ),
+            PER_SECOND,
+            "nearly all are accepted.",
+            "release: the work fails, and is tried again. reject or given up: runbook: PegelJobsGivenUp.",
         ),
     ),
 )

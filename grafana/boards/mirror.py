@@ -2,20 +2,54 @@
 
 from __future__ import annotations
 
-from grafana.panels import NODES as N
-from grafana.panels import RATE, Dashboard, Panel, Row, q
+from grafana.boards.tiles import (
+    LAG_LIMITS,
+)
+from grafana.panels import RECORDS, Dashboard, Panel, side_by_side, tile
+from grafana.queries import NODES as N
+from grafana.queries import (
+    RATE,
+    q,
+)
 
 ROUTE = "{{source}} → {{destination}}"
 TOPIC = ROUTE + " {{topic}}"
+_ALL_COPY = f"min(pegel_mirror_connected{{{N}}} or up{{{N}}}) == 1"
 
 MIRROR = Dashboard(
     uid="pegel-mirror",
     title="Pegel / Mirror",
-    about="Needs `pegel mirror run --listen`.",
+    about="How much would the destination lack if the source failed now? Needs `pegel mirror run --listen`.",
     job="pegel-mirror",
     probe="pegel_mirror_connected",
     panels=(
-        Row("Lag"),
+        *side_by_side(
+            tile(
+                "Routes down",
+                f"sum(1 - pegel_mirror_connected{{{N}}})",
+                "0.",
+                "runbook: PegelMirrorDown.",
+                ((0, "green"), (1, "red")),
+                green_needs=_ALL_COPY,
+            ),
+            tile(
+                "The copy is behind by",
+                f"max(pegel_mirror_lag_seconds{{{N}}})",
+                "0.",
+                "runbook: PegelMirrorBehind.",
+                LAG_LIMITS,
+                unit="s",
+                green_needs=f"{_ALL_COPY} unless on () (pegel_mirror_stopped_partitions{{{N}}} unless pegel_mirror_lag_seconds{{{N}}})",
+            ),
+            tile(
+                "Alarms",
+                f"sum(pegel_mirror_alarms{{{N}}})",
+                "0.",
+                "runbook: PegelMirrorNeedsAttention.",
+                ((0, "green"), (1, "red")),
+                green_needs=_ALL_COPY,
+            ),
+        ),
         Panel(
             "Lag in seconds",
             (q(f"pegel_mirror_lag_seconds{{{N}}}", TOPIC),),
@@ -37,22 +71,21 @@ MIRROR = Dashboard(
             "empty, or longer than any outage that you expect.",
             "runbook: PegelMirrorRetention.",
         ),
-        Row("Routes"),
         Panel(
             "Connected",
             (q(f"pegel_mirror_connected{{{N}}}", ROUTE),),
             "short",
             "1.",
             "runbook: PegelMirrorDown.",
-            width=6,
+            width=12,
         ),
         Panel(
             "Records copied",
             (q(f"rate(pegel_mirror_records_total{{{N}}}{RATE})", ROUTE),),
-            "cps",
+            RECORDS,
             "as many as are committed in the source.",
             "0 with lag: runbook PegelMirrorBehind.",
-            width=6,
+            width=12,
         ),
         Panel(
             "Bytes copied",
@@ -60,23 +93,20 @@ MIRROR = Dashboard(
             "Bps",
             "below the speed of the link, and below the rate limit.",
             "flat at either: let the producers compress.",
-            width=6,
+            width=12,
         ),
         Panel(
             "Stopped partitions",
-            (q(f"pegel_mirror_stopped_partitions{{{N}}}", TOPIC),),
+            (
+                q(
+                    f"pegel_mirror_stopped_partitions{{{N}}} and ignoring (topic) pegel_mirror_connected{{{N}}} == 1",
+                    TOPIC,
+                ),
+            ),
             "short",
             "0.",
             "`pegel mirror status` says why.",
-            width=6,
-        ),
-        Panel(
-            "Alarms",
-            (q(f"pegel_mirror_alarms{{{N}}}", ROUTE),),
-            "short",
-            "0.",
-            "runbook: PegelMirrorNeedsAttention.",
-            width=24,
+            width=12,
         ),
     ),
 )

@@ -2,24 +2,136 @@
 
 from __future__ import annotations
 
-from grafana.panels import CLUSTER as C
-from grafana.panels import NODES as N
-from grafana.panels import RATE, Dashboard, Panel, Row, q
+from grafana.boards.tiles import (
+    OFFLINE,
+    UNDER_MIN_ISR,
+    UNDER_REPLICATED,
+)
+from grafana.panels import PER_SECOND, Dashboard, Panel, Row, side_by_side, tile
+from grafana.queries import (
+    ALL_LEADERS_REPORT,
+    RATE,
+    USER_TOPICS,
+    by_node,
+    of_leaders,
+    or_none,
+    q,
+    rate_from_zero,
+)
+from grafana.queries import CLUSTER as C
+from grafana.queries import NODES as N
 
-T = f'{N},topic=~"$topic"'
+WITH_INTERNAL = f'{N},topic=~"$topic"'
+T = f"{WITH_INTERNAL},{USER_TOPICS}"
 
 TOPICS = Dashboard(
     uid="pegel-topics",
     title="Pegel / Topics and replication",
-    about="The traffic of each topic, and whether every replica keeps up.",
+    about="Which topics are busy or large, and is every replica in sync?",
     job="pegel",
     probe="pegel_node_info",
-    extra=(("topic", "Topic", f"label_values(pegel_topic_received_bytes_total{{{C}}}, topic)"),),
+    extra=(
+        (
+            "topic",
+            "Topic",
+            f"label_values(pegel_topic_received_bytes_total{{{C},{USER_TOPICS}}}, topic)",
+        ),
+    ),
     panels=(
+        *side_by_side(
+            OFFLINE,
+            UNDER_MIN_ISR,
+            UNDER_REPLICATED,
+            tile(
+                "One failure from refusing writes",
+                of_leaders("pegel_at_min_isr_partitions"),
+                "0 partitions.",
+                "stop no other broker; runbook: PegelUnderReplicated.",
+                ((0, "green"), (1, "orange")),
+                green_needs=ALL_LEADERS_REPORT,
+            ),
+        ),
+        Panel(
+            "Bytes in",
+            (
+                q(
+                    f"sum by (topic) {rate_from_zero(f'pegel_topic_received_bytes_total{{{T}}}')}",
+                    "{{topic}}",
+                ),
+            ),
+            "Bps",
+            "follows the producers.",
+            "a drop to 0: see failed batches.",
+            stack=True,
+        ),
+        Panel(
+            "Bytes out",
+            (
+                q(
+                    f"sum by (topic) {rate_from_zero(f'pegel_topic_sent_bytes_total{{{T}}}')}",
+                    "{{topic}}",
+                ),
+            ),
+            "Bps",
+            "bytes in times the groups that read.",
+            "less: consumers lag.",
+            stack=True,
+        ),
+        Panel(
+            "Size on disk, all replicas",
+            (q(f"sum by (topic) (pegel_partition_size_bytes{{{WITH_INTERNAL}}})", "{{topic}}"),),
+            "bytes",
+            "stable once retention works.",
+            "constant growth: check retention.ms and retention.bytes.",
+            stack=True,
+        ),
+        Panel(
+            "Partitions with a replica out of sync",
+            (
+                q(
+                    f"max by (topic, partition) (pegel_partition_replicas{{{T}}} - pegel_partition_isr_size{{{T}}}) > 0",
+                    "replicas missing",
+                    "every replica is in sync",
+                ),
+            ),
+            "short",
+            "empty.",
+            "`pegel explain TOPIC PARTITION` says why. The tiles also count internal topics.",
+            kind="table",
+            columns=("topic", "partition"),
+        ),
+        Panel(
+            "Failed batches and reads",
+            (
+                q(
+                    f"sum by (topic) {rate_from_zero(f'pegel_topic_failed_produce_requests_total{{{T}}}')}",
+                    "{{topic}} produce",
+                ),
+                q(
+                    f"sum by (topic) {rate_from_zero(f'pegel_topic_failed_fetch_requests_total{{{T}}}')}",
+                    "{{topic}} fetch",
+                ),
+            ),
+            PER_SECOND,
+            "0, except while leaders move.",
+            "see the codes on the cluster overview.",
+        ),
+        Panel(
+            "Batches, by acknowledgement",
+            (
+                q(
+                    f"sum by (acks) {rate_from_zero(f'pegel_topic_produce_requests_total{{{T}}}')}",
+                    "acks={{acks}}",
+                ),
+            ),
+            PER_SECOND,
+            "acks=all for what must not be lost.",
+            "acks 0 or 1 that you did not expect: find that producer.",
+        ),
         Row("Replication"),
         Panel(
-            "Under-replicated partitions",
-            (q(f"pegel_under_replicated_partitions{{{N}}}", "{{instance}}"),),
+            "Under-replicated partitions, by leader",
+            (by_node(f"pegel_under_replicated_partitions{{{N}}}"),),
             "short",
             "0.",
             "runbook: PegelUnderReplicated.",
@@ -37,8 +149,8 @@ TOPICS = Dashboard(
             limits=((1, "red"),),
         ),
         Panel(
-            "Slowest follower",
-            (q(f"pegel_replica_fetch_lag_max_records{{{N}}}", "{{instance}}"),),
+            "Records that the slowest follower lacks, by leader",
+            (by_node(f"pegel_replica_fetch_lag_max_records{{{N}}}"),),
             "short",
             "a few batches under load, 0 without.",
             "it grows: the follower is slow or dead; it leaves the ISR after replica.lag.time.max.ms.",
@@ -49,17 +161,16 @@ TOPICS = Dashboard(
                 q(f"sum(rate(pegel_isr_shrinks_total{{{N}}}{RATE}))", "shrinks"),
                 q(f"sum(rate(pegel_isr_expands_total{{{N}}}{RATE}))", "expands"),
             ),
-            "cps",
+            PER_SECOND,
             "0, except for restarts.",
             "runbook: PegelIsrFlapping.",
         ),
         Panel(
             "Slow brokers",
-            (
-                q(
-                    f"max by (slow_broker) (pegel_slow_broker_held_up_seconds{{{N}}}) or vector(0)",
-                    "broker {{slow_broker}}",
-                ),
+            or_none(
+                f"max by (slow_broker) (pegel_slow_broker_held_up_seconds{{{N}}})",
+                "broker {{slow_broker}}",
+                "none",
             ),
             "s",
             "0: no broker keeps holding up writes.",
@@ -68,13 +179,13 @@ TOPICS = Dashboard(
         Panel(
             "Replication bytes",
             (
-                q(
+                by_node(
                     f"sum by (instance) (rate(pegel_replication_received_bytes_total{{{N}}}{RATE}))",
-                    "{{instance}} in",
+                    "in",
                 ),
-                q(
+                by_node(
                     f"sum by (instance) (rate(pegel_replication_sent_bytes_total{{{N}}}{RATE}))",
-                    "{{instance}} out",
+                    "out",
                 ),
             ),
             "Bps",
@@ -91,100 +202,33 @@ TOPICS = Dashboard(
         ),
         Panel(
             "Oldest open transaction",
-            (q(f"pegel_oldest_transaction_seconds{{{N}}}", "{{instance}}"),),
+            (by_node(f"pegel_oldest_transaction_seconds{{{N}}}"),),
             "s",
             "the duration of your transactions; 0 if there are none.",
             "read_committed consumers wait for it; runbook: PegelHangingTransaction.",
             limits=((1200, "red"),),
         ),
-        Row("Topics"),
-        Panel(
-            "Bytes in",
-            (
-                q(
-                    f"sum by (topic) (rate(pegel_topic_received_bytes_total{{{T}}}{RATE}))",
-                    "{{topic}}",
-                ),
-            ),
-            "Bps",
-            "follows the producers.",
-            "a drop to 0: see failed batches.",
-            stack=True,
-        ),
-        Panel(
-            "Bytes out",
-            (q(f"sum by (topic) (rate(pegel_topic_sent_bytes_total{{{T}}}{RATE}))", "{{topic}}"),),
-            "Bps",
-            "bytes in times the groups that read.",
-            "less: consumers lag.",
-            stack=True,
-        ),
-        Panel(
-            "Batches, by acknowledgement",
-            (
-                q(
-                    f"sum by (acks) (rate(pegel_topic_produce_requests_total{{{T}}}{RATE}))",
-                    "acks={{acks}}",
-                ),
-            ),
-            "cps",
-            "acks=all for what must not be lost.",
-            "acks 0 or 1 that you did not expect: find that producer.",
-        ),
-        Panel(
-            "Failed batches and reads",
-            (
-                q(
-                    f"sum by (topic) (rate(pegel_topic_failed_produce_requests_total{{{T}}}{RATE}))",
-                    "{{topic}} produce",
-                ),
-                q(
-                    f"sum by (topic) (rate(pegel_topic_failed_fetch_requests_total{{{T}}}{RATE}))",
-                    "{{topic}} fetch",
-                ),
-            ),
-            "cps",
-            "0, except while leaders move.",
-            "see the codes on the cluster overview.",
-        ),
-        Panel(
-            "Size on disk, all replicas",
-            (q(f"sum by (topic) (pegel_partition_size_bytes{{{T}}})", "{{topic}}"),),
-            "bytes",
-            "stable once retention works.",
-            "constant growth: check retention.ms and retention.bytes.",
-            stack=True,
-        ),
         Panel(
             "Duplicates of idempotent producers",
             (q(f"sum(rate(pegel_duplicate_batches_total{{{N}}}{RATE}))", "batches"),),
-            "cps",
+            PER_SECOND,
             "0, except after a leader moved.",
             "constantly more: acknowledgements do not reach producers.",
         ),
         Row("Partitions"),
         Panel(
-            "Partitions with a replica out of sync",
+            "Largest partitions",
             (
                 q(
-                    f"pegel_partition_isr_size{{{T}}} < pegel_partition_replicas{{{T}}}",
-                    silent="every replica is in sync",
+                    f"topk(10, max by (topic, partition) (pegel_partition_size_bytes{{{T}}}))",
+                    "size",
                 ),
             ),
-            "short",
-            "empty.",
-            "each line names such a partition and its leader.",
-            kind="table",
-            width=12,
-        ),
-        Panel(
-            "Largest partitions",
-            (q(f"topk(10, max by (topic, partition) (pegel_partition_size_bytes{{{T}}}))"),),
             "bytes",
             "partitions of a topic have about the same size.",
             "one far above the others: the keys are skewed.",
             kind="table",
-            width=12,
+            columns=("topic", "partition"),
         ),
         Panel(
             "Log end, by partition",
@@ -197,7 +241,6 @@ TOPICS = Dashboard(
             "short",
             "rises.",
             "stays level while others rise: no producer chooses it.",
-            width=12,
             minimum=None,
         ),
         Panel(
@@ -211,7 +254,6 @@ TOPICS = Dashboard(
             "short",
             "near 0.",
             "a partition whose follower is stuck stands out here.",
-            width=12,
         ),
     ),
 )

@@ -16,5 +16,5 @@ def filled_in(expression: str) -> str:
     """A panel's expression as Grafana sends it, with everything selected."""
     for name, value in _VARIABLES.items():
         expression = expression.replace(name, value)
-    assert "$" not in expression, expression
+    assert "$" not in expression.replace("$1", ""), expression
     return expression

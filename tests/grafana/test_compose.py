@@ -7,7 +7,7 @@ from typing import Any
 
 import yaml
 
-from tests.grafana.tools import ROOT
+from grafana.programs import ROOT
 
 FILE = ROOT / "grafana" / "compose.yml"
 

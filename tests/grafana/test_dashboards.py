@@ -16,20 +16,24 @@ import pytest
 import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
 from grafana.boards import BOARDS
 from grafana.generate import dashboards, files
-from grafana.panels import Dashboard, Panel
+from grafana.panels import PER_SECOND, RECORDS, UNKNOWN_COLOUR, Dashboard, Panel
+from grafana.programs import ROOT
 from pegel.metrics.clients import CLIENTS
 from pegel_bench.report.declared import BENCH
 from pegel_broker.monitoring.metrics.declared import BROKER
 from pegel_tools.addons.mirror.metrics import MIRROR
 from pegel_tools.exporter.declared import EXPORTER
-from tests.grafana.tools import ROOT, tool
 
 UNITS = {
     "short",
     "s",
     "bytes",
     "Bps",
-    "cps",
+    RECORDS,
+    PER_SECOND,
+    "locale",
+    "MBs",
+    "ms",
     "reqps",
     "percentunit",
 }
@@ -65,15 +69,23 @@ def test_every_panel_says_what_is_normal_and_what_to_do_otherwise() -> None:
 
 def _units(expr: str) -> set[str]:
     """The possible units of an expression, by the names of its metrics."""
-    name = next(n for n in re.findall(r"([a-z_0-9]+)\{", expr))
-    if " / " in expr:
+    name = next(n for n in re.findall(r"(\w+)\{", expr))
+    if expr.startswith("0 * ") or name == "pegel_bench_result":
+        return UNITS
+    if "> bool" in expr:
+        return {"short"}
+    if name.endswith(("_per_second", "_offset_rate")):
+        return {"Bps"} if "_bytes" in name else {RECORDS, "reqps"}
+    if " / " in expr and "timestamp(" not in expr:
         return {"percentunit", "s"}
-    if "increase(" in expr and "histogram_quantile" not in expr:
+    if f"increase({name}" in expr and "histogram_quantile" not in expr:
         return {"short"}
     if "histogram_quantile" not in expr and ("rate(" in expr or "deriv(" in expr):
         if name.endswith("_bytes_total"):
             return {"Bps"}
-        return {"percentunit"} if name.endswith("_seconds_total") else {"cps", "reqps"}
+        return (
+            {"percentunit"} if name.endswith("_seconds_total") else {RECORDS, PER_SECOND, "reqps"}
+        )
     for part, unit in (
         ("_seconds", "s"),
         ("_bytes", "bytes"),
@@ -95,14 +107,16 @@ def test_legends_distinguish_all_series() -> None:
     """Lines in one panel have different names, with every label by which they are grouped."""
     for board, panel in _panels():
         where = f"{board.title}: {panel.title}"
-        if panel.kind == "table":  # its columns are the labels
+        if panel.kind in {"table", "stat"}:  # they have no legend
             continue
         assert len({query.legend for query in panel.queries}) == len(panel.queries), where
         for query in panel.queries:
             grouped = re.findall(r"\bby ?\(([^)]*)\)", query.expr)
             labels = {label.strip() for group in grouped for label in group.split(",")}
             shown = set(re.findall(r"\{\{(\w+)\}\}", query.legend))
-            if grouped:
+            if "node_id" in shown:
+                shown.add("instance")
+            if grouped and not query.expr.startswith("0 * "):
                 assert labels - {"le", "cluster", "job"} == shown, f"{where}: {query.legend}"
 
 
@@ -150,7 +164,7 @@ def test_every_metric_in_an_expression_is_declared() -> None:
     for board, panel in _panels():
         for query in panel.queries:
             names = set(re.findall(r"\b[a-z]+_[a-z0-9_]+(?=\{)", query.expr))
-            assert names, query.expr
+            assert names or "ALERTS{" in query.expr, query.expr
             unknown = {n for n in names if n not in known and not OTHERS.fullmatch(n)}
             assert not unknown, f"{board.title}: {panel.title}: {unknown}"
 
@@ -162,55 +176,27 @@ def test_every_selector_uses_the_dashboard_variables() -> None:
             for selector in re.findall(r"\b[a-z]+(?:_[a-z0-9_]+)?\{([^}]*)\}", query.expr):
                 assert 'job=~"$job"' in selector, f"{board.title}: {panel.title}"
                 assert 'cluster=~"$cluster"' in selector, f"{board.title}: {panel.title}"
-            used = set(re.findall(r"\$(\w+)", query.expr)) - {"__rate_interval"}
+            used = set(re.findall(r"\$([a-z_]+)", query.expr)) - {"__rate_interval"}
             assert used <= variables, f"{board.title}: {panel.title}: {used - variables}"
 
 
-def test_by_default_all_nodes_are_shown_even_without_a_cluster_label() -> None:
-    """``up`` would count the other targets of the same Prometheus too."""
+def test_no_tile_shows_an_old_value_or_is_green_without_one() -> None:
     for text in dashboards().values():
-        _, *variables = json.loads(text)["templating"]["list"]
-        assert all(re.fullmatch(variable["allValue"], "") for variable in variables)
-    assert not [panel.title for _, panel in _panels() for q in panel.queries if "up{" in q.expr]
+        assert "lastNotNull" not in text
+        for panel in json.loads(text)["panels"]:
+            if panel["type"] == "stat":
+                defaults = panel["fieldConfig"]["defaults"]
+                assert all(target["instant"] for target in panel["targets"])
+                assert defaults["thresholds"]["steps"][0]["color"] == UNKNOWN_COLOUR
+                assert defaults["noValue"] == "unknown"
 
 
-@pytest.mark.prometheus
-def test_an_under_replicated_partition_is_shown_even_if_all_of_its_topic_are(
-    tmp_path: Path,
-) -> None:
-    """For example, while one of three brokers is down."""
-    (panel,) = (p for _, p in _panels() if p.title == "Partitions with a replica out of sync")
-    expression = re.sub(r"\{.*?\}", "", panel.queries[0].expr)
-    series = {
-        f'pegel_partition_{name}{{topic="{topic}",partition="{number}"}}': value
-        for topic, number, isr, replicas in (("a", 0, 2, 3), ("a", 1, 2, 3), ("b", 0, 3, 3))
-        for name, value in (("isr_size", isr), ("replicas", replicas))
-    }
-    path = tmp_path / "panel.yml"
-    path.write_text(
-        json.dumps(
-            {
-                "tests": [
-                    {
-                        "interval": "15s",
-                        "input_series": [
-                            {"series": k, "values": f"{v}x4"} for k, v in series.items()
-                        ],
-                        "promql_expr_test": [
-                            {
-                                "expr": f"count by (topic) ({expression})",
-                                "eval_time": "1m",
-                                "exp_samples": [{"labels": '{topic="a"}', "value": 2}],
-                            }
-                        ],
-                    }
-                ]
-            }
-        )
-    )
-    command = [tool("promtool"), "test", "rules", str(path)]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
+def test_nodes_are_called_by_their_ids_and_only_counters_have_rates() -> None:
+    for board, panel in _panels():
+        for query in panel.queries:
+            assert board.job != "pegel" or "{{instance}}" not in query.legend, panel.title
+            for name in re.findall(r"(?:rate|increase)\((\w+)", query.expr):
+                assert name.endswith(("_total", "_bucket", "_count")), panel.title
 
 
 # -- Grafana's own types
@@ -218,6 +204,7 @@ def test_an_under_replicated_partition_is_shown_even_if_all_of_its_topic_are(
 _KINDS = {
     "timeseries": ("timeseries", "TimeSeriesPanelCfg"),
     "stat": ("stat", "StatPanelCfg"),
+    "bargauge": ("bargauge", "BarGaugePanelCfg"),
     "table": ("table", "TablePanelCfg"),
 }
 

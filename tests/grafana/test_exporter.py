@@ -22,17 +22,21 @@ from prometheus_client.parser import text_string_to_metric_families as read_text
 import pegel
 from dev.support.node import free_port
 from dev.support.processes import PATIENT, WAIT
+from dev.support.prometheus import tool
 from dev.support.waiting import wait_until
 from grafana.document import COMPARED, Compared
 from pegel.testing import LocalCluster
 from pegel.types import TopicPartition
-from tests.grafana.tools import tool
 
 pytestmark = pytest.mark.process
 
 PUBLIC = f"github.com/danielqsj/kafka_exporter@v{COMPARED.version}"
 # A metric that kafka_exporter lacks: the lag of a group in seconds.
 OURS = {
+    "kafka_consumergroup_lag_records",
+    "kafka_consumergroup_topic_lag_records",
+    "kafka_consumergroup_current_offset_rate",
+    "kafka_topic_current_offset_rate",
     "kafka_consumergroup_lag_seconds",
     "kafka_consumergroup_lag_seconds_max",
     "kafka_consumergroup_catch_up_seconds",
@@ -72,6 +76,7 @@ async def _fill(bootstrap: str) -> None:
                 batch = await consumer.next_batch(timeout=WAIT)
                 assert batch is not None
                 left -= len(batch.offsets)
+            await consumer.commit()
 
 
 @contextmanager

@@ -15,7 +15,7 @@ import pytest
 from dev.support.certificates import ALICE, AUTHORITY, NODE
 from dev.support.identity import AUDIENCE, identity_server, key_set
 from dev.support.node import free_port, running_node
-from tests.grafana.tools import tool
+from dev.support.prometheus import tool
 
 
 def _targets(port: int) -> dict[str, str]:

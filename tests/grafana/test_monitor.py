@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shutil
 import signal
 import socket
 import subprocess
@@ -21,12 +22,14 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
+from dev.support.prometheus import ALERTMANAGER_FILE, RULES, tool
 from dev.support.waiting import wait_until
+from grafana.programs import ROOT
+from pegel.runtime.free_ports import Ports
 from pegel_broker.local_cluster.layout import PASSWORD_FILE, Layout, NodeLayout
-from pegel_deploy.monitor import command, configuration, programs
-from tests.grafana.stack import ALERTMANAGER_FILE, RULES
+from pegel_deploy.monitor import command, configuration, grafana_settings, programs, stack
+from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
 from tests.grafana.theatre import MARKS
-from tests.grafana.tools import ROOT, tool
 
 
 @pytest.fixture
@@ -119,6 +122,54 @@ def test_promtool_accepts_the_configuration(tmp_path: Path, alertmanager: str | 
     )
     assert done.returncode == 0, done.stdout + done.stderr
     assert f"{len(list(RULES.glob('*.yml')))} rule files found" in done.stdout
+
+
+def test_a_default_port_moves_only_if_it_is_in_use(monkeypatch):
+    monkeypatch.setattr(programs, "find", lambda name: name)
+    monkeypatch.setattr(stack, "port_problem", lambda port: "in use" * (port == 9090))
+    cluster = stack.Cluster(configuration.Targets([]), "kafka:9092")
+    assert stack.choose_ports(cluster, {}) == configuration.PORTS | {"prometheus": 0}
+    with pytest.raises(MonitorError, match="--prometheus-port"):
+        stack.choose_ports(cluster, {"prometheus": 9090})
+
+
+@pytest.mark.usefixtures("stopped_cluster")
+def test_containers_can_avoid_the_port_of_an_installed_prometheus(tmp_path):
+    assert run("--compose", "out", "--prometheus-port", "9089").exit_code == 0
+    assert "9090" not in (tmp_path / "out" / "compose.yml").read_text()
+
+
+def test_grafana_gets_its_own_files_and_finds_its_bundled_plugins(tmp_path):
+    home = tmp_path / "home"
+    for folder in "public", "data/plugins-bundled/prometheus":
+        (home / folder).mkdir(parents=True)
+    *_, option, file = grafana_settings.prepare(str(home / "bin" / "grafana"), tmp_path)
+    assert option == "--config"
+    paths = dict(line.split(" = ") for line in Path(file).read_text().splitlines()[1:])
+    assert set(paths) == {"data", "logs", "plugins", "provisioning", "bundled_plugins"}
+    assert all(Path(path).is_relative_to(tmp_path) for path in paths.values())
+    variables = grafana_settings.environment("a:1", "b:2", str(ROOT / "grafana" / "dashboards"))
+    assert Path(variables["GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH"]).is_file()
+
+
+@pytest.mark.process
+@pytest.mark.prometheus
+def test_a_grafana_that_fails_does_not_end_prometheus(tmp_path, monkeypatch):
+    found = {"prometheus": tool("prometheus"), "grafana": shutil.which("false")}
+    monkeypatch.setattr(programs, "find", found.get)
+    processes = Processes(tmp_path, lambda: False)
+    cluster = stack.Cluster(configuration.Targets([], benches=()), None)
+    try:
+        with Ports() as free:
+            ports = dict.fromkeys(configuration.PORTS, 0)
+            told = dict(stack.Stack(processes, tmp_path, ports, free).start(cluster))
+        assert "did not start" in told["Grafana"]
+        ready = told["Prometheus"].split()[0] + "-/ready"
+        processes.start("Grafana", ["sleep", "1"], ready)
+        assert "Grafana has ended" in next(processes.watch(needed="Prometheus"))
+        assert fetch(ready)
+    finally:
+        processes.stop()
 
 
 # -- all of it

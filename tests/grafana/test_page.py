@@ -19,13 +19,13 @@ from prometheus_client.parser import text_string_to_metric_families as read_text
 import pegel
 import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
 from dev.support.processes import PATIENT, WAIT
+from dev.support.prometheus import tool
 from dev.support.waiting import wait_until
 from grafana.document import document, fixed, growing
 from pegel.metrics.http import MAX_API_REQUESTS, MAX_CONNECTIONS
 from pegel.testing import LocalCluster
 from pegel_broker.addons.locks.metrics import last_backup
 from pegel_broker.monitoring.metrics import declared as d
-from tests.grafana.tools import tool
 
 pytestmark = pytest.mark.process
 

@@ -13,6 +13,7 @@ import pytest
 import yaml
 
 from dev.support.node import free_port
+from dev.support.prometheus import RULES, Stack
 from dev.support.waiting import wait_until
 from grafana.boards import BOARDS
 from grafana.panels import Panel
@@ -20,7 +21,6 @@ from pegel.testing import LocalCluster
 from pegel_tools.addons.mirror.metrics import MIRROR
 from tests.grafana.expressions import filled_in
 from tests.grafana.load import Load
-from tests.grafana.stack import RULES, Stack
 
 pytestmark = [pytest.mark.process, pytest.mark.prometheus]
 

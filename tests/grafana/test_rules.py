@@ -10,9 +10,9 @@ import click
 import pytest
 import yaml
 
+from dev.support.prometheus import RULES, quicker, tool
+from grafana.programs import ROOT
 from pegel_tools.cli.main import pegel
-from tests.grafana.stack import RULES, quicker
-from tests.grafana.tools import ROOT, tool
 
 PROMETHEUS = ROOT / "grafana" / "prometheus"
 
@@ -46,7 +46,7 @@ def test_every_alert_fires_and_clears_in_promtools_tests() -> None:
 
 def test_every_alert_has_a_severity_and_a_runbook_link() -> None:
     alerts = _alerts()
-    assert len({alert["alert"] for alert in alerts}) == len(alerts) == 43
+    assert len({alert["alert"] for alert in alerts}) == len(alerts) == 44
     for alert in alerts:
         assert alert["labels"]["severity"] in {"critical", "warning"}
         assert set(alert["annotations"]) == {"summary", "description", "runbook"}
@@ -99,3 +99,8 @@ def test_accelerated_rules_keep_their_expressions() -> None:
     text = "expr: rate(x[5m]) > 0.1 and y offset 10m > 3\n    for: 1m\n    interval: 15s"
     made = quicker(text, 20)
     assert made == "expr: rate(x[15s]) > 0.1 and y offset 30s > 3\n    for: 3s\n    interval: 1s"
+
+
+def test_only_alerts_about_past_events_or_missing_series_end_when_their_series_do() -> None:
+    for alert in _alerts():
+        assert re.search(r"ALERTS|increase\(|changes\(| offset |absent\(", alert["expr"]), alert

@@ -18,10 +18,10 @@ from pathlib import Path
 import pytest
 
 import pegel
+from dev.support.prometheus import Stack
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from tests.grafana.load import Load
-from tests.grafana.stack import Stack
 
 MARKS = [pytest.mark.process, pytest.mark.prometheus, pytest.mark.monitoring]
 

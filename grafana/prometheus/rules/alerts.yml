@@ -1,64 +1,76 @@
-# Alerts. Each has a section of its name in docs/runbook.md; tests raise and clear them.
-# Prometheus cannot see an increase before a series' first sample, such as just after a broker started.
-# "unless offset" adds the first value.
-# A node that is cut off still reports the partitions that it led; "unless pegel_metadata_outdated" leaves it out.
+# Generated from grafana/alerts. Each alert has a section of its name in docs/runbook.md.
+# The lines with ALERTS keep an alert firing, with the value NaN, while its cause cannot be seen.
 groups:
   - name: pegel-critical
     rules:
       - alert: PegelBrokerDown
         expr: |
           up{job="pegel"} == 0
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelBrokerDown",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, instance) up unless on (cluster, job) (pegel_controller_brokers{state="fenced"} == 0 and on (cluster, job, instance) pegel_controller_active == 1))
         for: 30s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} is down'
+          summary: '{{ $labels.instance }} is down{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'Prometheus cannot scrape this node.'
           runbook: docs/runbook.md#pegelbrokerdown
+      - alert: PegelClusterMissing
+        expr: |
+          cluster:pegel_targets:count1d unless on (cluster, job) up or absent(up{job="pegel"}) unless on () cluster:pegel_targets:count1d
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Prometheus finds no node of {{ or $labels.cluster "Pegel" }}'
+          description: 'All have left its targets, or their job is not called pegel. No other alert can begin.'
+          runbook: docs/runbook.md#pegelclustermissing
       - alert: PegelNoActiveController
         expr: |
           sum by (cluster, job) (pegel_controller_active) == 0
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelNoActiveController",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) pegel_controller_active == 1)
         for: 15s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }} has no active controller'
+          summary: '{{ $labels.cluster }} has no active controller{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'Elections, new topics and ISR changes are impossible. A partition can be written until one of its in-sync replicas fails.'
           runbook: docs/runbook.md#pegelnoactivecontroller
       - alert: PegelSeveralActiveControllers
         expr: |
           sum by (cluster, job) (pegel_controller_active) > 1
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSeveralActiveControllers",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) pegel_controller_active == 1)
         for: 15s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $value }} controllers of {{ $labels.cluster }} report that they are active'
+          summary: '{{ if eq $value $value }}{{ $value }}{{ else }}?{{ end }} controllers of {{ $labels.cluster }} report that they are active{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'Only one may be active. While leadership moves, two may appear for one scrape.'
           runbook: docs/runbook.md#pegelseveralactivecontrollers
       - alert: PegelOfflinePartitions
         expr: |
           max by (cluster, job) (pegel_controller_offline_partitions and on (instance) pegel_controller_active == 1) > 0
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelOfflinePartitions",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) pegel_controller_active == 1)
         for: 15s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $value }} partitions of {{ $labels.cluster }} have no leader'
+          summary: '{{ if eq $value $value }}{{ $value }}{{ else }}?{{ end }} partitions of {{ $labels.cluster }} have no leader{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'Nobody can write or read them.'
           runbook: docs/runbook.md#pegelofflinepartitions
       - alert: PegelUnderMinIsr
         expr: |
           sum by (cluster, job) (pegel_under_min_isr_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) > 0
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelUnderMinIsr",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) sum by (cluster, job) (pegel_leader_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) >= max by (cluster, job) (pegel_controller_partitions and on (cluster, job, instance) pegel_controller_active == 1))
         for: 30s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $value }} partitions of {{ $labels.cluster }} reject writes with acks=all'
+          summary: '{{ if eq $value $value }}{{ $value }}{{ else }}?{{ end }} partitions of {{ $labels.cluster }} reject writes with acks=all{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'Their ISR is smaller than min.insync.replicas.'
           runbook: docs/runbook.md#pegelunderminisr
       - alert: PegelUncleanElection
         expr: |
-          sum by (cluster, job) (increase(pegel_controller_leader_elections_total{type="unclean"}[10m])) > 0
-            or sum by (cluster, job) (pegel_controller_leader_elections_total{type="unclean"} unless pegel_controller_leader_elections_total{type="unclean"} offset 10m) > 0
+          sum by (cluster, job) (increase(pegel_controller_leader_elections_total{type="unclean"}[10m])) > 0 or sum by (cluster, job) (pegel_controller_leader_elections_total{type="unclean"} unless pegel_controller_leader_elections_total{type="unclean"} offset 10m) > 0
         for: 0s
         labels:
           severity: critical
@@ -69,37 +81,41 @@ groups:
       - alert: PegelRaftWithoutLeader
         expr: |
           max by (cluster, job) (pegel_raft_leader_id) < 0
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelRaftWithoutLeader",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) pegel_controller_active == 1)
         for: 15s
         labels:
           severity: critical
         annotations:
-          summary: 'The controllers of {{ $labels.cluster }} have no leader'
+          summary: 'The controllers of {{ $labels.cluster }} have no leader{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'No majority of controllers can be reached.'
           runbook: docs/runbook.md#pegelraftwithoutleader
       - alert: PegelLogDirectoryOffline
         expr: |
           last_over_time(pegel_log_dir_offline[1h]) == 1
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLogDirectoryOffline",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLogDirectoryOffline",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
         for: 0s
         labels:
           severity: critical
         annotations:
-          summary: 'Log directory {{ $labels.dir }} of {{ $labels.instance }} is offline'
+          summary: 'Log directory {{ $labels.dir }} of {{ $labels.instance }} is offline{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'A write or a sync failed; its replicas are offline.'
           runbook: docs/runbook.md#pegellogdirectoryoffline
       - alert: PegelLogCorruption
         expr: |
           pegel_log_corrupt_batches_total > 0
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLogCorruption",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLogCorruption",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
         for: 0s
         labels:
           severity: critical
         annotations:
-          summary: 'Damaged log files on {{ $labels.instance }}'
+          summary: 'Damaged log files on {{ $labels.instance }}{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'A replica is offline because its files are damaged.'
           runbook: docs/runbook.md#pegellogcorruption
       - alert: PegelHighWatermarkWentBack
         expr: |
-          sum by (cluster, job, instance) (increase(pegel_high_watermark_backwards_total[1h])) > 0
-            or sum by (cluster, job, instance) (pegel_high_watermark_backwards_total unless pegel_high_watermark_backwards_total offset 1h) > 0
+          sum by (cluster, job, instance) (increase(pegel_high_watermark_backwards_total[1h])) > 0 or sum by (cluster, job, instance) (pegel_high_watermark_backwards_total unless pegel_high_watermark_backwards_total offset 1h) > 0
         for: 0s
         labels:
           severity: critical
@@ -110,21 +126,25 @@ groups:
       - alert: PegelDiskNearlyFull
         expr: |
           pegel_log_dir_free_bytes / pegel_log_dir_total_bytes < 0.05
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskNearlyFull",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskNearlyFull",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: '{{ $value | humanizePercentage }} free on {{ $labels.dir }} of {{ $labels.instance }}'
+          summary: '{{ if eq $value $value }}{{ $value | humanizePercentage }}{{ else }}?{{ end }} free on {{ $labels.dir }} of {{ $labels.instance }}{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'When the disk is full, the broker rejects writes.'
           runbook: docs/runbook.md#pegeldisknearlyfull
       - alert: PegelDiskFull
         expr: |
           pegel_log_dir_full == 1
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskFull",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskFull",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
         for: 0s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} rejects writes: the disk of {{ $labels.dir }} is full'
+          summary: '{{ $labels.instance }} rejects writes: the disk of {{ $labels.dir }} is full{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'Everything else continues, and writes resume once there is space.'
           runbook: docs/runbook.md#pegeldiskfull
   - name: pegel-warning
@@ -132,32 +152,36 @@ groups:
       - alert: PegelDiskFillsIn4Hours
         expr: |
           predict_linear(pegel_log_dir_free_bytes[1h], 4 * 3600) < 0 and pegel_log_dir_free_bytes / pegel_log_dir_total_bytes < 0.5
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskFillsIn4Hours",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskFillsIn4Hours",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.dir }} of {{ $labels.instance }} will be full within 4 hours'
+          summary: '{{ $labels.dir }} of {{ $labels.instance }} will be full within 4 hours{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'At the speed of the last hour.'
           runbook: docs/runbook.md#pegeldiskfillsin4hours
       - alert: PegelUnderReplicated
         expr: |
           sum by (cluster, job) (pegel_under_replicated_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) > 0
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelUnderReplicated",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) sum by (cluster, job) (pegel_leader_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) >= max by (cluster, job) (pegel_controller_partitions and on (cluster, job, instance) pegel_controller_active == 1))
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value }} partitions of {{ $labels.cluster }} are under-replicated'
+          summary: '{{ if eq $value $value }}{{ $value }}{{ else }}?{{ end }} partitions of {{ $labels.cluster }} are under-replicated{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'One more failure may stop writes.'
           runbook: docs/runbook.md#pegelunderreplicated
       - alert: PegelSlowBroker
         expr: |
           max by (cluster, job, slow_broker) (pegel_slow_broker_held_up_seconds)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSlowBroker",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) sum by (cluster, job) (pegel_leader_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) >= max by (cluster, job) (pegel_controller_partitions and on (cluster, job, instance) pegel_controller_active == 1))
         for: 30s
         labels:
           severity: warning
         annotations:
-          summary: 'Broker {{ $labels.slow_broker }} of {{ $labels.cluster }} is slow'
-          description: 'It was late with records for {{ $value | printf "%.1f" }} of the last 30 seconds. It has left the ISRs that can spare it, so these partitions have one copy less.'
+          summary: 'Broker {{ $labels.slow_broker }} of {{ $labels.cluster }} is slow{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
+          description: 'It was late with records for {{ if eq $value $value }}{{ $value | printf "%.1f" }}{{ else }}?{{ end }} of the last 30 seconds. It has left the ISRs that can spare it, so these partitions have one copy less.'
           runbook: docs/runbook.md#pegelslowbroker
       - alert: PegelIsrFlapping
         expr: |
@@ -172,21 +196,23 @@ groups:
       - alert: PegelPreferredLeaderImbalance
         expr: |
           max by (cluster, job) (pegel_controller_preferred_leader_imbalance and on (instance) pegel_controller_active == 1) > 0.1
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelPreferredLeaderImbalance",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) pegel_controller_active == 1)
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value | humanizePercentage }} of the partitions of {{ $labels.cluster }} are not led by their preferred leader'
+          summary: '{{ if eq $value $value }}{{ $value | humanizePercentage }}{{ else }}?{{ end }} of the partitions of {{ $labels.cluster }} are not led by their preferred leader{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'The load is not distributed as planned.'
           runbook: docs/runbook.md#pegelpreferredleaderimbalance
       - alert: PegelFencedBrokers
         expr: |
           max by (cluster, job) (pegel_controller_brokers{state="fenced"} and on (instance) pegel_controller_active == 1) > 0
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelFencedBrokers",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) pegel_controller_active == 1)
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value }} brokers of {{ $labels.cluster }} are fenced'
+          summary: '{{ if eq $value $value }}{{ $value }}{{ else }}?{{ end }} brokers of {{ $labels.cluster }} are fenced{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'They are registered, but do not serve clients.'
           runbook: docs/runbook.md#pegelfencedbrokers
       - alert: PegelRaftLeaderFlapping
@@ -202,57 +228,64 @@ groups:
       - alert: PegelSlowRaftCommit
         expr: |
           cluster:pegel_raft_commit_duration_seconds:p99_5m > 0.25
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSlowRaftCommit",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) pegel_controller_active == 1)
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: 'Metadata of {{ $labels.cluster }} takes {{ $value | humanizeDuration }} to commit'
+          summary: 'Metadata of {{ $labels.cluster }} takes {{ if eq $value $value }}{{ $value | humanizeDuration }}{{ else }}?{{ end }} to commit{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'Most controllers are slow to sync or to respond.'
           runbook: docs/runbook.md#pegelslowraftcommit
       - alert: PegelSlowFsync
         expr: |
           instance:pegel_log_flush_duration_seconds:p99_5m > 0.5
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSlowFsync",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSlowFsync",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: 'Syncs of {{ $labels.instance }} take {{ $value | humanizeDuration }}'
+          summary: 'Syncs of {{ $labels.instance }} take {{ if eq $value $value }}{{ $value | humanizeDuration }}{{ else }}?{{ end }}{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'Acknowledgements that wait for the disk take as long.'
           runbook: docs/runbook.md#pegelslowfsync
       - alert: PegelSlowRequests
         expr: |
           sum by (cluster, job, instance) (rate(pegel_slow_requests_total[5m])) > 0.1
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSlowRequests",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSlowRequests",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} has slow requests'
+          summary: '{{ $labels.instance }} has slow requests{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'More than one request every ten seconds takes longer than request.slow.log.ms.'
           runbook: docs/runbook.md#pegelslowrequests
       - alert: PegelRequestErrors
         expr: |
-          cluster:pegel_request_errors:ratio_rate5m > 0.05
+          max by (cluster, job) (cluster:pegel_request_errors:ratio_rate5m or cluster_api:pegel_request_errors:ratio_rate5m) > 0.05
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelRequestErrors",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) pegel_controller_active == 1)
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value | humanizePercentage }} of the requests to {{ $labels.cluster }} fail'
-          description: 'Errors that are normal while a leader moves are not counted.'
+          summary: '{{ if eq $value $value }}{{ $value | humanizePercentage }}{{ else }}?{{ end }} of the requests to {{ $labels.cluster }} fail{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
+          description: 'That is the share of all requests from clients, or of their writes, reads or commits alone. Errors that are normal while a leader moves are not counted.'
           runbook: docs/runbook.md#pegelrequesterrors
       - alert: PegelEventLoopSaturated
         expr: |
           instance:pegel_event_loop_lag_seconds:p99_5m > 0.25 or instance:pegel_event_loop_busy:ratio_rate5m > 0.9
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelEventLoopSaturated",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelEventLoopSaturated",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: 'The event loop of {{ $labels.instance }} is saturated'
+          summary: 'The event loop of {{ $labels.instance }} is saturated{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'It runs late, or is fully busy.'
           runbook: docs/runbook.md#pegeleventloopsaturated
       - alert: PegelMetadataErrors
         expr: |
-          sum by (cluster, job, instance) (increase(pegel_metadata_errors_total[10m])) > 0
-            or sum by (cluster, job, instance) (pegel_metadata_errors_total unless pegel_metadata_errors_total offset 10m) > 0
+          sum by (cluster, job, instance) (increase(pegel_metadata_errors_total[10m])) > 0 or sum by (cluster, job, instance) (pegel_metadata_errors_total unless pegel_metadata_errors_total offset 10m) > 0
         for: 0s
         labels:
           severity: warning
@@ -262,28 +295,30 @@ groups:
           runbook: docs/runbook.md#pegelmetadataerrors
       - alert: PegelLagGrowing
         expr: |
-          pegel_group_lag_seconds > 60 and deriv(pegel_group_lag_seconds[10m]) > 0
+          last_over_time(group:pegel_waiting_seconds:max[2m]) > 60 and deriv(group:pegel_waiting_seconds:max[10m]) > 0
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLagGrowing",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, group, topic) group:pegel_waiting_seconds:max == 0 unless on (cluster, job) (min_over_time(cluster:pegel_partitions_reported:bool[5m]) == 1 unless on (cluster, job) changes(up[5m]) > 0))
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: 'Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}, and its lag is growing'
+          summary: 'Group {{ $labels.group }} is {{ if eq $value $value }}{{ $value | humanizeDuration }}{{ else }}?{{ end }} behind on {{ $labels.topic }}, and its lag is growing{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'It reads more slowly than producers write.'
           runbook: docs/runbook.md#pegellaggrowing
       - alert: PegelStalledConsumer
         expr: |
-          pegel_group_lag_records > 0 and min_over_time(pegel_group_lag_seconds[10m]) > 0 and deriv(pegel_group_lag_seconds[10m]) > 0.9
+          last_over_time(group:pegel_waiting_seconds:max[2m]) and min_over_time(group:pegel_waiting_seconds:max[10m]) > 0 and deriv(group:pegel_waiting_seconds:max[10m]) > 0.9
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelStalledConsumer",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, group, topic) group:pegel_waiting_seconds:max == 0 unless on (cluster, job) (min_over_time(cluster:pegel_partitions_reported:bool[5m]) == 1 unless on (cluster, job) changes(up[5m]) > 0))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelStalledConsumer",alertstate="firing"}) * NaN and on (cluster, job, group, topic) (deriv(group:pegel_lag_seconds:max[10m]) > 0.9 and last_over_time(group:pegel_lag_records:max[2m]) >= max_over_time(group:pegel_lag_records:max[10m])))
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: 'Group {{ $labels.group }} does not read {{ $labels.topic }}'
+          summary: 'Group {{ $labels.group }} does not read {{ $labels.topic }}{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'It has unread records, but commits no offsets.'
           runbook: docs/runbook.md#pegelstalledconsumer
       - alert: PegelJobsGivenUp
         expr: |
-          sum by (cluster, job, group) (increase(pegel_share_group_failed_records_total[10m])) > 0
-            or sum by (cluster, job, group) (pegel_share_group_failed_records_total unless pegel_share_group_failed_records_total offset 10m) > 0
+          sum by (cluster, job, group) (increase(pegel_share_group_failed_records_total[10m])) > 0 or sum by (cluster, job, group) (pegel_share_group_failed_records_total unless pegel_share_group_failed_records_total offset 10m) > 0
         for: 0s
         labels:
           severity: warning
@@ -294,11 +329,13 @@ groups:
       - alert: PegelDeadLettersStuck
         expr: |
           pegel_share_group_archiving_records > 0
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDeadLettersStuck",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDeadLettersStuck",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} cannot write the dead letters of {{ $value }} jobs'
+          summary: '{{ $labels.instance }} cannot write the dead letters of {{ if eq $value $value }}{{ $value }}{{ else }}?{{ end }} jobs{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'When too many jobs of a partition wait for their letters, its workers get no more jobs.'
           runbook: docs/runbook.md#pegeldeadlettersstuck
       - alert: PegelRebalanceStorm
@@ -314,81 +351,92 @@ groups:
       - alert: PegelHangingTransaction
         expr: |
           max by (cluster, job) (pegel_oldest_transaction_seconds unless on (cluster, job, instance) pegel_metadata_outdated == 1) > 1200
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelHangingTransaction",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) sum by (cluster, job) (pegel_leader_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) >= max by (cluster, job) (pegel_controller_partitions and on (cluster, job, instance) pegel_controller_active == 1))
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: 'A transaction has blocked read_committed consumers in {{ $labels.cluster }} for {{ $value | humanizeDuration }} since its last record'
+          summary: 'A transaction has blocked read_committed consumers in {{ $labels.cluster }} for {{ if eq $value $value }}{{ $value | humanizeDuration }}{{ else }}?{{ end }} since its last record{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'It has been open for longer than any transaction may be, so it will not end by itself.'
           runbook: docs/runbook.md#pegelhangingtransaction
       - alert: PegelFileDescriptors
         expr: |
           process_open_fds{job="pegel"} / process_max_fds{job="pegel"} > 0.8
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelFileDescriptors",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelFileDescriptors",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors'
+          summary: '{{ $labels.instance }} uses {{ if eq $value $value }}{{ $value | humanizePercentage }}{{ else }}?{{ end }} of its file descriptors{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'When none are left, it can neither accept connections nor open segments.'
           runbook: docs/runbook.md#pegelfiledescriptors
       - alert: PegelDroppedSeries
         expr: |
           pegel_metrics_series_dropped > 0
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDroppedSeries",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDroppedSeries",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} omits {{ $value }} series from its metrics'
+          summary: '{{ $labels.instance }} omits {{ if eq $value $value }}{{ $value }}{{ else }}?{{ end }} series from its metrics{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'It has more replicas than it exports individually.'
           runbook: docs/runbook.md#pegeldroppedseries
       - alert: PegelCertificateExpires
         expr: |
           pegel_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelCertificateExpires",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelCertificateExpires",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
         for: 0s
         labels:
           severity: warning
         annotations:
-          summary: 'The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
+          summary: 'The certificate of {{ $labels.instance }} expires in {{ if eq $value $value }}{{ $value | humanizeDuration }}{{ else }}?{{ end }}{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'Clients and other nodes will then reject it.'
           runbook: docs/runbook.md#pegelcertificateexpires
       - alert: PegelBackupTooOld
         expr: |
           time() - max by (cluster, job) (pegel_last_backup_timestamp_seconds) > 3 * 3600
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelBackupTooOld",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) pegel_controller_active == 1)
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: 'The last complete backup of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old'
+          summary: 'The last complete backup of {{ $labels.cluster }} is {{ if eq $value $value }}{{ $value | humanizeDuration }}{{ else }}?{{ end }} old{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'What was written since then could not be restored.'
           runbook: docs/runbook.md#pegelbackuptooold
       - alert: PegelControllerBehind
         expr: |
           max by (cluster, job, follower) (pegel_raft_follower_behind_seconds) > 10
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelControllerBehind",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) pegel_controller_active == 1)
         for: 30s
         labels:
           severity: warning
         annotations:
-          summary: 'Controller {{ $labels.follower }} of {{ $labels.cluster }} lacks part of the metadata log'
+          summary: 'Controller {{ $labels.follower }} of {{ $labels.cluster }} lacks part of the metadata log{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'Its vote cannot help to commit changes: one more failure may stop the controllers.'
           runbook: docs/runbook.md#pegelcontrollerbehind
       - alert: PegelCutLink
         expr: |
           max by (cluster, job) (pegel_controller_cut_links and on (instance) pegel_controller_active == 1) > 0
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelCutLink",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) pegel_controller_active == 1)
         for: 15s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value }} pairs of nodes of {{ $labels.cluster }} cannot reach each other'
+          summary: '{{ if eq $value $value }}{{ $value }}{{ else }}?{{ end }} pairs of nodes of {{ $labels.cluster }} cannot reach each other{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'Other nodes can reach both. The effect of another failure depends on which node fails.'
           runbook: docs/runbook.md#pegelcutlink
       - alert: PegelClockOff
         expr: |
           max by (cluster, job) (pegel_clock_ahead_seconds) - min by (cluster, job) (pegel_clock_ahead_seconds) > 1
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelClockOff",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) min by (cluster, job) (up) == 1)
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: 'The clocks of {{ $labels.cluster }} are {{ $value | humanizeDuration }} apart'
+          summary: 'The clocks of {{ $labels.cluster }} are {{ if eq $value $value }}{{ $value | humanizeDuration }}{{ else }}?{{ end }} apart{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'Records get wrong timestamps, which affects retention and searches by time.'
           runbook: docs/runbook.md#pegelclockoff
   - name: pegel-mirror
@@ -396,31 +444,37 @@ groups:
       - alert: PegelMirrorDown
         expr: |
           pegel_mirror_connected == 0 or up{job="pegel-mirror"} == 0
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelMirrorDown",alertstate="firing"}) * NaN and on (cluster, job, instance) up == 0)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelMirrorDown",alertstate="firing"}) * NaN and on (cluster, job, instance, source, destination) pegel_mirror_connected == 0)
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: 'The mirror on {{ $labels.instance }} does not copy'
+          summary: 'The mirror on {{ $labels.instance }} does not copy{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'It is not running, or cannot reach one of its clusters. Records wait in the source.'
           runbook: docs/runbook.md#pegelmirrordown
       - alert: PegelMirrorBehind
         expr: |
           pegel_mirror_stopped_partitions > 0 or pegel_mirror_lag_seconds > 900
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelMirrorBehind",alertstate="firing"}) * NaN and on (cluster, job, instance) up == 0)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelMirrorBehind",alertstate="firing"}) * NaN and on (cluster, job, instance, source, destination) pegel_mirror_connected == 0)
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: 'The copy of {{ $labels.topic }} from {{ $labels.source }} to {{ $labels.destination }} is behind'
+          summary: 'The copy of {{ $labels.topic }} from {{ $labels.source }} to {{ $labels.destination }} is behind{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'A partition is stopped, or records have waited for more than 15 minutes.'
           runbook: docs/runbook.md#pegelmirrorbehind
       - alert: PegelMirrorRetention
         expr: |
           pegel_mirror_retention_left_seconds < 86400 and pegel_mirror_lag_seconds > pegel_mirror_retention_left_seconds / 4
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelMirrorRetention",alertstate="firing"}) * NaN and on (cluster, job, instance) up == 0)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelMirrorRetention",alertstate="firing"}) * NaN and on (cluster, job, instance, source, destination) pegel_mirror_connected == 0)
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: 'In {{ $value | humanizeDuration }}, {{ $labels.source }} may delete records of {{ $labels.topic }} that are not copied'
+          summary: 'In {{ if eq $value $value }}{{ $value | humanizeDuration }}{{ else }}?{{ end }}, {{ $labels.source }} may delete records of {{ $labels.topic }} that are not copied{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'They would never reach {{ $labels.destination }}.'
           runbook: docs/runbook.md#pegelmirrorretention
       - alert: PegelMirrorLoss
@@ -436,10 +490,12 @@ groups:
       - alert: PegelMirrorNeedsAttention
         expr: |
           pegel_mirror_alarms > 0
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelMirrorNeedsAttention",alertstate="firing"}) * NaN and on (cluster, job, instance) up == 0)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelMirrorNeedsAttention",alertstate="firing"}) * NaN and on (cluster, job, instance, source, destination) pegel_mirror_connected == 0)
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: 'The route from {{ $labels.source }} to {{ $labels.destination }} needs attention'
+          summary: 'The route from {{ $labels.source }} to {{ $labels.destination }} needs attention{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
           description: 'A copy differs from its source, or a group could not continue exactly in the destination.'
           runbook: docs/runbook.md#pegelmirrorneedsattention

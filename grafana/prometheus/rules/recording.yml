@@ -19,4 +19,23 @@ groups:
         expr: histogram_quantile(0.99, sum by (cluster, job, le) (rate(pegel_raft_commit_duration_seconds_bucket[5m])))
       # A request counts once, even if several partitions fail; redirects to another leader are not failures.
       - record: cluster:pegel_request_errors:ratio_rate5m
-        expr: sum by (cluster, job) (rate(pegel_failed_requests_total[5m])) / sum by (cluster, job) (rate(pegel_requests_total[5m]))
+        expr: sum by (cluster, job) (rate(pegel_failed_requests_total{api!="FetchFollower"}[5m])) / sum by (cluster, job) (rate(pegel_requests_total{api!="FetchFollower"}[5m]))
+      # Heartbeats, polls and monitoring must not hide the failures of these APIs.
+      - record: cluster_api:pegel_request_errors:ratio_rate5m
+        expr: sum by (cluster, job, api) (rate(pegel_failed_requests_total{api=~"Produce|Fetch|OffsetCommit"}[5m])) / sum by (cluster, job, api) (rate(pegel_requests_total[5m]))
+      - record: cluster:pegel_targets:count1d
+        expr: count by (cluster, job) (last_over_time(up{job="pegel"}[1d]))
+      # 1 if each partition has a leader that is scraped and in touch with the active controller.
+      - record: cluster:pegel_partitions_reported:bool
+        expr: |
+          sum by (cluster, job) (pegel_leader_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1)
+            >= bool max by (cluster, job) (pegel_controller_partitions and on (cluster, job, instance) pegel_controller_active == 1)
+            or 0 * cluster:pegel_targets:count1d
+      # Without the instance, a group keeps its series when its coordinator moves.
+      - record: group:pegel_lag_records:max
+        expr: max by (cluster, job, group, topic) (pegel_group_lag_records)
+      - record: group:pegel_lag_seconds:max
+        expr: max by (cluster, job, group, topic) (pegel_group_lag_seconds)
+      # Brokers of earlier releases have neither the first metric nor the last.
+      - record: group:pegel_waiting_seconds:max
+        expr: max by (cluster, job, group, topic) (pegel_group_waiting_seconds or pegel_group_lag_seconds unless pegel_group_read_records_per_second)

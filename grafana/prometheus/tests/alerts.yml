@@ -1,10 +1,11 @@
 # promtool test rules grafana/prometheus/tests/alerts.yml
 # Each alert in three acts: twenty minutes in which all is well, half an hour in which it is not,
 # then well again. It has to be silent, to fire, and to clear; nothing else may fire with it (but where said).
+# Most tests have no targets, so PegelClusterMissing fires in them, but without a cluster.
 rule_files:
   - ../rules/recording.yml
   - ../rules/alerts.yml
-evaluation_interval: 15s
+evaluation_interval: 1m
 tests:
   - name: PegelBrokerDown
     interval: 15s
@@ -12,16 +13,34 @@ tests:
       - series: 'up{cluster="c",job="pegel",instance="a"}'
         values: '1x79 0x119 1x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelBrokerDown",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelClusterMissing
+    interval: 15s
+    input_series:
+      - series: 'up{cluster="c",job="pegel",instance="a"}'
+        values: '1x79 stale _x119 1x200'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelClusterMissing",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
   - name: PegelNoActiveController
@@ -32,13 +51,13 @@ tests:
       - series: 'pegel_controller_active{cluster="c",job="pegel",instance="b"}'
         values: '0x400'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelNoActiveController",alertstate="firing"})'
@@ -52,13 +71,13 @@ tests:
       - series: 'pegel_controller_active{cluster="c",job="pegel",instance="b"}'
         values: '0x79 1x119 0x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelSeveralActiveControllers",alertstate="firing"})'
@@ -74,13 +93,13 @@ tests:
       - series: 'pegel_controller_offline_partitions{cluster="c",job="pegel",instance="b"}'
         values: '0x400'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelOfflinePartitions",alertstate="firing"})'
@@ -97,13 +116,13 @@ tests:
       - series: 'pegel_metadata_outdated{cluster="c",job="pegel",instance="b"}'
         values: '1x400'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelUnderMinIsr",alertstate="firing"})'
@@ -120,13 +139,13 @@ tests:
       - series: 'pegel_controller_leader_elections_total{cluster="d",job="pegel",instance="b",type="unclean"}'
         values: '0x39 _x99 3x260'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 25m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelUncleanElection",alertstate="firing"})'
@@ -141,13 +160,13 @@ tests:
       - series: 'pegel_raft_leader_id{cluster="c",job="pegel",instance="a"}'
         values: '1x79 -1x119 1x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelRaftWithoutLeader",alertstate="firing"})'
@@ -159,13 +178,13 @@ tests:
       - series: 'pegel_log_dir_offline{cluster="c",job="pegel",instance="a",dir="/d"}'
         values: '0x79 1x119 0x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelLogDirectoryOffline",alertstate="firing"})'
@@ -177,13 +196,13 @@ tests:
       - series: 'pegel_log_corrupt_batches_total{cluster="c",job="pegel",instance="a"}'
         values: '0x79 1x119 0x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelLogCorruption",alertstate="firing"})'
@@ -195,13 +214,13 @@ tests:
       - series: 'pegel_high_watermark_backwards_total{cluster="c",job="pegel",instance="a"}'
         values: '0x79 2x320'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 25m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelHighWatermarkWentBack",alertstate="firing"})'
@@ -216,13 +235,13 @@ tests:
       - series: 'pegel_log_dir_total_bytes{cluster="c",job="pegel",instance="a",dir="/d"}'
         values: '100x400'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 2}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelDiskNearlyFull",alertstate="firing"})'
@@ -234,13 +253,13 @@ tests:
       - series: 'pegel_log_dir_full{cluster="c",job="pegel",instance="a",dir="/d"}'
         values: '0x79 1x119 0x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelDiskFull",alertstate="firing"})'
@@ -254,13 +273,13 @@ tests:
       - series: 'pegel_log_dir_total_bytes{cluster="c",job="pegel",instance="a",dir="/d"}'
         values: '1000x400'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelDiskFillsIn4Hours",alertstate="firing"})'
@@ -272,13 +291,13 @@ tests:
       - series: 'pegel_under_replicated_partitions{cluster="c",job="pegel",instance="a"}'
         values: '0x79 1x119 0x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelUnderReplicated",alertstate="firing"})'
@@ -290,13 +309,13 @@ tests:
       - series: 'pegel_slow_broker_held_up_seconds{slow_broker="3",cluster="c",job="pegel",instance="a"}'
         values: '_x80 20x119 stale _x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelSlowBroker",alertstate="firing"})'
@@ -310,13 +329,13 @@ tests:
       - series: 'pegel_isr_expands_total{cluster="c",job="pegel",instance="a"}'
         values: '0x79 1+1x119 120x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelIsrFlapping",alertstate="firing"})'
@@ -330,13 +349,13 @@ tests:
       - series: 'pegel_controller_preferred_leader_imbalance{cluster="c",job="pegel",instance="a"}'
         values: '0x79 0.4x119 0x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelPreferredLeaderImbalance",alertstate="firing"})'
@@ -352,13 +371,13 @@ tests:
       - series: 'pegel_controller_brokers{cluster="c",job="pegel",instance="a",state="active"}'
         values: '3x400'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelFencedBrokers",alertstate="firing"})'
@@ -370,13 +389,13 @@ tests:
       - series: 'pegel_raft_leader_changes_total{cluster="c",job="pegel",instance="a"}'
         values: '0x79 1+1x119 120x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelRaftLeaderFlapping",alertstate="firing"})'
@@ -392,13 +411,13 @@ tests:
       - series: 'pegel_raft_commit_duration_seconds_bucket{cluster="c",job="pegel",instance="a",le="+Inf"}'
         values: '0+10x400'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelSlowRaftCommit",alertstate="firing"})'
@@ -414,13 +433,13 @@ tests:
       - series: 'pegel_log_flush_duration_seconds_bucket{cluster="c",job="pegel",instance="a",le="+Inf"}'
         values: '0+10x400'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelSlowFsync",alertstate="firing"})'
@@ -432,13 +451,13 @@ tests:
       - series: 'pegel_slow_requests_total{cluster="c",job="pegel",instance="a",api="Produce"}'
         values: '0x79 5+5x119 600x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelSlowRequests",alertstate="firing"})'
@@ -457,13 +476,13 @@ tests:
       - series: 'pegel_requests_total{cluster="c",job="pegel",instance="a",api="Produce"}'
         values: '0+30x400'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelRequestErrors",alertstate="firing"})'
@@ -475,13 +494,13 @@ tests:
       - series: 'pegel_event_loop_busy_seconds_total{cluster="c",job="pegel",instance="a"}'
         values: '0+1x79 95+15x119 1881+1x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelEventLoopSaturated",alertstate="firing"})'
@@ -493,13 +512,13 @@ tests:
       - series: 'pegel_metadata_errors_total{cluster="c",job="pegel",instance="a"}'
         values: '0x79 2x320'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 25m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelMetadataErrors",alertstate="firing"})'
@@ -511,13 +530,13 @@ tests:
       - series: 'pegel_group_lag_seconds{cluster="c",job="pegel",instance="a",group="g",topic="t"}'
         values: '0x79 70+5x119 0x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelLagGrowing",alertstate="firing"})'
@@ -532,13 +551,13 @@ tests:
       - series: 'pegel_group_lag_seconds{cluster="c",job="pegel",instance="a",group="g",topic="t"}'
         values: '0x79 15+15x119 0x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 2}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelStalledConsumer",alertstate="firing"})'
@@ -551,19 +570,19 @@ tests:
       - series: 'pegel_share_group_failed_records_total{cluster="c",job="pegel",instance="a",group="g"}'
         values: '_x80 1x79 4x240'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelJobsGivenUp",alertstate="firing",group="g"})'
         eval_time: 22m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 35m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelJobsGivenUp",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
   - name: PegelDeadLettersStuck
@@ -572,13 +591,13 @@ tests:
       - series: 'pegel_share_group_archiving_records{cluster="c",job="pegel",instance="a"}'
         values: '0x55 2x7 0x15 3x119 0x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelDeadLettersStuck",alertstate="firing"})'
@@ -590,13 +609,13 @@ tests:
       - series: 'pegel_group_rebalances_total{cluster="c",job="pegel",instance="a"}'
         values: '0x79 2+2x119 240x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelRebalanceStorm",alertstate="firing"})'
@@ -608,13 +627,13 @@ tests:
       - series: 'pegel_oldest_transaction_seconds{cluster="c",job="pegel",instance="a"}'
         values: '0x39 5x39 1300+15x119 0x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelHangingTransaction",alertstate="firing"})'
@@ -628,13 +647,13 @@ tests:
       - series: 'process_max_fds{cluster="c",job="pegel",instance="a"}'
         values: '100x400'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelFileDescriptors",alertstate="firing"})'
@@ -646,13 +665,13 @@ tests:
       - series: 'pegel_metrics_series_dropped{cluster="c",job="pegel",instance="a"}'
         values: '0x79 5x119 0x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelDroppedSeries",alertstate="firing"})'
@@ -664,13 +683,13 @@ tests:
       - series: 'pegel_certificate_expiry_timestamp_seconds{cluster="c",job="pegel",instance="a"}'
         values: '2000000x79 5000x119 2000000x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelCertificateExpires",alertstate="firing"})'
@@ -682,13 +701,13 @@ tests:
       - series: 'pegel_last_backup_timestamp_seconds{cluster="c",job="pegel",instance="a"}'
         values: '0x79 -20000x119 3000x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelBackupTooOld",alertstate="firing"})'
@@ -700,13 +719,13 @@ tests:
       - series: 'pegel_raft_follower_behind_seconds{cluster="c",job="pegel",instance="a",follower="2"}'
         values: '0.1x79 0+15x119 0.1x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelControllerBehind",alertstate="firing"})'
@@ -720,13 +739,13 @@ tests:
       - series: 'pegel_controller_active{cluster="c",job="pegel",instance="a"}'
         values: '1x400'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelCutLink",alertstate="firing"})'
@@ -740,13 +759,13 @@ tests:
       - series: 'pegel_clock_ahead_seconds{cluster="c",job="pegel",instance="b"}'
         values: '0x79 -600x119 0x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelClockOff",alertstate="firing"})'
@@ -758,13 +777,13 @@ tests:
       - series: 'pegel_mirror_connected{cluster="c",job="pegel-mirror",instance="a",source="s",destination="d",topic="t"}'
         values: '1x79 0x119 1x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelMirrorDown",alertstate="firing"})'
@@ -776,13 +795,13 @@ tests:
       - series: 'pegel_mirror_lag_seconds{cluster="c",job="pegel-mirror",instance="a",source="s",destination="d",topic="t"}'
         values: '0x79 1000x119 0x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelMirrorBehind",alertstate="firing"})'
@@ -796,13 +815,13 @@ tests:
       - series: 'pegel_mirror_retention_left_seconds{cluster="c",job="pegel-mirror",instance="a",source="s",destination="d",topic="t"}'
         values: '3590x79 2800x119 3590x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelMirrorRetention",alertstate="firing"})'
@@ -814,13 +833,13 @@ tests:
       - series: 'pegel_mirror_last_incident_timestamp_seconds{cluster="c",job="pegel-mirror",instance="a",source="s",destination="d",topic="t"}'
         values: '_x80 1200x320'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelMirrorLoss",alertstate="firing"})'
@@ -832,13 +851,13 @@ tests:
       - series: 'pegel_mirror_alarms{cluster="c",job="pegel-mirror",instance="a",source="s",destination="d"}'
         values: '0x79 1x119 0x200'
     promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing"})) or vector(0)'
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelMirrorNeedsAttention",alertstate="firing"})'

@@ -150,3 +150,16 @@ def test_leader_rebalancing_is_disabled(trial: Trial, tmp_path: Path) -> None:
         trial.look()
         trial.do("pegel cluster elect")
         trial.clears()
+
+
+@tries("PegelClusterMissing", look={"pegel cluster health": "^healthy"})
+def test_prometheus_loses_all_targets(trial: Trial, stage: Scene) -> None:
+    trial.on(stage)
+    trial.names(1)
+    stage.stack.discover("pegel", [])
+    try:
+        trial.fires()
+        trial.look(seconds=20)
+    finally:
+        stage.stack.discover("pegel", [node.http for node in stage.cluster.nodes.values()])
+    trial.clears()

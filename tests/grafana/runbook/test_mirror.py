@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pegel
 from dev.support.node import free_port
+from dev.support.prometheus import Stack
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from tests.grafana.runbook.trial import Trial, tries
-from tests.grafana.stack import Stack
 from tests.grafana.theatre import MARKS, SPEED, Scene
 
 pytestmark = MARKS

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from grafana.programs import ROOT
 from pegel_deploy import plan
 from tests.grafana.runbook.text import RUNBOOK, head, panel_queries, sections
 from tests.grafana.runbook.trial import untried
-from tests.grafana.tools import ROOT
 
 
 @pytest.fixture(autouse=True, scope="module")

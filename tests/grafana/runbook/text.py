@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from grafana.boards import BOARDS
 from grafana.panels import Panel
-from tests.grafana.tools import ROOT
+from grafana.programs import ROOT
 
 RUNBOOK = ROOT / "docs" / "runbook.md"
 PARTS = ("Means", "Look", "Do")

@@ -22,25 +22,32 @@ import pytest
 
 from dev.support.node import free_port
 from dev.support.waiting import wait_until
+from grafana.programs import ROOT, find
 from pegel_deploy.monitor import programs
-from tests.grafana.tools import ROOT, tool
 
 RULES = ROOT / "grafana" / "prometheus" / "rules"
 ALERTMANAGER_FILE = RULES.with_name("alertmanager.yml")
 SCRAPE_SECONDS = 1.0
 # A shorter range may contain only one sample, from which no rate can be computed.
-_LEAST_RANGE = 5 * SCRAPE_SECONDS
+_LEAST_SCRAPES = 5
 _UNITS = {"s": 1, "m": 60, "h": 3600}
 
 
-def quicker(rules: str, speed: float) -> str:
+def tool(name: str) -> str:
+    """The path of ``prometheus``, ``promtool`` or ``alertmanager``."""
+    found = find(name)
+    assert found, f"{name} is not installed: give this test the marker prometheus"
+    return found
+
+
+def quicker(rules: str, speed: float, scrape_seconds: float = SCRAPE_SECONDS) -> str:
     """The rules with every range, ``offset`` and ``for`` divided by ``speed``."""
 
     def seconds(number: str, unit: str) -> float:
         return int(number) * _UNITS[unit] / speed
 
     def in_range(found: re.Match[str]) -> str:
-        return f"[{max(_LEAST_RANGE, seconds(found[1], found[2])):.0f}s]"
+        return f"[{max(_LEAST_SCRAPES * scrape_seconds, seconds(found[1], found[2])):.0f}s]"
 
     text = re.sub(r"\[(\d+)([smh])\]", in_range, rules)
     text = re.sub(
@@ -65,11 +72,14 @@ class Stack:
         *,
         speed: float = 1.0,
         alertmanager: bool = False,
+        scrape_seconds: float = SCRAPE_SECONDS,
     ) -> None:
         self._directory = directory
         self._speed = speed
         self._processes: list[subprocess.Popen[bytes]] = []
         self._port, self._alert_port = free_port(), free_port()
+        self.url = f"http://127.0.0.1:{self._port}"
+        self._scrape_seconds = scrape_seconds
         self._alertmanager = alertmanager
         self._targets = {job: list(addresses) for job, addresses in targets.items()}
         self._programs = [tool("prometheus")] + ([tool("alertmanager")] if alertmanager else [])
@@ -78,9 +88,11 @@ class Stack:
         self._directory.mkdir(parents=True, exist_ok=True)
         names = []
         for path in sorted(RULES.glob("*.yml")):
-            (self._directory / path.name).write_text(quicker(path.read_text(), self._speed))
+            (self._directory / path.name).write_text(
+                quicker(path.read_text(), self._speed, self._scrape_seconds)
+            )
             names.append(path.name)
-        interval = f"{int(SCRAPE_SECONDS * 1000)}ms"
+        interval = f"{int(self._scrape_seconds * 1000)}ms"
         config: dict[str, Any] = {
             "global": {
                 "scrape_interval": interval,
@@ -102,7 +114,7 @@ class Stack:
             f"--web.listen-address=127.0.0.1:{self._port}",
             "--log.level=warn",
             # A stopped target must be noticed at once, not after five minutes.
-            "--query.lookback-delta=5s",
+            f"--query.lookback-delta={_LEAST_SCRAPES * self._scrape_seconds:.0f}s",
         )
         wait_until(lambda: self._ready(self._port), "Prometheus is ready", pause=0.1)
         return self
@@ -136,6 +148,11 @@ class Stack:
         # JSON is YAML.
         text = json.dumps(self._config | {"scrape_configs": scraped})
         (self._directory / "prometheus.yml").write_text(text)
+
+    def discover(self, job: str, addresses: Sequence[str]) -> None:
+        """Replaces the targets of a job."""
+        self._targets[job] = list(addresses)
+        self.relabel({})
 
     def relabel(self, clusters: Mapping[str, str]) -> None:
         """Gives targets, by address, their own label ``cluster``; Prometheus reloads its

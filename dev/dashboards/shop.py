@@ -1,0 +1,72 @@
+"""A known load: a producer, a consumer that can get stuck, and a client that is refused."""
+
+from __future__ import annotations
+
+import itertools
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from threading import Event
+
+import pegel
+
+TOPIC, GROUP, PARTITIONS = "orders", "billing", 3
+BATCHES_PER_SECOND, BATCH_RECORDS, RECORD_BYTES = 10, 20, 100
+REFUSED_PER_SECOND = 0.25
+_LARGEST_BATCH = 100_000
+_MAX_BACKLOG_SECONDS = 5.0  # after an outage, the load goes on at its usual rate
+
+
+class Shop:
+    def __init__(self, bootstrap: str) -> None:
+        self.is_stuck = False
+        self._bootstrap = bootstrap
+        self._stopped = Event()
+
+    @contextmanager
+    def running(self) -> Iterator[None]:
+        config = {"min.insync.replicas": 2, "max.message.bytes": _LARGEST_BATCH}
+        with self._client("shop") as client:
+            client.create_topic(TOPIC, partitions=PARTITIONS, replication=3, config=config)
+        with ThreadPoolExecutor() as pool:
+            tasks = [pool.submit(work) for work in (self._write, self._write_too_much, self._read)]
+            try:
+                yield
+            finally:
+                self._stopped.set()
+        for task in tasks:
+            task.result()
+
+    def _client(self, name: str) -> pegel.Client:
+        return pegel.Client(self._bootstrap, options=pegel.ClientOptions(client_id=name))
+
+    def _repeat(self, per_second: float, work: Callable[[], object]) -> None:
+        due = time.monotonic()
+        while not self._stopped.wait(due - time.monotonic()):
+            with suppress(pegel.PegelError):
+                work()
+            due = max(due + 1 / per_second, time.monotonic() - _MAX_BACKLOG_SECONDS)
+
+    def _write(self) -> None:
+        values, turns = [b"x" * RECORD_BYTES] * BATCH_RECORDS, itertools.cycle(range(PARTITIONS))
+        with self._client("shop") as client:
+            self._repeat(
+                BATCHES_PER_SECOND, lambda: client.send_many(TOPIC, values, partition=next(turns))
+            )
+
+    def _write_too_much(self) -> None:
+        with self._client("till-seven") as client:
+            self._repeat(REFUSED_PER_SECOND, lambda: client.send(TOPIC, bytes(_LARGEST_BATCH)))
+
+    def _read(self) -> None:
+        with (
+            self._client(GROUP) as client,
+            client.consumer(
+                TOPIC, group=GROUP, offset_reset="earliest", max_poll_interval=3600
+            ) as consumer,
+        ):
+            while not self._stopped.wait(0.2 * self.is_stuck):
+                if not self.is_stuck:
+                    with suppress(pegel.PegelError):
+                        consumer.next_batch(timeout=0.2)

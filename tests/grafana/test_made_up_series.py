@@ -1,0 +1,137 @@
+"""Panels and alerts when series appear, move or end."""
+
+from __future__ import annotations
+
+import pytest
+
+from grafana.boards import BOARDS
+from grafana.panels import Panel
+from tests.grafana.expressions import filled_in
+from tests.grafana.promtool import check, series
+from tests.grafana.runbook.text import panel_queries
+
+pytestmark = pytest.mark.prometheus
+
+
+def panel(name):
+    return filled_in(panel_queries(f"panel {name}")[0].replace("$__rate_interval", "4m"))
+
+
+def firing(name):
+    return f'ALERTS{{alertname="Pegel{name}",alertstate="firing"}}'
+
+
+def outage(before, after=None):
+    """A series that is missing from minute 21 to minute 40."""
+    return f"{before}x20 stale _x19 {before if after is None else after}x20"
+
+
+def node(values):
+    names = (
+        "pegel_controller_active",
+        "pegel_controller_partitions",
+        "pegel_leader_partitions",
+        "up",
+    )
+    return dict.fromkeys([*map(series, names), series("pegel_node_info", node_id="1")], values)
+
+
+@pytest.mark.parametrize("up", ["1x20 0x19 1x20", outage(1)], ids=["down", "vanished"])
+def test_an_outage_ends_no_alert_and_leaves_no_tile_green(tmp_path, up):
+    causes = {
+        "DiskFull": series("pegel_log_dir_full"),
+        "OfflinePartitions": series("pegel_controller_offline_partitions"),
+        "UnderMinIsr": series("pegel_under_min_isr_partitions"),
+        "StalledConsumer": series("pegel_group_waiting_seconds", group="g", topic="t"),
+    }
+    given = node(outage(1)) | dict.fromkeys(causes.values(), outage("1+60", 0)) | {series("up"): up}
+    given[causes["DiskFull"]] = outage(1, 0)
+    green = [
+        f"({filled_in(one.queries[0].expr)}) == {value}"
+        for board in BOARDS
+        for one in board.panels
+        if isinstance(one, Panel) and one.kind == "stat"
+        for value, colour in one.limits
+        if colour == "green"
+    ]
+    check(
+        tmp_path,
+        given,
+        *((minute, firing(name), 1) for name in causes for minute in (20, 40)),
+        (43, "ALERTS", None),
+        *((minute, tile, None) for tile in green for minute in (22, 40)),
+    )
+
+
+def test_a_lag_alert_outlasts_its_coordinator_but_not_its_group(tmp_path):
+    given = node("1x40") | {
+        series("pegel_group_waiting_seconds", "a", group="g", topic="t"): "60+60x19 stale",
+        series("pegel_group_waiting_seconds", "b", group="g", topic="t"): "_x21 1320+60x9 stale",
+    }
+    alert = firing("StalledConsumer")
+    check(tmp_path, given, *((minute, alert, 1) for minute in range(19, 30)), (35, alert, None))
+
+
+def test_records_that_a_group_may_have_passed_keep_an_alert_but_raise_none(tmp_path):
+    given = node("1x30")
+    for group, waiting in ("passed", "0x30"), ("stuck", "60+60x15 0x14"):
+        for name, values in (
+            ("lag_records", "9x30"),
+            ("lag_seconds", "60+60x30"),
+            ("waiting_seconds", waiting),
+        ):
+            given[series(f"pegel_group_{name}", group=group, topic="t")] = values
+    check(tmp_path, given, (30, firing("StalledConsumer"), 1), (30, 'ALERTS{group="passed"}', None))
+
+
+@pytest.mark.parametrize(("failing", "busy"), [("Produce", "Fetch"), ("Metadata", "FetchFollower")])
+def test_other_traffic_hides_no_failures(tmp_path, failing, busy):
+    given = {
+        series("pegel_failed_requests_total", api=failing): "0+10x9",
+        series("pegel_requests_total", api=failing): "0+100x9",
+        series("pegel_requests_total", api=busy): "0+9000x9",
+    }
+    check(tmp_path, given, (9, firing("RequestErrors"), 1))
+
+
+def test_a_counters_first_events_are_drawn_but_not_its_total_after_an_outage(tmp_path):
+    new = "_x10 240x10 stale _x19 240x9"
+    given = {
+        series("pegel_start_time_seconds"): outage(1),
+        series("pegel_topic_received_records_total", topic="orders"): new,
+        series("pegel_topic_received_records_total", topic="__consumer_offsets"): new,
+        series("pegel_request_errors_total", api="Produce", error="MESSAGE_TOO_LARGE"): new,
+    }
+    records, errors = (
+        panel("Records in, by topic of overview"),
+        panel("Errors, by API and code of overview"),
+    )
+    check(tmp_path, given, (11, records, 1), (11, errors, 1), (18, records, 0), (43, records, 0))
+
+
+def test_panels_have_replication_and_no_other_programs(tmp_path):
+    given = node("1x9") | {
+        series("process_resident_memory_bytes"): "50x9",
+        series("process_resident_memory_bytes", "shop", "web"): "900x9",
+        series("pegel_network_receive_bytes_total", listener="client"): "0+60x9",
+        series("pegel_replication_received_bytes_total"): "0+600x9",
+    }
+    network = panel("Bytes on the network of Broker")
+    check(tmp_path, given, (9, panel("Memory of Broker"), 50), (9, f"round({network})", 11))
+
+
+def test_a_partition_out_of_sync_is_shown_even_if_all_of_its_topic_are(tmp_path):
+    given = {
+        series(f"pegel_partition_{name}", topic=topic, partition=number): str(value)
+        for topic, number, isr in (("a", "0", 2), ("a", "1", 2), ("b", "0", 3))
+        for name, value in (("isr_size", isr), ("replicas", 3))
+    }
+    check(tmp_path, given, (0, panel("Partitions with a replica out of sync of replication"), 2))
+
+
+def test_only_the_last_bench_is_shown_even_after_its_end(tmp_path):
+    given, figure = {}, {"workload": "throughput", "figure": "mb_per_s"}
+    for run, values in ("first", "3 stale"), ("second", "_x2 7 stale"):
+        given[series("pegel_bench_start_time_seconds", run=run)] = values
+        given[series("pegel_bench_result", run=run, case=run, **figure)] = values
+    check(tmp_path, given, (10, panel("Throughput in MB/s of Bench"), 7))
