@@ -48,7 +48,9 @@ class Handler:
         if around_job is not None:
             check_function("around_job", around_job)
             hooks.check_hook("around_job", around_job)
-            _check_one_argument(around_job, "around_job is called with one argument, the job")
+            _check_one_argument(
+                hooks.called_part(around_job), "around_job is called with one argument, the job"
+            )
         self.around_worker = around_worker
         self.around_job = around_job
         self.function = function

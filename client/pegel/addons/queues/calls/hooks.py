@@ -31,6 +31,17 @@ def check_hook(name: str, hook: Callable[..., object]) -> None:
         raise TypeError(f"{name} has to return a context manager: use @asynccontextmanager")
 
 
+def called_part(hook: Callable[..., object]) -> Callable[..., object]:
+    """Return the function whose signature says whether the hook can take a job.
+
+    ``@contextmanager`` accepts any arguments. Other decorators may add some, so the generator
+    behind them counts only if it has no parameter at all.
+    """
+    inner: Callable[..., object] = inspect.unwrap(hook)
+    is_generator = inspect.isgeneratorfunction(inner) or inspect.isasyncgenfunction(inner)
+    return inner if is_generator and not inspect.signature(inner).parameters else hook
+
+
 def checked(name: str, manager: object) -> Manager:
     """Return a hook's result; raise TypeError unless the result is a context manager."""
     if isinstance(manager, AbstractContextManager | AbstractAsyncContextManager):
