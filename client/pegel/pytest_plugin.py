@@ -177,6 +177,17 @@ def pytest_configure(config: pytest.Config) -> None:
         "kafka_faults(*names): run the test in calm, and once under each fault; all, without names",
     )
     config.pluginmanager.register(_Lines(config), "pegel-lines")
+    if _ENTRANCE in config.stash:
+        config.pluginmanager.register(_KafkaFirst(), "pegel-kafka-first")
+
+
+class _KafkaFirst:
+    """Sets ``kafka`` up before the test's other fixtures, which may start the application."""
+
+    @pytest.fixture(autouse=True)
+    def _kafka_first(self, request: pytest.FixtureRequest) -> None:
+        if "kafka" in request.fixturenames:
+            request.getfixturevalue("kafka")
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
@@ -344,6 +355,8 @@ def pytest_runtest_makereport(
         return
     if report.failed:
         cause, story = views[0].story(call.excinfo.value if call.excinfo else None)
+        if len(set(views)) > 1:
+            story += "\nThis test has kafka fixtures of several scopes; each has its own topics."
         if fault and views[0].missed:
             cause = f"though the fault never struck: {cause}".removesuffix(": ")
         if fault:

@@ -429,7 +429,7 @@ class Deliveries:
         flush = "a producer that ends without flush() loses what it has in memory"
         if self._history.may_have_stranded:
             kept = "a client that is kept between tests has to get its address from kafka_env"
-            return [Finding(topic, -1, None, f"{text}, and nobody connected; {kept}, and {flush}")]
+            return [Finding(topic, -1, None, f"{text}; {kept}, and {flush}")]
         return [Finding(topic, -1, None, f"{text}; {flush}")]
 
     # -- everything

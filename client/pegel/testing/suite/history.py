@@ -101,7 +101,7 @@ class History:
     share_starts: Mapping[tuple[str, Place], int] = field(default_factory=dict)
     is_filled: bool = False  # the test itself has written records
     is_cut_short: bool = False
-    # No client has connected, and one may be trying the ports of an earlier test.
+    # A client may be trying the ports of an earlier test.
     may_have_stranded: bool = False
     _topics: dict[UUID, str] = field(default_factory=dict)
     _noted_bytes: int = 0

@@ -542,7 +542,7 @@ class Kafka(ClientSettings, Faults):
         history = dataclasses.replace(
             self._history, events=events, wanted=set(self._history.wanted)
         )
-        history.may_have_stranded = self.session.has_stranded_clients and not self.view.connections
+        history.may_have_stranded = self.session.has_stranded_clients
         history.share_starts = await share_starts(
             self.session.client, self.names, history.queues - history.moved
         )

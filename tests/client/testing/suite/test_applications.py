@@ -35,8 +35,13 @@ def test_first(kafka):
     producer.flush()
 
 def test_second(kafka):
+    Producer(kafka.confluent_kafka()).list_topics(timeout=60)
     producer.produce("orders", b"2")
     assert producer.flush(0.1) == 0
+
+def test_two_scopes(module_kafka, kafka):
+    module_kafka.write("orders", b"1")
+    assert kafka.read(kafka.topic("orders"))
 """
 
 
@@ -76,7 +81,13 @@ def test_the_variables_can_end_with_each_test(tmp_path: Path) -> None:
 
 def test_a_client_with_an_earlier_tests_address_is_explained(tmp_path: Path) -> None:
     (tmp_path / "test_it.py").write_text(STRANDED)
-    assert "has to get its address from kafka_env" in run_pytest(tmp_path, code=1)
+    said = run_pytest(tmp_path, code=1)
+    assert "has to get its address from kafka_env" in said.split("_ test_two_scopes _")[0]
+    assert said.count("each has its own topics") == 1
+
+
+def test_fixtures_may_come_before_kafka_and_freeze_the_clock(folder: Path) -> None:
+    assert "3 passed" in run_pytest(folder, "own_fixtures.py", *STABLE)
 
 
 def test_frozen_time(folder: Path) -> None:

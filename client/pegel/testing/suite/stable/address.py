@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import socket
+import time
 from collections import deque
 from collections.abc import Sequence
 
@@ -135,8 +136,11 @@ class StableAddress:
         if isinstance(request, MetadataRequest) and route.client_id in turn.kept:
             turn.provided.update(topic.name for topic in request.topics or () if topic.name)
         if isinstance(request, ProduceRequest):
+            # If the test has set its clock back, its own records look like late ones.
+            is_set_back = self._batches.is_late(int(time.time() * 1000))
+            may_be_late = connection.may_be_late and not is_set_back
             response = await produce(
-                route, self._batches, request, version, may_be_late=connection.may_be_late
+                route, self._batches, request, version, may_be_late=may_be_late
             )
         elif (response := await self._members.answer(route, request)) is None:
             response = await self._positions.ask(connection, route, request, version)

@@ -45,9 +45,9 @@ class Batches:
         numbering = self._numberings.get(source)
         has_begun = numbering is not None and header.base_sequence >= numbering.first
         late = 0
-        if is_kept and not has_begun and self._is_late(header.base_timestamp):
+        if is_kept and not has_begun and self.is_late(header.base_timestamp):
             stamps = decode_batch(batch).timestamps
-            late = next((i for i, at in enumerate(stamps) if not self._is_late(at)), len(stamps))
+            late = next((i for i, at in enumerate(stamps) if not self.is_late(at)), len(stamps))
         if late and late == header.record_count:
             return None, late
         sequence = header.base_sequence
@@ -57,7 +57,7 @@ class Batches:
             return batch, 0
         return _rewritten(batch, header, late, sequence), late
 
-    def _is_late(self, timestamp: int) -> bool:
+    def is_late(self, timestamp: int) -> bool:
         """A whole second is taken for the time of an event, which the application has rounded."""
         return self._opened_ms <= timestamp < self._began_ms and timestamp % 1000 != 0
 
