@@ -398,7 +398,7 @@ class AsyncClient:
             ("on_lost", on_lost),
         ]:
             if hook is not None and not callable(hook):
-                raise TypeError(f"{what} is a function of a list of partitions, not {hook!r}")
+                raise TypeError(f"{what} must be a function of a list of partitions, not {hook!r}")
         hooks = RebalanceCallbacks(on_assigned, on_revoked, on_lost)
         heartbeat_runner = self._member_heartbeats() if group is not None and topics else None
         deserializers = Deserializers(key_deserializer, value_deserializer)
@@ -603,7 +603,7 @@ def _with(
 ) -> ClientOptions:
     """Return the options, with ``credentials`` and ``tls`` replaced if they are given."""
     if not isinstance(options, ClientOptions):
-        raise TypeError(f"options are pegel.ClientOptions(…), not {type(options).__name__}")
+        raise TypeError(f"options must be pegel.ClientOptions(…), not {type(options).__name__}")
     if credentials is not None:
         options = replace(options, credentials=credentials)
     return options if tls is None else replace(options, tls=tls)

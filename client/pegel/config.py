@@ -46,7 +46,7 @@ def parse_bootstrap(text: str | Sequence[str]) -> tuple[tuple[str, int], ...]:
     """
     if not isinstance(text, str):
         if not isinstance(text, list | tuple) or not all(isinstance(part, str) for part in text):
-            raise TypeError(f"bootstrap is {_EXAMPLE}, or a list of these, not {text!r:.200}")
+            raise TypeError(f"bootstrap must be {_EXAMPLE}, or a list of these, not {text!r:.200}")
         text = ",".join(text)
     addresses = [
         parse_address(_PROTOCOL.sub("", part), DEFAULT_PORT, example=_EXAMPLE)
@@ -105,11 +105,11 @@ class ClientOptions:
         _check_texts(self, "client_id")
         if self.credentials is not None and not isinstance(self.credentials, Credentials):
             raise TypeError(
-                'credentials are pegel.Scram512("alice", "…"), Scram256, Plain or OAuthBearer, not '
-                f"{type(self.credentials).__name__}"
+                'credentials must be pegel.Scram512("alice", "…"), Scram256, Plain or '
+                f"OAuthBearer, not {type(self.credentials).__name__}"
             )
         if self.on_outage is not None and not callable(self.on_outage):
-            raise TypeError(f"on_outage is a function of an error, not {self.on_outage!r}")
+            raise TypeError(f"on_outage must be a function of an error, not {self.on_outage!r}")
         _check_times(self, "request_timeout", most=_REQUEST_SECONDS_MAX)
         _check_times(self, "connect_timeout", "metadata_max_age", "retry_backoff")
         _check_times(self, "retry_backoff_max", "reconnect_backoff_max", "stall", "topic_grace")
@@ -127,7 +127,7 @@ def _check_texts(options: object, *names: str) -> None:
             continue
         check_text(name, value)
         if (size := len(value.encode())) > TEXT_MAX_BYTES:
-            raise ValueError(f"{name} has at most {TEXT_MAX_BYTES} bytes, not {size}")
+            raise ValueError(f"{name} must have at most {TEXT_MAX_BYTES} bytes, not {size}")
 
 
 # Requests contain times as milliseconds in an int32.
@@ -197,37 +197,38 @@ class ProducerOptions:
         self._check_transactions()
         _check_times(self, "linger_ms", "delivery_timeout")
         if self.acks not in {0, 1, -1, "all"}:
-            raise ValueError(f'acks is 0, 1 or "all", not {self.acks!r}')
+            raise ValueError(f'acks must be 0, 1 or "all", not {self.acks!r}')
         if self.compression not in {"none", "gzip", "snappy", "lz4", "zstd"}:
             raise ValueError(
-                f"compression is none, gzip, snappy, lz4 or zstd, not {self.compression!r}"
+                f"compression must be none, gzip, snappy, lz4 or zstd, not {self.compression!r}"
             )
         self._check_level()
         _check_counts(self, "max_in_flight", "request_bytes")
         if self.partitioner not in {"murmur2", "crc32"} and not callable(self.partitioner):
             raise ValueError(
-                f"partitioner is murmur2, crc32 or a function, not {self.partitioner!r}"
+                f"partitioner must be murmur2, crc32 or a function, not {self.partitioner!r}"
             )
         if self.idempotent and self.required_acks != -1:
             raise ValueError('an idempotent producer needs acks="all"')
         if not 1 <= self.max_in_flight <= 5 and self.is_idempotent:
-            raise ValueError("an idempotent producer has 1 to 5 requests in flight")
+            raise ValueError("an idempotent producer must have 1 to 5 requests in flight")
         if not 0 < self.batch_bytes <= MAX_BATCH_BYTES:
-            raise ValueError(f"batch_bytes is between 1 and {MAX_BATCH_BYTES}")
+            raise ValueError(f"batch_bytes must be between 1 and {MAX_BATCH_BYTES}")
         if self.buffer_bytes < self.batch_bytes:
-            raise ValueError("buffer_bytes is at least batch_bytes")
+            raise ValueError("buffer_bytes must be at least batch_bytes")
         if self.delivery_timeout <= 0 or self.max_in_flight < 1:
-            raise ValueError("delivery_timeout is more than 0, and max_in_flight at least 1")
+            raise ValueError("delivery_timeout must be more than 0, and max_in_flight at least 1")
 
     def _check_transactions(self) -> None:
         _check_texts(self, "transactional_id")
         if self.transactional_id == "":
             raise ValueError("a transactional_id cannot be empty")
         if self.transactional_id is not None and not self.is_idempotent:
-            raise ValueError('transactions need acks="all", and idempotent=True or nothing')
+            raise ValueError('transactions need acks="all", and do not work with idempotent=False')
         if not 0.001 <= self.transaction_timeout < 2**31 / 1000:
             raise ValueError(
-                f"transaction_timeout is 0.001 to 2147483 seconds, not {self.transaction_timeout!r}"
+                "transaction_timeout must be 0.001 to 2147483 seconds, not "
+                f"{self.transaction_timeout!r}"
             )
 
     def _check_level(self) -> None:
@@ -240,7 +241,7 @@ class ProducerOptions:
         low, high = low_and_high
         if type(level) is not int or not low <= level <= high:
             raise ValueError(
-                f"compression_level of {self.compression} is {low} to {high}, not {level!r}"
+                f"compression_level of {self.compression} must be {low} to {high}, not {level!r}"
             )
 
     @property
@@ -332,19 +333,23 @@ class ConsumerOptions:
         _check_times(self, "heartbeat_interval")
         self._check_group()
         if self.offset_reset not in {"earliest", "latest", "none"}:
-            raise ValueError(f"offset_reset is earliest, latest or none, not {self.offset_reset!r}")
+            raise ValueError(
+                f"offset_reset must be earliest, latest or none, not {self.offset_reset!r}"
+            )
         if self.isolation not in {"read_uncommitted", "read_committed"}:
             raise ValueError(
-                f"isolation is read_uncommitted or read_committed, not {self.isolation!r}"
+                f"isolation must be read_uncommitted or read_committed, not {self.isolation!r}"
             )
         for name in ("min_bytes", "fetch_bytes", "partition_fetch_bytes", "prefetch_bytes"):
             if isinstance(size := getattr(self, name), float):  # 1e7, say: requests need integers
                 object.__setattr__(self, name, int(min(size, 2**31 - 1)))
         _check_counts(self, "min_bytes", "fetch_bytes")
         if min(self.fetch_bytes, self.partition_fetch_bytes, self.prefetch_bytes) <= 0:
-            raise ValueError("fetch_bytes, partition_fetch_bytes and prefetch_bytes are positive")
+            raise ValueError(
+                "fetch_bytes, partition_fetch_bytes and prefetch_bytes must be positive"
+            )
         if type(self.max_records) is not int or self.max_records < 1:
-            raise ValueError(f"max_records is 1 or more, not {self.max_records!r}")
+            raise ValueError(f"max_records must be 1 or more, not {self.max_records!r}")
 
     def _check_group(self) -> None:
         if self.group == "":
@@ -352,30 +357,32 @@ class ConsumerOptions:
         known = get_args(AssignorName)
         if not self.assignors or any(name not in known for name in self.assignors):
             raise ValueError(
-                f"assignors are one or more of {', '.join(known)}, not {self.assignors!r}"
+                f"assignors must be one or more of {', '.join(known)}, not {self.assignors!r}"
             )
         self._check_protocol()
         if self.commit not in {"batch", "manual", "none"}:
-            raise ValueError(f"commit is batch, manual or none, not {self.commit!r}")
+            raise ValueError(f"commit must be batch, manual or none, not {self.commit!r}")
         if self.instance_id is not None and not (self.group and self.instance_id):
             raise ValueError("an instance_id cannot be empty, and needs a group")
         if not 0 < self.heartbeat_interval < self.session_timeout:
-            raise ValueError("heartbeat_interval is positive and below session_timeout")
+            raise ValueError("heartbeat_interval must be positive and below session_timeout")
         if self.max_poll_interval <= 0:
             raise ValueError("max_poll_interval is positive")
 
     def _check_protocol(self) -> None:
         known = get_args(GroupProtocol)
         if self.group_protocol not in known:
-            raise ValueError(f"group_protocol is {', '.join(known)}, not {self.group_protocol!r}")
+            raise ValueError(
+                f"group_protocol must be one of {', '.join(known)}, not {self.group_protocol!r}"
+            )
         if self.group_protocol != "consumer":
             if "uniform" in self.assignors:
                 raise ValueError('the assignor "uniform" needs group_protocol="consumer"')
             return
         if self.assignors is not DEFAULT_ASSIGNORS and self.assignors not in _BROKERS_ASSIGNORS:
             problem = (
-                'with group_protocol="consumer", brokers assign the partitions: assignors is '
-                f'("uniform",) or ("range",), not {self.assignors!r}'
+                'with group_protocol="consumer", brokers assign the partitions: assignors must '
+                f'be ("uniform",) or ("range",), not {self.assignors!r}'
             )
             if self.assignors != DEFAULT_ASSIGNORS:
                 raise ValueError(problem)
@@ -383,7 +390,7 @@ class ConsumerOptions:
         if self.session_timeout != _SESSION_TIMEOUT:
             raise ValueError(
                 'with group_protocol="consumer", the brokers\' setting '
-                "group.consumer.session.timeout.ms counts: leave out session_timeout"
+                "group.consumer.session.timeout.ms applies: leave out session_timeout"
             )
 
     @property

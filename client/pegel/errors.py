@@ -319,18 +319,6 @@ _RESOURCES = {
     ErrorCode.CLUSTER_AUTHORIZATION_FAILED: ("--cluster", ""),
 }
 
-# Clearer texts for errors whose Kafka wording addresses authors of clients rather than users.
-_PLAINLY = {
-    ErrorCode.LEADER_NOT_AVAILABLE: "it has no leader at the moment.",
-    ErrorCode.NOT_LEADER_OR_FOLLOWER: "the broker asked does not lead it.",
-    ErrorCode.REPLICA_NOT_AVAILABLE: "the broker asked has no replica of it that can answer.",
-    ErrorCode.NOT_COORDINATOR: "the broker asked is not its coordinator.",
-    ErrorCode.COORDINATOR_NOT_AVAILABLE: "it has no coordinator at the moment.",
-    ErrorCode.INVALID_PRODUCER_EPOCH: "a newer producer took the place of this one.",
-    ErrorCode.PRODUCER_FENCED: "a newer producer took the place of this one.",
-    ErrorCode.NOT_CONTROLLER: "the broker asked is not the controller of the cluster.",
-}
-
 
 def to_error_code(code: int) -> ErrorCode:
     """The enum member for a code from the protocol; newer brokers may send codes unknown here."""
@@ -345,7 +333,7 @@ def meaning(code: int) -> str:
     known = to_error_code(code)
     if known != code:
         return f"the broker answered with error {code}, which this release does not know."
-    return _PLAINLY.get(known) or known.message
+    return known.message
 
 
 def error_name(code: int) -> str:
@@ -356,7 +344,7 @@ def error_name(code: int) -> str:
 
 def left_out(what: str) -> BrokerError:
     """The error to raise if a broker's response does not contain what was asked for."""
-    detail = "the broker left it out of its answer: look whether it was done"
+    detail = "the broker left it out of its answer: check whether it was done"
     return broker_error(ErrorCode.UNKNOWN_SERVER_ERROR, what, detail)
 
 

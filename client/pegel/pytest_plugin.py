@@ -26,9 +26,9 @@ T = TypeVar("T")
 _OPTIONS = (
     ("bootstrap", "Run the tests on the cluster at this host:port, not on Pegel.", ""),
     ("version", "Run the tests on this version of Apache Kafka (3.3 or newer; needs java).", ""),
-    ("brokers", "How many brokers the common cluster has.", "3"),
-    ("keep", "Seconds for which it waits for the next run, once nobody uses it.", "0"),
-    ("seed", "Which request of its kind meets a fault of kafka_faults, from 0 on.", "0"),
+    ("brokers", "Number of brokers in the shared cluster.", "3"),
+    ("keep", "Seconds for which an unused cluster waits for the next run.", "0"),
+    ("seed", "Number of matching requests that pass before a fault of kafka_faults strikes.", "0"),
 )
 # The session of each owner, or the reason why the session could not be created.
 _SESSIONS = pytest.StashKey["dict[str, Session | str]"]()
@@ -157,7 +157,7 @@ def _number(config: pytest.Config, name: str, kind: Callable[[str], T]) -> T:
     try:
         return kind(text)
     except ValueError:
-        raise ValueError(f"kafka_{name} is a number, not {text!r}") from None
+        raise ValueError(f"kafka_{name} must be a number, not {text!r}") from None
 
 
 def _seed(config: pytest.Config) -> int:
@@ -166,7 +166,7 @@ def _seed(config: pytest.Config) -> int:
     except ValueError as error:
         pytest.fail(str(error), pytrace=False)
     if seed < 0:
-        pytest.fail(f"kafka_seed is 0 or more, not {seed}", pytrace=False)
+        pytest.fail(f"kafka_seed must be 0 or more, not {seed}", pytrace=False)
     return seed
 
 
@@ -174,7 +174,8 @@ def pytest_configure(config: pytest.Config) -> None:
     _open_entrance(config)  # if a conftest.py has loaded this plugin
     config.addinivalue_line(
         "markers",
-        "kafka_faults(*names): run the test in calm, and once under each fault; all, without names",
+        "kafka_faults(*names): run the test without a fault, and once with each named fault "
+        "(default: all)",
     )
     config.pluginmanager.register(_Lines(config), "pegel-lines")
     if _ENTRANCE in config.stash:

@@ -39,19 +39,21 @@ def as_partition(given: object) -> TopicPartition:
         case [str(topic), SupportsIndex() as partition] if not isinstance(partition, bool):
             # ``SupportsIndex`` also accepts NumPy integers.
             return TopicPartition(topic, partition.__index__())
-    raise TypeError(f"a partition is a pair, (topic, number), not {given!r:.100}")
+    raise TypeError(f"a partition must be a pair, (topic, number), not {given!r:.100}")
 
 
 def check_topic_name(name: object) -> None:
     """Raise TypeError unless the topic name is a str."""
     if not isinstance(name, str):
-        raise TypeError(f"a topic's name is text, not {type(name).__name__}: {name!r}")
+        raise TypeError(f"a topic's name must be text, not {type(name).__name__}: {name!r}")
 
 
 def check_partition_number(partition: object) -> None:
     """Raise TypeError unless the partition number is an int; it is used as a dictionary key."""
     if type(partition) is not int:
-        raise TypeError(f"a partition is an int, not {type(partition).__name__}: {partition!r}")
+        raise TypeError(
+            f"a partition must be an int, not {type(partition).__name__}: {partition!r}"
+        )
 
 
 class CommittedOffset(NamedTuple):

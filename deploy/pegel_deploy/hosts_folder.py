@@ -60,7 +60,9 @@ def write_plan(
     """
     earlier = _earlier_options(output)
     if brokers is not None and brokers < earlier.brokers:
-        raise PlanError(f"--brokers: each host has {earlier.brokers}, which cannot be fewer")
+        raise PlanError(
+            f"--brokers: each host has {earlier.brokers}, and that number cannot be lowered"
+        )
     brokers = brokers or earlier.brokers
     # A host has left if it is not named any more, and its folder was deleted as well.
     known = {

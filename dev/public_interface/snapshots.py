@@ -16,12 +16,12 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from pegel_bench.chaos.releases import LATEST, PREVIOUS, RELEASES
+from pegel_bench.chaos.releases import RECENT, RELEASES
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "tests" / "repository" / "public_interface"
 # Those that began a format of the data directory, and the others.
-COMMITS = (*RELEASES.values(), "15c36ce6", PREVIOUS, LATEST)
+COMMITS = (*RELEASES.values(), "15c36ce6", *RECENT)
 
 # By section and entry: what programs rely on.
 Interface = Mapping[str, Mapping[str, Any]]

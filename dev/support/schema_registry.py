@@ -80,7 +80,7 @@ class SchemaRegistry:
             if self.is_strict and self._find(found[1], json.loads(body)) is None:
                 return 409, {
                     "error_code": 409,
-                    "message": "Schema being registered is incompatible",
+                    "message": "The new schema is incompatible",
                 }
             number = self.register(found[1], json.loads(body))
             return 200, {"id": number, "guid": guid(number)}

@@ -141,7 +141,7 @@ def test_errors_are_reported_once_and_still_raised() -> None:
                 producer.send_many("no-such-topic", [b"2", b"3"])
             with pytest.raises(ValueError, match="only partition 0, not 5"):
                 producer.send_many("t", [b"4"], partition=5)
-            with pytest.raises(TypeError, match="a value is bytes"):
+            with pytest.raises(TypeError, match="a value must be bytes"):
                 producer.send("t", "5")
             for soon in ({"on_delivery": lambda error, _: told.append(error)}, {}):
                 cluster.script(ApiKey.PRODUCE, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
@@ -275,7 +275,11 @@ async def test_a_cancelled_call_has_one_outcome_even_if_its_record_is_written() 
 
 def test_other_objects_are_rejected() -> None:
     with pegel.Client("localhost:1") as client:
-        with pytest.raises(TypeError, match="interceptors of a producer are ProducerInterceptors"):
+        with pytest.raises(
+            TypeError, match="interceptors of a producer must be ProducerInterceptors"
+        ):
             client.producer(interceptors=[print])
-        with pytest.raises(TypeError, match="interceptors of a consumer are ConsumerInterceptors"):
+        with pytest.raises(
+            TypeError, match="interceptors of a consumer must be ConsumerInterceptors"
+        ):
             client.consumer("t", interceptors=[print])

@@ -20,18 +20,20 @@ def test_a_list_of_addresses_is_accepted_as_by_other_clients() -> None:
 
 @pytest.mark.parametrize("wrong", [9092, None, b"localhost:9092", [("localhost", 9092)]])
 def test_an_invalid_address(wrong: str) -> None:
-    with pytest.raises(TypeError, match=r"bootstrap is host:port, .* or a list of these"):
+    with pytest.raises(TypeError, match=r"bootstrap must be host:port, .* or a list of these"):
         AsyncClient(wrong)
 
 
 def test_credentials_as_a_tuple() -> None:
-    with pytest.raises(TypeError, match=r'credentials are pegel.Scram512\("alice", .* not tuple'):
+    with pytest.raises(
+        TypeError, match=r'credentials must be pegel.Scram512\("alice", .* not tuple'
+    ):
         Client(credentials=("alice", "secret"))  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize("wrong", [[("t", 0)], "t", ("t", 0, 5), ("t", "0")])
 def test_a_partition_that_is_not_a_pair(wrong: object) -> None:
-    with pytest.raises(TypeError, match="a partition is a pair"):
+    with pytest.raises(TypeError, match="a partition must be a pair"):
         as_partition(wrong)
 
 
@@ -49,17 +51,17 @@ def test_committing_what_is_not_a_dict() -> None:
 
 
 def test_a_callback_that_is_not_callable() -> None:
-    with pytest.raises(TypeError, match="on_outage is a function of an error, not 'log'"):
+    with pytest.raises(TypeError, match="on_outage must be a function of an error, not 'log'"):
         ClientOptions(on_outage="log")  # type: ignore[arg-type]
 
 
 def test_an_object_as_a_value() -> None:
-    with pytest.raises(TypeError, match=r"a value is bytes, not dict; convert it"):
+    with pytest.raises(TypeError, match=r"a value must be bytes, not dict; convert it"):
         record_size({"euros": 10}, None, (), None)  # type: ignore[arg-type]
 
 
 def test_options_that_are_a_dict() -> None:
-    with pytest.raises(TypeError, match=r"options are pegel.ClientOptions\(…\), not dict"):
+    with pytest.raises(TypeError, match=r"options must be pegel.ClientOptions\(…\), not dict"):
         AsyncClient(options={"request_timeout": 1.0})  # type: ignore[arg-type]
 
 
@@ -70,7 +72,7 @@ def test_topics_as_a_list() -> None:
 
 @pytest.mark.parametrize("wrong", [("orders", 0), ["orders"]])
 def test_partitions_that_are_not_a_list_of_pairs(wrong: list[tuple[str, int]]) -> None:
-    with pytest.raises(TypeError, match=r"a partition is a pair, .* not 'orders'"):
+    with pytest.raises(TypeError, match=r"a partition must be a pair, .* not 'orders'"):
         AsyncClient().consumer(partitions=wrong)
 
 
@@ -78,5 +80,5 @@ def test_seeking_too_early_or_to_what_is_no_offset() -> None:
     consumer = AsyncClient().consumer("orders", group="g")
     with pytest.raises(KeyError, match=r"not assigned .* yet: call wait_for_assignment\(\) first"):
         consumer.seek(("orders", 0), 5)
-    with pytest.raises(TypeError, match="an offset is an int, not str: '5'"):
+    with pytest.raises(TypeError, match="an offset must be an int, not str: '5'"):
         consumer.seek(("orders", 0), "5")  # type: ignore[arg-type]

@@ -10,13 +10,13 @@ from pegel.config import ClientOptions, ConsumerOptions
 
 
 def test_invalid_durations() -> None:
-    with pytest.raises(ValueError, match="request_timeout is 0 to 2147484, not 30000000"):
+    with pytest.raises(ValueError, match="request_timeout must be 0 to 2147484, not 30000000"):
         ClientOptions(request_timeout=30_000_000)
-    with pytest.raises(ValueError, match="stall is 0 or more, not nan"):
+    with pytest.raises(ValueError, match="stall must be 0 or more, not nan"):
         ClientOptions(stall=float("nan"))
-    with pytest.raises(TypeError, match="connect_timeout is a number, not str: '10'"):
+    with pytest.raises(TypeError, match="connect_timeout must be a number, not str: '10'"):
         ClientOptions(connect_timeout="10")  # type: ignore[arg-type]
-    with pytest.raises(ValueError, match="max_poll_interval is 0 to 2147484, not inf"):
+    with pytest.raises(ValueError, match="max_poll_interval must be 0 to 2147484, not inf"):
         ConsumerOptions(max_poll_interval=float("inf"))
     assert ClientOptions(metadata_max_age=float("inf")).metadata_max_age > 0
 
@@ -24,7 +24,7 @@ def test_invalid_durations() -> None:
 @pytest.mark.parametrize(
     ("options", "problem"),
     [
-        ({"assignors": ("range", "uniform")}, "brokers assign the partitions: assignors is"),
+        ({"assignors": ("range", "uniform")}, "brokers assign the partitions: assignors must be"),
         ({"session_timeout": 10.0}, "leave out session_timeout"),
     ],
 )

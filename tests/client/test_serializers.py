@@ -133,15 +133,15 @@ def test_an_error_in_a_serializer_is_raised_by_the_call() -> None:
                 producer.send_many("t", [1, float("nan")])
             assert refused.value.__notes__ == ["while serializing value 1 of a call, for t"]
         text = client.producer(value_serializer=json.dumps)  # type: ignore[arg-type]
-        with text, pytest.raises(TypeError, match="a value is bytes, not str"):
+        with text, pytest.raises(TypeError, match="a value must be bytes, not str"):
             text.send("t", 1)
 
 
 def test_mistakes_are_reported_at_once() -> None:
     with served() as cluster, pegel.Client(cluster.bootstrap) as client:
-        with pytest.raises(TypeError, match="key_serializer is a function"):
+        with pytest.raises(TypeError, match="key_serializer must be a function"):
             client.producer(key_serializer="json")  # type: ignore[arg-type]
-        with pytest.raises(TypeError, match="value_deserializer is a function"):
+        with pytest.raises(TypeError, match="value_deserializer must be a function"):
             client.consumer("t", value_deserializer="json")  # type: ignore[arg-type]
 
 

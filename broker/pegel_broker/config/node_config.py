@@ -122,7 +122,7 @@ class NodeConfig:
         if self.node_id < 0:
             yield f"the node id must not be negative, but it is {self.node_id}"
         if not self.roles or self.roles - {ROLE_BROKER, ROLE_CONTROLLER}:
-            yield "roles are broker, controller, or both"
+            yield "roles must be broker, controller, or both"
         if not self.controllers:
             yield "--controllers is empty: a broker needs a controller"
         elif (

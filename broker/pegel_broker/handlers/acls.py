@@ -43,6 +43,7 @@ from pegel_controller.rpc.rights_messages import (
 _log = logging.getLogger("pegel.authorizer")
 
 _DISABLED = ErrorCode.SECURITY_DISABLED
+# Kafka's words, here and for DescribeAcls: programs such as Dekaf's tests search for them.
 _NO_AUTHORIZER = "No Authorizer is configured."
 _ALTER_TIMEOUT_MS = 30_000
 # After this many, other tasks get a turn: a hundred thousand rules take seconds.

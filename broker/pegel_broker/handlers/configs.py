@@ -103,7 +103,7 @@ def _entries(broker: Broker, kind: int, name: str) -> dict[str, ConfigEntry]:
     if kind == RESOURCE_BROKER and not name:
         return describe_cluster_config(broker.image)
     if kind == RESOURCE_BROKER:
-        _check_own(broker, name, "or empty string, ")
+        _check_own(broker, name, " or leave the name empty")
         return describe_broker_config(broker.image, broker.node_id, broker.static_configs)
     if kind == RESOURCE_BROKER_LOGGER:
         _check_own(broker, name)
@@ -120,7 +120,7 @@ def _entries(broker: Broker, kind: int, name: str) -> dict[str, ConfigEntry]:
 def _check_own(broker: Broker, name: str, also: str = "") -> None:
     """A broker's static configs are known only to itself."""
     if name != str(broker.node_id):
-        message = f"Unexpected broker id, expected {broker.node_id} {also}but received {name!r}"
+        message = f"This broker describes only itself: name {broker.node_id}{also}, not {name!r}"
         raise TopicError(ErrorCode.INVALID_REQUEST, message)
 
 

@@ -114,15 +114,14 @@ def _done(updates: Sequence[FeatureUpdateKey]) -> UpdateFeaturesResponse:
 def _refused(why: str, code: int = ErrorCode.INVALID_UPDATE_VERSION) -> UpdateFeaturesResponse:
     return UpdateFeaturesResponse(
         error_code=code,
-        error_message="The update failed for all features since the following feature had an "
-        f"error: {why}",
+        error_message=f"No feature was changed: {why}",
     )
 
 
 def _refusal(feature: str, level: int) -> str:
     if LEVELS.get(feature) == level:
         return ""
-    wrong = f"Invalid update version {level} for feature {feature}. "
+    wrong = f"{feature} cannot get level {level}. "
     if feature not in LEVELS:
         return wrong + "This release does not support this feature."
     return wrong + f"This release only supports version {LEVELS[feature]}"

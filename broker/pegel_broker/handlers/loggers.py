@@ -48,7 +48,7 @@ def change(
     """Set or remove levels, all of them or none; returns an error code and message."""
     known = {ROOT, *_loggers()}
     if len({operation.key for operation in operations}) < len(operations):
-        return ErrorCode.INVALID_REQUEST, "Error due to duplicate config keys"
+        return ErrorCode.INVALID_REQUEST, "Name each logger only once"
     for operation in operations:
         if error := _wrong(operation, known):
             return error
@@ -66,13 +66,13 @@ def _wrong(operation: ConfigOperation, known: set[str]) -> tuple[int, str] | Non
     if operation.operation not in (SET, DELETE):
         return ErrorCode.INVALID_REQUEST, "A log level can only be set or deleted"
     if name not in known:
-        return ErrorCode.INVALID_CONFIG, f"Logger {name} does not exist!"
+        return ErrorCode.INVALID_CONFIG, f"There is no logger {name}"
     if operation.operation == DELETE:
         if name == ROOT:
             return ErrorCode.INVALID_REQUEST, "The level of the root logger cannot be deleted"
         return None
     if operation.value is None:
-        return ErrorCode.INVALID_REQUEST, f"Null value not supported for: {name}"
+        return ErrorCode.INVALID_REQUEST, f"Give a level for {name}"
     if operation.value not in _LEVELS:
         levels = ", ".join(sorted(_LEVELS))
         return ErrorCode.INVALID_CONFIG, f"{operation.value!r} is not a log level; use {levels}"

@@ -86,7 +86,7 @@ def produce(request: Request) -> Answer:
             elif name in INTERNAL_TOPICS and request.client_id != ADMIN_CLIENT_ID:
                 result = PartitionProduceResult(
                     ErrorCode.INVALID_TOPIC_EXCEPTION,
-                    message=f"Cannot append to internal topic {name}",
+                    message=f"only the brokers write to {name}: choose another topic",
                 )
             else:
                 records = partition.records

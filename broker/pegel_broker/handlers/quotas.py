@@ -73,7 +73,7 @@ def _wrong(components: list[ComponentData]) -> tuple[ErrorCode, str]:
         if not kind:
             return ErrorCode.INVALID_REQUEST, "Invalid empty entity type."
         if kind in seen:
-            why = f"Entity type {kind} cannot appear more than once in the filter."
+            why = f"The filter names {kind} twice."
             return ErrorCode.INVALID_REQUEST, why
         if kind not in ENTITY_TYPES:
             return ErrorCode.UNSUPPORTED_VERSION, f"Unsupported entity type {kind}"
@@ -81,18 +81,14 @@ def _wrong(components: list[ComponentData]) -> tuple[ErrorCode, str]:
             return ErrorCode.INVALID_REQUEST, f"Unknown match type {component.match_type}"
         if (component.match_type == MATCH_EXACT) != (component.match is not None):
             why = (
-                "Request specified MATCH_TYPE_EXACT, but set match string to null."
+                "An exact match needs a name."
                 if component.match is None
-                else f"Request specified {_NAMES[component.match_type]}, but also specified a "
-                "match string."
+                else f"{_NAMES[component.match_type]} takes no name."
             )
             return ErrorCode.INVALID_REQUEST, why
         seen.add(kind)
     if IP in seen and len(seen) > 1:
-        why = (
-            "Invalid entity filter component combination. IP filter component should not be used "
-            "with user or clientId filter component."
-        )
+        why = "Ask for the quotas of addresses separately from those of users and client ids."
         return ErrorCode.INVALID_REQUEST, why
     return ErrorCode.NONE, ""
 

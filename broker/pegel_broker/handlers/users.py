@@ -61,12 +61,10 @@ def _described(broker: Broker, user: str, times: int) -> DescribeUserScramCreden
     code, message = 0, ""
     if times > 1:
         code = ErrorCode.DUPLICATE_RESOURCE
-        message = (
-            f"Cannot describe SCRAM credentials for the same user twice in a single request: {user}"
-        )
+        message = f"The request names the user {user} twice"
     elif not own:
         code = ErrorCode.RESOURCE_NOT_FOUND
-        message = f"Attempt to describe a user credential that does not exist: {user}"
+        message = f"There is no user {user}"
     return DescribeUserScramCredentialsResult(
         user=user,
         error_code=code,

@@ -30,7 +30,7 @@ class RejectedRecordsError(LogError):
     def __init__(
         self, records: list[tuple[int, str]], code: ErrorCode = ErrorCode.INVALID_RECORD
     ) -> None:
-        super().__init__(code, f"One or more records have been rejected: {records[0][1]}")
+        super().__init__(code, records[0][1])
         self.records = records
 
 

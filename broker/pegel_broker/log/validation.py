@@ -179,14 +179,14 @@ def check_size(size: int, config: LogConfig) -> None:
     if size > config.max_message_bytes:
         raise LogError(
             ErrorCode.MESSAGE_TOO_LARGE,
-            f"The record batch size is {size} bytes which exceeds the maximum configured value "
-            f"of {config.max_message_bytes}.",
+            f"The batch has {size} bytes, but max.message.bytes is {config.max_message_bytes}: "
+            "send less at once, or raise that setting.",
         )
     if size > config.segment_bytes:
         raise LogError(
             ErrorCode.RECORD_LIST_TOO_LARGE,
-            f"Message batch size is {size} bytes which exceeds the maximum configured segment "
-            f"size of {config.segment_bytes}.",
+            f"The batch has {size} bytes, but segment.bytes is {config.segment_bytes}: send less "
+            "at once, or raise that setting.",
         )
 
 
@@ -211,7 +211,7 @@ def check_restored_batches(records: Buffer, next_offset: int) -> list[tuple[int,
                     f"a batch at offset {header.base_offset}, but the next one is {next_offset}",
                 )
             if header.has_producer_id or header.is_transactional or header.is_control:
-                why = "restored batches have no producer, and do not belong to a transaction"
+                why = "restored batches must have no producer, and must not belong to a transaction"
                 raise LogError(ErrorCode.INVALID_RECORD, why)
             next_offset, end = header.next_offset, position + header.size
             found.append((position, header))
@@ -254,7 +254,7 @@ def _check_records(
     if codec and len(section) > config.max_decompressed_message_bytes:
         check_record_sizes(section, config.max_decompressed_message_bytes)
     if attributes & _LOG_APPEND_TIME and config.log_append_time:
-        why = "Producer should not set timestamp type to LogAppendTime."
+        why = "Send batches with CreateTime: only brokers stamp them with LogAppendTime."
         count = min(header.record_count, REJECTED_RECORDS_MAX)
         raise RejectedRecordsError([(n, why) for n in range(count)], ErrorCode.INVALID_TIMESTAMP)
     if config.compact_policy and not has_keys:

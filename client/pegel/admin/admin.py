@@ -721,7 +721,7 @@ def _config_owner(resource: ConfigResource, name: str) -> tuple[ConfigResourceTy
     kind = CONFIG_RESOURCES.get(resource)
     if kind is None:
         raise ValueError(
-            f'resource is "topic", "broker", "broker-logger" or "group", not {resource!r:.200}'
+            f'resource must be "topic", "broker", "broker-logger" or "group", not {resource!r:.200}'
         )
     check_text("name", name)
     if kind not in {ConfigResourceType.BROKER, ConfigResourceType.BROKER_LOGGER} or not name:
@@ -729,7 +729,9 @@ def _config_owner(resource: ConfigResource, name: str) -> tuple[ConfigResourceTy
     try:
         return kind, int(name)
     except ValueError:
-        raise ValueError(f'a broker is "1", its id, or "" for all brokers, not {name!r}') from None
+        raise ValueError(
+            f'a broker must be "1", its id, or "" for all brokers, not {name!r}'
+        ) from None
 
 
 def _whose(kind: ConfigResourceType, name: str) -> str:

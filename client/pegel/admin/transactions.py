@@ -138,7 +138,7 @@ class TransactionAdmin(AdminBase):
             raise broker_error(
                 ErrorCode.TRANSACTIONAL_ID_NOT_FOUND,
                 f"transactional id {transactional_id!r}",
-                "no producer has it",
+                "no producer has this id",
             )
         # Does what a new producer would do: the coordinator responds when the transaction has
         # ended.

@@ -654,10 +654,12 @@ class Consumer(Generic[K, V]):
             KeyError: the partition is not assigned. ValueError: a negative offset.
         """
         if not isinstance(offset, SupportsIndex):
-            raise TypeError(f"an offset is an int, not {type(offset).__name__}: {offset!r:.200}")
+            raise TypeError(
+                f"an offset must be an int, not {type(offset).__name__}: {offset!r:.200}"
+            )
         offset = offset.__index__()
         if offset < 0:
-            raise ValueError(f"offsets begin at 0, not at {offset}")
+            raise ValueError(f"an offset must be 0 or more, not {offset}")
         if self._is_revoked(partition):
             return
         state = self._state(partition)

@@ -64,7 +64,7 @@ class Deserializers(Generic[K, V]):
         """Store the deserializers; raise TypeError if one is not callable."""
         for name, function in (("key_deserializer", key), ("value_deserializer", value)):
             if function is not None and not callable(function):
-                raise TypeError(f"{name} is a function of bytes, not {function!r}")
+                raise TypeError(f"{name} must be a function of bytes, not {function!r}")
         self.key = key.read if isinstance(key, SchemaDeserializer) else key
         self.value = value.read if isinstance(value, SchemaDeserializer) else value
         self._have_schemas = {

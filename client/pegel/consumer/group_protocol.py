@@ -181,7 +181,7 @@ class _Reader:
         try:
             return self._read_bytes(size).decode()
         except UnicodeDecodeError as error:
-            raise GroupProtocolError(f"a name is no text: {error}") from None
+            raise GroupProtocolError(f"a name is not valid UTF-8: {error}") from None
 
     def required_string(self) -> str:
         text = self.string()

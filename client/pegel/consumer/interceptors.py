@@ -75,7 +75,9 @@ class InterceptedConsumer(Consumer[K, V]):
         self._interceptors = tuple(interceptors)
         for one in self._interceptors:
             if not isinstance(one, ConsumerInterceptor):
-                raise TypeError(f"interceptors of a consumer are ConsumerInterceptors, not {one!r}")
+                raise TypeError(
+                    f"interceptors of a consumer must be ConsumerInterceptors, not {one!r}"
+                )
             one.configure(info)
         super().__init__(**settings)
         self._progress = _ShownProgress(self._subscription, self._show)

@@ -135,7 +135,9 @@ class Membership:
     def __init__(self, options: GroupOptions) -> None:
         unknown = [name for name in options.assignors if name not in ASSIGNORS]
         if unknown or not options.assignors:
-            raise ValueError(f"assignors are {', '.join(ASSIGNORS)}, not {unknown or 'none'}")
+            raise ValueError(
+                f"assignors must be among {', '.join(ASSIGNORS)}, not {unknown or 'none'}"
+            )
         self.options = options
         self._assignors: list[Assignor] = [ASSIGNORS[name] for name in options.assignors]
         # All members must agree on when to revoke, so a single eager assignor makes all of them

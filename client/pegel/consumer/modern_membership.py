@@ -208,7 +208,7 @@ class ModernMembership:
 
 
 def _error(group: str, code: int, message: str | None) -> PegelError:
-    """The reader's error, with what to do where Kafka's text does not say it."""
+    """The reader's error, with what to do where the broker's text does not say it."""
     if is_of_other_type(message, group, "consumer"):
         return not_for_consumers(group, ErrorCode.GROUP_ID_NOT_FOUND)
     advice = {

@@ -237,8 +237,8 @@ def next_offsets(
     """
     if not isinstance(offsets, Mapping):
         raise TypeError(
-            "offsets to commit are a dict, {(topic, partition): offset of the next record}, not "
-            f"{type(offsets).__name__}"
+            "offsets to commit must be a dict, "
+            f"{{(topic, partition): offset of the next record}}, not {type(offsets).__name__}"
         )
     chosen: dict[TopicPartition, CommittedOffset] = {}
     for key, value in offsets.items():
@@ -247,10 +247,10 @@ def next_offsets(
         offset: object = committed.offset
         if not isinstance(offset, int) or isinstance(offset, bool):
             raise TypeError(
-                f"{tp}: an offset is an int or a CommittedOffset, not {type(offset).__name__}"
+                f"{tp}: an offset must be an int or a CommittedOffset, not {type(offset).__name__}"
             )
         if not 0 <= offset <= _OFFSET_MAX:
-            raise ValueError(f"{tp}: offsets to commit are 0 to {_OFFSET_MAX}, not {offset}")
+            raise ValueError(f"{tp}: offsets to commit must be 0 to {_OFFSET_MAX}, not {offset}")
         chosen[tp] = committed
     return chosen
 

@@ -302,7 +302,9 @@ class Positions:
         wait = self._cluster.options.request_timeout
         connection, left = await self._cluster.pool.reach(leader, timeout=wait)
         if connection.version_for(ApiKey.OFFSET_FOR_LEADER_EPOCH) < _FOR_READERS_FROM:
-            raise UnsupportedVersionError(f"{leader} tells the ends of epochs to brokers alone")
+            raise UnsupportedVersionError(
+                f"{leader} answers OffsetForLeaderEpoch only for other brokers"
+            )
         return await ask(connection, request, OffsetForLeaderEpochResponse, timeout=left)
 
     def _on_trouble(self, states: list[PartitionState], error: PegelError) -> None:

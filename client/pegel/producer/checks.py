@@ -55,16 +55,16 @@ def _headers_size(headers: Headers) -> int:
         return size
     if not isinstance(headers, Sequence):
         raise TypeError(
-            f"headers are a list of pairs (name, value), not {type(headers).__name__}; "
-            "of a dict give list(d.items())"
+            f"headers must be a list of pairs (name, value), not {type(headers).__name__}; for a "
+            "dict, give list(d.items())"
         )
     size = 0
     for header in headers:
         if not isinstance(header, tuple | list) or len(header) != 2:
-            raise TypeError(f"a header is a pair (name, value), not {header!r}")
+            raise TypeError(f"a header must be a pair (name, value), not {header!r}")
         name, value = header
         if type(name) is not str:
-            raise TypeError(f"the name of a header is text, not {type(name).__name__}")
+            raise TypeError(f"the name of a header must be text, not {type(name).__name__}")
         if value is not None and type(value) is not bytes:
             raise _not_bytes("header's value", value)
         size += len(name.encode()) + len(value or b"") + HEADER_OVERHEAD
@@ -74,9 +74,9 @@ def _headers_size(headers: Headers) -> int:
 def check_timestamps(timestamps: Sequence[int]) -> None:
     if set(map(type, timestamps)) != {int}:
         kinds = ", ".join(sorted({type(t).__name__ for t in timestamps}))
-        raise TypeError(f"a timestamp is an int, milliseconds since the epoch, not {kinds}")
+        raise TypeError(f"a timestamp must be an int, milliseconds since the epoch, not {kinds}")
     if min(timestamps) < 0 or max(timestamps) >= 1 << 63:
-        raise ValueError("a timestamp is at least 0 and below 2**63 milliseconds")
+        raise ValueError("a timestamp must be at least 0 and below 2**63 milliseconds")
     if min(timestamps) in LIKE_SECONDS:
         _tell_seconds()
 
@@ -125,7 +125,7 @@ def as_column(column: Iterable[T]) -> Sequence[T]:
     if isinstance(column, list | tuple):
         return column
     if isinstance(column, str | bytes | bytearray | Mapping) or not isinstance(column, Iterable):
-        raise TypeError(f"give a list, or what can be gone through, not {type(column).__name__}")
+        raise TypeError(f"give a list or another iterable, not {type(column).__name__}")
     return list(column)
 
 
@@ -151,7 +151,7 @@ def check_partition(topic: str, partition: int, count: int) -> None:
 def _not_bytes(name: str, value: object) -> TypeError:
     is_text = isinstance(value, str)
     advice = "encode text with .encode()" if is_text else "convert it, as pegel.to_json does"
-    return TypeError(f"a {name} is bytes, not {type(value).__name__}; {advice}")
+    return TypeError(f"a {name} must be bytes, not {type(value).__name__}; {advice}")
 
 
 def _too_large(size: int) -> RecordTooLargeError:

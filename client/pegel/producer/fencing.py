@@ -80,6 +80,6 @@ def _in_words(
             f"{identity.producer_id}, epoch {identity.epoch})"
         )
     return (
-        f"{who}, and nothing of the last transaction of this one will be seen. Stop this one if "
-        "that was its successor; else give each producer an id of its own"
+        f"{who}, so this producer's last transaction is aborted. Stop this producer if the other "
+        "one replaces it; otherwise give each producer an id of its own"
     )

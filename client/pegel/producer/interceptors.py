@@ -57,7 +57,9 @@ class Interceptors(Generic[K, V]):
         self._each = tuple(each)
         for one in self._each:
             if not isinstance(one, ProducerInterceptor):
-                raise TypeError(f"interceptors of a producer are ProducerInterceptors, not {one!r}")
+                raise TypeError(
+                    f"interceptors of a producer must be ProducerInterceptors, not {one!r}"
+                )
             one.configure(client)
 
     def on_send(
@@ -77,7 +79,7 @@ class Interceptors(Generic[K, V]):
 def _checked(new: ProducerRecord[K, V], old: ProducerRecord[K, V]) -> ProducerRecord[K, V]:
     """Return ``new``, or raise an error if it cannot be sent in place of ``old``."""
     if not isinstance(new, ProducerRecord):
-        raise TypeError(f"on_send returns a ProducerRecord, not {new!r:.100}")
+        raise TypeError(f"on_send must return a ProducerRecord, not {new!r:.100}")
     if new.topic != old.topic:
         raise ValueError(f"on_send cannot send a record for {old.topic} to {new.topic}")
     if new.headers is not old.headers or new.timestamp != old.timestamp:

@@ -288,7 +288,7 @@ async def ask_identity(
             return ProducerIdentity(response.producer_id, response.producer_epoch)
         except UnsupportedVersionError as error:
             refused = UnsupportedVersionError(
-                f"{error}; without it a retry can write a record twice: where that may be, say "
+                f"{error}; if you accept that a retry can write a record twice, use "
                 "client.producer(idempotent=False), or --acks 1"
             )
             on_error(refused)

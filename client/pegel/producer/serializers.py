@@ -65,7 +65,7 @@ class Serializers(Generic[K, V]):
             if isinstance(function, TopicSerializer) or function is None:
                 continue
             if not callable(function):
-                raise TypeError(f"{name} is a function that returns bytes, not {function!r}")
+                raise TypeError(f"{name} must be a function that returns bytes, not {function!r}")
         self._key, self._value = key, value
         self._by_topic: dict[str, tuple[_Function, _Function]] = {}
         self._to_find: dict[str, list[_ForTopic]] = {}

@@ -23,7 +23,8 @@ ID = f"{PREFIX}pegel.id"
 # The header in which a job that is sent back keeps that id.
 JOB_ID = "pegel.job-id"
 
-# What brokers write as the message, in Kafka's words.
+# Stored values, the same as Kafka's: a reader of dead letters has only this header to tell the two
+# causes apart.
 REJECTED = "Offset rejected by client."
 EXHAUSTED = "Offset delivery count exceeded the threshold."
 

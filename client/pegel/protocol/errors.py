@@ -26,307 +26,349 @@ class ErrorCode(IntEnum):
 
     # fmt: off
     UNKNOWN_SERVER_ERROR = -1, False, (
-        "The server experienced an unexpected error when processing the request."
+        "Something went wrong inside the broker: its log has the cause."
     )
-    NONE = 0, False, "The operation succeeded."
+    NONE = 0, False, "No error."
     OFFSET_OUT_OF_RANGE = 1, False, (
-        "The requested offset is not within the range of offsets maintained by the server."
+        "The log has no such offset: seek to one between its start and its end."
     )
     CORRUPT_MESSAGE = 2, True, (
-        "This message has failed its CRC checksum, exceeds the valid size, has a null key for a "
-        "compacted topic, or is otherwise corrupt."
+        "A record batch is damaged: if that repeats, check the producer and the broker's log."
     )
+    # Kafka's text, because Klaw and other admin tools search for it.
     UNKNOWN_TOPIC_OR_PARTITION = 3, True, "This server does not host this topic-partition."
-    INVALID_FETCH_SIZE = 4, False, "The requested fetch size is invalid."
-    LEADER_NOT_AVAILABLE = 5, True, (
-        "There is no leader for this topic-partition as we are in the middle of a leadership "
-        "election."
-    )
+    INVALID_FETCH_SIZE = 4, False, "Ask for a positive number of bytes in a fetch."
+    LEADER_NOT_AVAILABLE = 5, True, "The partition has no leader at the moment."
     NOT_LEADER_OR_FOLLOWER = 6, True, (
-        "For requests intended only for the leader, this error indicates that the broker is not "
-        "the current leader. For requests intended for any replica, this error indicates that the "
-        "broker is not a replica of the topic partition."
+        "This broker does not lead the partition: refresh the metadata."
     )
-    REQUEST_TIMED_OUT = 7, True, "The request timed out."
-    BROKER_NOT_AVAILABLE = 8, False, "The broker is not available."
+    REQUEST_TIMED_OUT = 7, True, "The broker ran out of time; the request may still take effect."
+    BROKER_NOT_AVAILABLE = 8, False, "That broker is down: start it, or use another one."
     REPLICA_NOT_AVAILABLE = 9, True, (
-        "The replica is not available for the requested topic-partition. Produce/Fetch requests "
-        "and other requests intended only for the leader or follower return "
-        "NOT_LEADER_OR_FOLLOWER if the broker is not a replica of the topic-partition."
+        "This broker has no usable replica of the partition: ask the leader."
     )
     MESSAGE_TOO_LARGE = 10, False, (
-        "The request included a message larger than the max message size the server will accept."
+        "The batch is too large: send less at once, or raise the topic's max.message.bytes."
     )
-    STALE_CONTROLLER_EPOCH = 11, False, "The controller moved to another broker."
-    OFFSET_METADATA_TOO_LARGE = 12, False, "The metadata field of the offset request was too large."
-    NETWORK_EXCEPTION = 13, True, "The server disconnected before a response was received."
+    STALE_CONTROLLER_EPOCH = 11, False, "A newer controller has been elected since."
+    OFFSET_METADATA_TOO_LARGE = 12, False, (
+        "Commit a shorter text with the offset, or raise offset.metadata.max.bytes."
+    )
+    NETWORK_EXCEPTION = 13, True, "The connection broke, so the outcome is unknown."
     COORDINATOR_LOAD_IN_PROGRESS = 14, True, (
-        "The coordinator is loading and hence can't process requests."
+        "The coordinator is still replaying its log: try again shortly."
     )
-    COORDINATOR_NOT_AVAILABLE = 15, True, "The coordinator is not available."
-    NOT_COORDINATOR = 16, True, "This is not the correct coordinator."
+    COORDINATOR_NOT_AVAILABLE = 15, True, (
+        "No broker coordinates this group or transaction at the moment."
+    )
+    NOT_COORDINATOR = 16, True, "Another broker is the coordinator now: look it up again."
     INVALID_TOPIC_EXCEPTION = 17, False, (
-        "The request attempted to perform an operation on an invalid topic."
+        "Choose another topic: this name is malformed, or reserved for the brokers."
     )
     RECORD_LIST_TOO_LARGE = 18, False, (
-        "The request included message batch larger than the configured segment size on the "
-        "server."
+        "The batch does not fit into a segment: send less at once, or raise segment.bytes."
     )
     NOT_ENOUGH_REPLICAS = 19, True, (
-        "Messages are rejected since there are fewer in-sync replicas than required."
+        "Nothing was written, as the ISR is below min.insync.replicas: bring brokers back."
     )
     NOT_ENOUGH_REPLICAS_AFTER_APPEND = 20, True, (
-        "Messages are written to the log, but to fewer in-sync replicas than required."
+        "The ISR fell below min.insync.replicas during the write, so the records may be lost: send "
+        "them again."
     )
-    INVALID_REQUIRED_ACKS = 21, False, (
-        "Produce request specified an invalid value for required acks."
-    )
-    ILLEGAL_GENERATION = 22, False, "Specified group generation id is not valid."
+    INVALID_REQUIRED_ACKS = 21, False, "Set acks to 0, 1 or all."
+    ILLEGAL_GENERATION = 22, False, "The group has rebalanced since this member joined: join again."
     INCONSISTENT_GROUP_PROTOCOL = 23, False, (
-        "The group member's supported protocols are incompatible with those of existing members "
-        "or first group member tried to join with empty protocol type or empty protocol list."
+        "Give this member an assignor that the others use too, or choose another group."
     )
-    INVALID_GROUP_ID = 24, False, "The group id is invalid."
-    UNKNOWN_MEMBER_ID = 25, False, "The coordinator is not aware of this member."
+    INVALID_GROUP_ID = 24, False, "Give the group a name that is not empty."
+    UNKNOWN_MEMBER_ID = 25, False, "The group no longer has this member: join again."
     INVALID_SESSION_TIMEOUT = 26, False, (
-        "The session timeout is not within the range allowed by the broker (as configured by "
-        "group.min.session.timeout.ms and group.max.session.timeout.ms)."
+        "Choose a session timeout from group.min.session.timeout.ms to "
+        "group.max.session.timeout.ms."
     )
-    REBALANCE_IN_PROGRESS = 27, False, "The group is rebalancing, so a rejoin is needed."
-    INVALID_COMMIT_OFFSET_SIZE = 28, False, "The committing offset data size is not valid."
+    REBALANCE_IN_PROGRESS = 27, False, "Partitions are being assigned anew: join again to get some."
+    INVALID_COMMIT_OFFSET_SIZE = 28, False, (
+        "The commit does not fit into one batch: commit fewer partitions at once."
+    )
+    # Kafka's texts, here and for code 53: Pegel's clients of all releases compare a broker's
+    # message with them, to tell a missing right from other denials.
     TOPIC_AUTHORIZATION_FAILED = 29, False, "Topic authorization failed."
     GROUP_AUTHORIZATION_FAILED = 30, False, "Group authorization failed."
     CLUSTER_AUTHORIZATION_FAILED = 31, False, "Cluster authorization failed."
-    INVALID_TIMESTAMP = 32, False, "The timestamp of the message is out of acceptable range."
+    INVALID_TIMESTAMP = 32, False, (
+        "A timestamp is too far from the broker's time: check the clocks, and use milliseconds."
+    )
     UNSUPPORTED_SASL_MECHANISM = 33, False, (
-        "The broker does not support the requested SASL mechanism."
+        "Log in with one of the listener's sasl.enabled.mechanisms."
     )
-    ILLEGAL_SASL_STATE = 34, False, "Request is not valid given the current SASL state."
-    UNSUPPORTED_VERSION = 35, False, "The version of API is not supported."
-    TOPIC_ALREADY_EXISTS = 36, False, "Topic with this name already exists."
-    INVALID_PARTITIONS = 37, False, "Number of partitions is below 1."
+    ILLEGAL_SASL_STATE = 34, False, (
+        "The steps of the login came in the wrong order: check the client's security.protocol."
+    )
+    UNSUPPORTED_VERSION = 35, False, (
+        "Client and broker share no version of this request: upgrade the older one."
+    )
+    TOPIC_ALREADY_EXISTS = 36, False, "The topic already exists: use it, or choose another name."
+    INVALID_PARTITIONS = 37, False, "A topic needs at least one partition, and can only get more."
     INVALID_REPLICATION_FACTOR = 38, False, (
-        "Replication factor is below 1 or larger than the number of available brokers."
+        "Ask for at least one replica, and at most one for each broker."
     )
-    INVALID_REPLICA_ASSIGNMENT = 39, False, "Replica assignment is invalid."
-    INVALID_CONFIG = 40, False, "Configuration is invalid."
-    NOT_CONTROLLER = 41, True, "This is not the correct controller for this cluster."
+    INVALID_REPLICA_ASSIGNMENT = 39, False, (
+        "List existing brokers as a partition's replicas, each only once."
+    )
+    INVALID_CONFIG = 40, False, "A setting was refused: check its name and its value."
+    NOT_CONTROLLER = 41, True, "This node is not the active controller: try again."
     INVALID_REQUEST = 42, False, (
-        "This most likely occurs because of a request being malformed by the client library or "
-        "the message was sent to an incompatible broker. See the broker logs for more details."
+        "The broker cannot act on this request: check its arguments, and the broker's log."
     )
     UNSUPPORTED_FOR_MESSAGE_FORMAT = 43, False, (
-        "The message format version on the broker does not support the request."
+        "The topic's records are stored in a format that is too old for this."
     )
-    POLICY_VIOLATION = 44, False, "Request parameters do not satisfy the configured policy."
-    OUT_OF_ORDER_SEQUENCE_NUMBER = 45, False, "The broker received an out of order sequence number."
-    DUPLICATE_SEQUENCE_NUMBER = 46, False, "The broker received a duplicate sequence number."
-    INVALID_PRODUCER_EPOCH = 47, False, "Producer attempted to produce with an old epoch."
+    POLICY_VIOLATION = 44, False, (
+        "A limit or a rule of this cluster forbids that: ask its administrator."
+    )
+    OUT_OF_ORDER_SEQUENCE_NUMBER = 45, False, (
+        "An earlier batch of this producer is missing from the log."
+    )
+    DUPLICATE_SEQUENCE_NUMBER = 46, False, "The log has this batch already: do not send it again."
+    INVALID_PRODUCER_EPOCH = 47, False, (
+        "A newer producer took the place of this one, or its transaction timed out."
+    )
     INVALID_TXN_STATE = 48, False, (
-        "The producer attempted a transactional operation in an invalid state."
+        "This step does not fit the transaction's state: go on with a new producer."
     )
     INVALID_PRODUCER_ID_MAPPING = 49, False, (
-        "The producer attempted to use a producer id which is not currently assigned to its "
-        "transactional id."
+        "The transactional id has expired, or has another producer: go on with a new producer."
     )
     INVALID_TRANSACTION_TIMEOUT = 50, False, (
-        "The transaction timeout is larger than the maximum value allowed by the broker (as "
-        "configured by transaction.max.timeout.ms)."
+        "Shorten the transaction timeout, or raise the brokers' transaction.max.timeout.ms."
     )
     CONCURRENT_TRANSACTIONS = 51, True, (
-        "The producer attempted to update a transaction while another concurrent operation on the "
-        "same transaction was ongoing."
+        "The transaction's previous step is not finished yet: try again shortly."
     )
     TRANSACTION_COORDINATOR_FENCED = 52, False, (
-        "Indicates that the transaction coordinator sending a WriteTxnMarker is no longer the "
-        "current coordinator for a given producer."
+        "The marker comes from a coordinator that has been replaced."
     )
     TRANSACTIONAL_ID_AUTHORIZATION_FAILED = 53, False, "Transactional Id authorization failed."
-    SECURITY_DISABLED = 54, False, "Security features are disabled."
+    SECURITY_DISABLED = 54, False, (
+        "This cluster has no ACLs: set authorizer.class.name to use them."
+    )
     OPERATION_NOT_ATTEMPTED = 55, False, (
-        "The broker did not attempt to execute this operation. This may happen for batched RPCs "
-        "where some operations in the batch failed, causing the broker to respond without trying "
-        "the rest."
+        "This part was skipped because another part failed: correct that one, and send both again."
     )
-    KAFKA_STORAGE_ERROR = 56, True, "Disk error when trying to access log file on the disk."
-    LOG_DIR_NOT_FOUND = 57, False, (
-        "The user-specified log directory is not found in the broker config."
-    )
-    SASL_AUTHENTICATION_FAILED = 58, False, "SASL Authentication failed."
+    KAFKA_STORAGE_ERROR = 56, True, "The broker's disk is full or has failed."
+    LOG_DIR_NOT_FOUND = 57, False, "Name one of the broker's log.dirs."
+    SASL_AUTHENTICATION_FAILED = 58, False, "The login was refused: check the credentials."
     UNKNOWN_PRODUCER_ID = 59, False, (
-        "This exception is raised by the broker if it could not locate the producer metadata "
-        "associated with the producerId in question. This could happen if, for instance, the "
-        "producer's records were deleted because their retention time had elapsed. Once the last "
-        "records of the producerId are removed, the producer's metadata is removed from the "
-        "broker, and future appends by the producer will return this exception."
+        "The partition has forgotten this producer, which needs a new epoch or id to go on."
     )
-    REASSIGNMENT_IN_PROGRESS = 60, False, "A partition reassignment is in progress."
-    DELEGATION_TOKEN_AUTH_DISABLED = 61, False, "Delegation Token feature is not enabled."
-    DELEGATION_TOKEN_NOT_FOUND = 62, False, "Delegation Token is not found on server."
-    DELEGATION_TOKEN_OWNER_MISMATCH = 63, False, "Specified Principal is not valid Owner/Renewer."
+    REASSIGNMENT_IN_PROGRESS = 60, False, (
+        "Replicas are being moved: wait, or cancel that with `pegel cluster moves --cancel`."
+    )
+    DELEGATION_TOKEN_AUTH_DISABLED = 61, False, (
+        "This cluster issues no delegation tokens: log in with SCRAM or OAUTHBEARER."
+    )
+    DELEGATION_TOKEN_NOT_FOUND = 62, False, (
+        "The cluster knows no such delegation token: create a new one."
+    )
+    DELEGATION_TOKEN_OWNER_MISMATCH = 63, False, (
+        "Log in as the user who owns or renews this delegation token."
+    )
     DELEGATION_TOKEN_REQUEST_NOT_ALLOWED = 64, False, (
-        "Delegation Token requests are not allowed on PLAINTEXT/1-way SSL channels and on "
-        "delegation token authenticated channels."
+        "To manage delegation tokens, log in with your own password or certificate."
     )
-    DELEGATION_TOKEN_AUTHORIZATION_FAILED = 65, False, "Delegation Token authorization failed."
-    DELEGATION_TOKEN_EXPIRED = 66, False, "Delegation Token is expired."
-    INVALID_PRINCIPAL_TYPE = 67, False, "Supplied principalType is not supported."
-    NON_EMPTY_GROUP = 68, False, "The group is not empty."
-    GROUP_ID_NOT_FOUND = 69, False, "The group id does not exist."
-    FETCH_SESSION_ID_NOT_FOUND = 70, True, "The fetch session ID was not found."
-    INVALID_FETCH_SESSION_EPOCH = 71, True, "The fetch session epoch is invalid."
+    DELEGATION_TOKEN_AUTHORIZATION_FAILED = 65, False, (
+        "This user lacks the right to that delegation token."
+    )
+    DELEGATION_TOKEN_EXPIRED = 66, False, (
+        "The lifetime of this delegation token is over: create a new one."
+    )
+    INVALID_PRINCIPAL_TYPE = 67, False, "Write the principal as User:NAME."
+    NON_EMPTY_GROUP = 68, False, "The group still has members: stop them first."
+    GROUP_ID_NOT_FOUND = 69, False, (
+        "There is no such group; `pegel groups list` shows those that exist."
+    )
+    FETCH_SESSION_ID_NOT_FOUND = 70, True, (
+        "The broker has dropped this fetch session: send a full fetch."
+    )
+    INVALID_FETCH_SESSION_EPOCH = 71, True, (
+        "A fetch of this session was lost or repeated: send a full fetch."
+    )
     LISTENER_NOT_FOUND = 72, True, (
-        "There is no listener on the leader broker that matches the listener on which metadata "
-        "request was processed."
+        "The leader lacks the listener that this client uses: give all brokers the same ones."
     )
-    TOPIC_DELETION_DISABLED = 73, False, "Topic deletion is disabled."
-    FENCED_LEADER_EPOCH = 74, True, (
-        "The leader epoch in the request is older than the epoch on the broker."
+    TOPIC_DELETION_DISABLED = 73, False, (
+        "To delete topics, set delete.topic.enable=true on the controllers."
     )
+    FENCED_LEADER_EPOCH = 74, True, "The client has missed a leader election: refresh the metadata."
     UNKNOWN_LEADER_EPOCH = 75, True, (
-        "The leader epoch in the request is newer than the epoch on the broker."
+        "The broker has not learned of the latest leader election yet: try again shortly."
     )
     UNSUPPORTED_COMPRESSION_TYPE = 76, False, (
-        "The requesting client does not support the compression type of given partition."
+        "This client is too old for the codec: upgrade it, or choose another compression."
     )
-    STALE_BROKER_EPOCH = 77, False, "Broker epoch has changed."
+    STALE_BROKER_EPOCH = 77, False, (
+        "The broker's registration is outdated, so the broker has to register again."
+    )
     OFFSET_NOT_AVAILABLE = 78, True, (
-        "The leader high watermark has not caught up from a recent leader election so the offsets "
-        "cannot be guaranteed to be monotonically increasing."
+        "The new leader does not know yet how much is committed: try again shortly."
     )
-    MEMBER_ID_REQUIRED = 79, False, (
-        "The group member needs to have a valid member id before actually entering a consumer "
-        "group."
+    MEMBER_ID_REQUIRED = 79, False, "Join again, with the member id from this response."
+    PREFERRED_LEADER_NOT_AVAILABLE = 80, True, (
+        "The partition's first replica cannot lead now: wait until it is in sync."
     )
-    PREFERRED_LEADER_NOT_AVAILABLE = 80, True, "The preferred leader was not available."
-    GROUP_MAX_SIZE_REACHED = 81, False, "The group has reached its maximum size."
+    GROUP_MAX_SIZE_REACHED = 81, False, (
+        "The group is full: stop a member, or raise the brokers' limit on its size."
+    )
     FENCED_INSTANCE_ID = 82, False, (
-        "The broker rejected this static consumer since another consumer with the same "
-        "group.instance.id has registered with a different member.id."
+        "Another consumer has taken over this group.instance.id: give each its own."
     )
-    ELIGIBLE_LEADERS_NOT_AVAILABLE = 83, True, "Eligible topic partition leaders are not available."
-    ELECTION_NOT_NEEDED = 84, True, "Leader election not needed for topic partition."
-    NO_REASSIGNMENT_IN_PROGRESS = 85, False, "No partition reassignment is in progress."
+    ELIGIBLE_LEADERS_NOT_AVAILABLE = 83, True, (
+        "No replica can lead now: start a broker that has one."
+    )
+    ELECTION_NOT_NEEDED = 84, True, (
+        "The partition already has the leader that this election would choose."
+    )
+    NO_REASSIGNMENT_IN_PROGRESS = 85, False, (
+        "The partition is not being moved, so there is nothing to cancel."
+    )
     GROUP_SUBSCRIBED_TO_TOPIC = 86, False, (
-        "Deleting offsets of a topic is forbidden while the consumer group is actively subscribed "
-        "to it."
+        "Members still read this topic: stop them before you delete its offsets."
     )
     INVALID_RECORD = 87, False, (
-        "This record has failed the validation on broker and hence will be rejected."
+        "A record breaks a rule of the topic or of the format, so its batch was not written."
     )
-    UNSTABLE_OFFSET_COMMIT = 88, True, "There are unstable offsets that need to be cleared."
-    THROTTLING_QUOTA_EXCEEDED = 89, True, "The throttling quota has been exceeded."
-    PRODUCER_FENCED = 90, False, (
-        "There is a newer producer with the same transactionalId which fences the current one."
+    UNSTABLE_OFFSET_COMMIT = 88, True, (
+        "An unfinished commit may still change these offsets: try again shortly."
     )
-    RESOURCE_NOT_FOUND = 91, False, (
-        "A request illegally referred to a resource that does not exist."
+    THROTTLING_QUOTA_EXCEEDED = 89, True, (
+        "This client is above its quota: wait, or raise the quota with `pegel quotas set`."
     )
-    DUPLICATE_RESOURCE = 92, False, "A request illegally referred to the same resource twice."
+    PRODUCER_FENCED = 90, False, "A newer producer took the place of this one."
+    RESOURCE_NOT_FOUND = 91, False, "Nothing has this name: check its spelling."
+    DUPLICATE_RESOURCE = 92, False, "Name each user or other resource only once in a request."
     UNACCEPTABLE_CREDENTIAL = 93, False, (
-        "Requested credential would not meet criteria for acceptability."
+        "The credential cannot be stored: check the user name and the number of iterations."
     )
     INCONSISTENT_VOTER_SET = 94, False, (
-        "Indicates that the either the sender or recipient of a voter-only request is not one of "
-        "the expected voters."
+        "The controllers disagree on who votes: compare their settings."
     )
-    INVALID_UPDATE_VERSION = 95, False, "The given update version was invalid."
+    INVALID_UPDATE_VERSION = 95, False, (
+        "The feature cannot get this level; `pegel cluster features` shows the possible ones."
+    )
     FEATURE_UPDATE_FAILED = 96, False, (
-        "Unable to update finalized features due to an unexpected server error."
+        "The feature keeps its level: the active controller's log has the cause."
     )
     PRINCIPAL_DESERIALIZATION_FAILURE = 97, False, (
-        "Request principal deserialization failed during forwarding. This indicates an internal "
-        "error on the broker cluster security setup."
+        "The controller cannot tell which user asked: compare the nodes' security settings."
     )
-    SNAPSHOT_NOT_FOUND = 98, False, "Requested snapshot was not found."
-    POSITION_OUT_OF_RANGE = 99, False, (
-        "Requested position is not greater than or equal to zero, and less than the size of the "
-        "snapshot."
+    SNAPSHOT_NOT_FOUND = 98, False, (
+        "The controller no longer has this snapshot: fetch its latest one."
     )
-    UNKNOWN_TOPIC_ID = 100, True, "This server does not host this topic ID."
-    DUPLICATE_BROKER_REGISTRATION = 101, False, "This broker ID is already in use."
-    BROKER_ID_NOT_REGISTERED = 102, False, "The given broker ID was not registered."
+    POSITION_OUT_OF_RANGE = 99, False, "The snapshot has no byte at this position."
+    UNKNOWN_TOPIC_ID = 100, True, "The broker knows no topic with this id: refresh the metadata."
+    DUPLICATE_BROKER_REGISTRATION = 101, False, (
+        "Another running broker has this node.id: give each its own."
+    )
+    BROKER_ID_NOT_REGISTERED = 102, False, (
+        "The cluster has no such broker; `pegel cluster describe` lists its brokers."
+    )
     INCONSISTENT_TOPIC_ID = 103, True, (
-        "The log's topic ID did not match the topic ID in the request."
+        "The topic was deleted and created again: refresh the metadata."
     )
-    INCONSISTENT_CLUSTER_ID = 104, False, (
-        "The clusterId in the request does not match that found on the server."
+    INCONSISTENT_CLUSTER_ID = 104, False, "This node belongs to another cluster: check the address."
+    TRANSACTIONAL_ID_NOT_FOUND = 105, False, (
+        "No producer has this transactional id; `pegel transactions list` shows those in use."
     )
-    TRANSACTIONAL_ID_NOT_FOUND = 105, False, "The transactionalId could not be found."
     FETCH_SESSION_TOPIC_ID_ERROR = 106, True, (
-        "The fetch session encountered inconsistent topic ID usage."
+        "A fetch session cannot mix topic names and ids: begin a new one."
     )
-    INELIGIBLE_REPLICA = 107, False, "The new ISR contains at least one ineligible replica."
+    INELIGIBLE_REPLICA = 107, False, (
+        "A broker that is fenced, stopping or restarted cannot join the ISR yet."
+    )
     NEW_LEADER_ELECTED = 108, False, (
-        "The AlterPartition request successfully updated the partition state but the leader has "
-        "changed."
+        "This change of the ISR has completed a move, so another broker leads now."
     )
-    OFFSET_MOVED_TO_TIERED_STORAGE = 109, False, "The requested offset is moved to tiered storage."
+    OFFSET_MOVED_TO_TIERED_STORAGE = 109, False, (
+        "The leader's disk no longer has these records: only its remote storage does."
+    )
     FENCED_MEMBER_EPOCH = 110, False, (
-        "The member epoch is fenced by the group coordinator. The member must abandon all its "
-        "partitions and rejoin."
+        "The group went on without this member, which has lost its partitions: join again."
     )
     UNRELEASED_INSTANCE_ID = 111, False, (
-        "The instance ID is still used by another member in the consumer group. That member must "
-        "leave first."
+        "Stop the other consumer with this group.instance.id, or wait until its session ends."
     )
-    UNSUPPORTED_ASSIGNOR = 112, False, (
-        "The assignor or its version range is not supported by the consumer group."
-    )
+    UNSUPPORTED_ASSIGNOR = 112, False, "Choose one of the brokers' group.consumer.assignors."
     STALE_MEMBER_EPOCH = 113, False, (
-        "The member epoch is stale. The member must retry after receiving its updated member "
-        "epoch via the ConsumerGroupHeartbeat API."
+        "The member's assignment has changed: try again after its next heartbeat."
     )
-    MISMATCHED_ENDPOINT_TYPE = 114, False, "The request was sent to an endpoint of the wrong type."
-    UNSUPPORTED_ENDPOINT_TYPE = 115, False, "This endpoint type is not supported yet."
-    UNKNOWN_CONTROLLER_ID = 116, False, "This controller ID is not known."
+    MISMATCHED_ENDPOINT_TYPE = 114, False, (
+        "A broker was taken for a controller, or the reverse: check the address."
+    )
+    UNSUPPORTED_ENDPOINT_TYPE = 115, False, (
+        "This node does not serve such clients: connect to a broker."
+    )
+    UNKNOWN_CONTROLLER_ID = 116, False, (
+        "The cluster has no such controller; `pegel cluster quorum` lists its controllers."
+    )
     UNKNOWN_SUBSCRIPTION_ID = 117, False, (
-        "Client sent a push telemetry request with an invalid or outdated subscription ID."
+        "The broker now wants other client metrics: ask it which ones."
     )
-    TELEMETRY_TOO_LARGE = 118, False, (
-        "Client sent a push telemetry request larger than the maximum size the broker will "
-        "accept."
-    )
+    TELEMETRY_TOO_LARGE = 118, False, "Send fewer client metrics at once."
     INVALID_REGISTRATION = 119, False, (
-        "The controller has considered the broker registration to be invalid."
+        "The broker cannot join with its settings: the active controller's log says why."
     )
     TRANSACTION_ABORTABLE = 120, False, (
-        "The server encountered an error with the transaction. The client can abort the "
-        "transaction to continue using this transactional ID."
+        "This transaction cannot be committed any more: abort it, and begin another."
     )
     INVALID_RECORD_STATE = 121, False, (
-        "The record state is invalid. The acknowledgement of delivery could not be completed."
+        "The member no longer holds this job, which may be delivered again."
     )
-    SHARE_SESSION_NOT_FOUND = 122, True, "The share session was not found."
-    INVALID_SHARE_SESSION_EPOCH = 123, True, "The share session epoch is invalid."
+    SHARE_SESSION_NOT_FOUND = 122, True, (
+        "The broker has dropped this share session: open a new one."
+    )
+    INVALID_SHARE_SESSION_EPOCH = 123, True, (
+        "A request of this share session was lost or repeated: open a new session."
+    )
     FENCED_STATE_EPOCH = 124, False, (
-        "The coordinator rejected the request because the state epoch did not match."
+        "The share group's progress has been reset since it was read: read it again."
     )
-    INVALID_VOTER_KEY = 125, False, "The voter key doesn't match the receiving replica's key."
-    DUPLICATE_VOTER = 126, False, "The voter is already part of the set of voters."
-    VOTER_NOT_FOUND = 127, False, "The voter is not part of the set of voters."
-    INVALID_REGULAR_EXPRESSION = 128, False, "The regular expression is not valid."
+    INVALID_VOTER_KEY = 125, False, (
+        "The request is meant for a controller with another id or data directory."
+    )
+    DUPLICATE_VOTER = 126, False, "This controller has a vote already."
+    VOTER_NOT_FOUND = 127, False, (
+        "This controller has no vote; `pegel cluster quorum` lists the voters."
+    )
+    INVALID_REGULAR_EXPRESSION = 128, False, "Write the pattern in the syntax of RE2."
     REBOOTSTRAP_REQUIRED = 129, False, (
-        "Client metadata is stale. The client should rebootstrap to obtain new metadata."
+        "This address now leads to another broker: start again from the bootstrap addresses."
     )
-    STREAMS_INVALID_TOPOLOGY = 130, False, "The supplied topology is invalid."
-    STREAMS_INVALID_TOPOLOGY_EPOCH = 131, False, "The supplied topology epoch is invalid."
-    STREAMS_TOPOLOGY_FENCED = 132, False, "The supplied topology epoch is outdated."
-    SHARE_SESSION_LIMIT_REACHED = 133, True, "The limit of share sessions has been reached."
+    STREAMS_INVALID_TOPOLOGY = 130, False, (
+        "The broker cannot use this Kafka Streams topology: check its topics."
+    )
+    STREAMS_INVALID_TOPOLOGY_EPOCH = 131, False, (
+        "A changed Kafka Streams topology needs the next topology epoch."
+    )
+    STREAMS_TOPOLOGY_FENCED = 132, False, (
+        "The group runs a newer Kafka Streams topology: upgrade this instance."
+    )
+    SHARE_SESSION_LIMIT_REACHED = 133, True, (
+        "The broker is full: stop some workers, or raise group.share.max.share.sessions."
+    )
     GROUP_DELETION_FAILED = 134, False, (
-        "DeleteGroups could not complete; see the error message on the per-group result for "
-        "details."
+        "The group still exists: the coordinator's log has the cause."
     )
     STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED = 135, False, (
-        "The broker could not process the topology description update; see the error message for "
-        "details."
+        "The description of this Kafka Streams topology was not stored."
     )
-    CONTROLLER_ID_NOT_REGISTERED = 136, False, "The given controller ID was not registered."
+    CONTROLLER_ID_NOT_REGISTERED = 136, False, (
+        "No controller has joined with this id; `pegel cluster quorum` lists those that have."
+    )
     # fmt: on
 
 
 class ErrorInfo(NamedTuple):
-    """One row of the table; ``message`` is Kafka's own text."""
+    """One row of the table."""
 
     code: ErrorCode
     name: str

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from pegel.protocol.shared_state import FENCED
 
-# The message may be about one of several records.
+# Brokers of earlier releases put these words first.
 _FENCED_RECORD = re.compile(rf"(?:One or more records have been rejected: )?{FENCED}")
 _MISSING_RIGHT = re.compile(
     r"(?:User:(?P<user>.+)|The client) lacks the right: (?P<operation>\w+) on "

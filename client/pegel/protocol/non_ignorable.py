@@ -51,5 +51,5 @@ class UnsupportedFieldError(ValueError):
 def refuse(field: str, value: object, version: int, since: int) -> None:
     """Always raises UnsupportedFieldError."""
     raise UnsupportedFieldError(
-        f"version {version} cannot say {field}={value!r}, version {since} can"
+        f"version {version} cannot carry {field}={value!r}, version {since} can"
     )

@@ -17,7 +17,7 @@ def check_number(name: str, value: object, *, least: float = 0, most: float = ma
         raise _other_type(name, "a number", value)
     if not least <= value <= most:
         limit = f"{least:g} or more" if most == math.inf else f"{least:g} to {most:.0f}"
-        raise ValueError(f"{name} is {limit}, not {value!r}")
+        raise ValueError(f"{name} must be {limit}, not {value!r}")
 
 
 def check_whole(name: str, value: object, *, least: int | None = 0) -> None:
@@ -25,14 +25,14 @@ def check_whole(name: str, value: object, *, least: int | None = 0) -> None:
     if isinstance(value, bool) or not isinstance(value, int):
         raise _other_type(name, "a whole number", value)
     if least is not None and value < least:
-        raise ValueError(f"{name} is {least} or more, not {value!r}")
+        raise ValueError(f"{name} must be {least} or more, not {value!r}")
 
 
 def check_function(name: str, value: object) -> None:
     """Raise TypeError unless ``value`` is callable; the user may have passed a call's result."""
     if not callable(value):
-        raise TypeError(f"{name} is a function that is called later, not {value!r:.200}")
+        raise TypeError(f"{name} must be a function that is called later, not {value!r:.200}")
 
 
 def _other_type(name: str, wanted: str, value: object) -> TypeError:
-    return TypeError(f"{name} is {wanted}, not {type(value).__name__}: {value!r:.200}")
+    return TypeError(f"{name} must be {wanted}, not {type(value).__name__}: {value!r:.200}")

@@ -314,7 +314,9 @@ class Handover(Caller):
                 rows = list(self._rows)
             for row in rows:
                 row.close()
-                self._producer._lose_row(row, ClosedError("the producer was closed before"))
+                self._producer._lose_row(
+                    row, ClosedError("the producer was closed before the record was sent")
+                )
                 self._on_taken(row)
             raise
 

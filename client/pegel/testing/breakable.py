@@ -80,5 +80,7 @@ class BreakableCluster(LocalCluster):
 
     def _switches(self, node_id: int) -> Switches:
         if node_id not in self.nodes:
-            raise ClusterError(f"there is no node {node_id}, but {', '.join(map(str, self.nodes))}")
+            raise ClusterError(
+                f"there is no node {node_id}; the nodes are {', '.join(map(str, self.nodes))}"
+            )
         return Switches(self.nodes[node_id].data_dir)

@@ -67,7 +67,7 @@ class Switches:
     def set_delay_to(self, port: int, seconds: float | None) -> None:
         """Set the value that ``delay_to`` returns. Raises ValueError if it is too long."""
         if seconds is not None and not 0 <= seconds <= DELAY_MAX:
-            raise ValueError(f"a link is up to {DELAY_MAX:.0f} s slower, not {seconds} s")
+            raise ValueError(f"a link's delay must be at most {DELAY_MAX:.0f} s, not {seconds} s")
         found = _CUT if seconds is None else round(seconds * 1000)
         _WAY.pack_into(self._shared, _WAY.size * port, found)
 

@@ -24,7 +24,7 @@ def validate_topic_configs(
     for name in sorted(configs):
         key = TOPIC_CONFIGS.get(name)
         if key is None:
-            raise InvalidConfigError(f"Unknown topic config name: {name}")
+            raise InvalidConfigError(f"Topics have no setting {name}")
         parse(key, configs[name])
     every = {**(kept or {}), **configs}
     if any(name in configs for name in _LAGS) and all(name in every for name in _LAGS):
@@ -50,14 +50,13 @@ def validate_broker_configs(configs: Mapping[str, str], *, of_all: bool = False)
     fixed = [name for name, key in known.items() if not key.dynamic]
     if fixed:
         raise InvalidConfigError(
-            f"Cannot update these configs dynamically: [{', '.join(fixed)}]; set them in the "
-            "properties file of each node and restart it"
+            f"These settings cannot change while a node runs: [{', '.join(fixed)}]; set them in "
+            "the properties file of each node and restart it"
         )
     own = [name for name in known if name.startswith(_OF_ONE_BROKER)]
     if own and of_all:
         raise InvalidConfigError(
-            "Cannot update these configs at default cluster level, broker id must be specified: "
-            f"[{', '.join(own)}]"
+            f"These settings belong to a single broker, so give its id: [{', '.join(own)}]"
         )
     for name in sorted(configs):
         if name in known:

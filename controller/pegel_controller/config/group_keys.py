@@ -38,7 +38,11 @@ def _wrong_beginning(value: Value) -> str:
 
 
 def _wrong_dead_letter_topic(value: Value) -> str:
-    return "DLQ topic name must not start with '__'" if str(value).startswith("__") else ""
+    return (
+        "names that begin with '__' are reserved for internal topics"
+        if str(value).startswith("__")
+        else ""
+    )
 
 
 def _offload(kind: str) -> ConfigKey:
@@ -113,7 +117,7 @@ def validate_group_configs(
     for name in sorted(configs):
         key = GROUP_CONFIGS.get(name)
         if key is None:
-            raise InvalidConfigError(f"Unknown group config name: {name}")
+            raise InvalidConfigError(f"Groups have no setting {name}")
         value = parse(key, configs[name])
         for limit, word in zip(limits(name), ("greater", "less"), strict=False):
             bound = brokers[limit]

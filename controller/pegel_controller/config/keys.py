@@ -23,7 +23,7 @@ class Effect(Enum):
 
 
 class InvalidConfigError(ValueError):
-    """The message has Kafka's wording, for INVALID_CONFIG."""
+    """Clients get the message with INVALID_CONFIG."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -66,11 +66,11 @@ def table(keys: Iterable[ConfigKey]) -> dict[str, ConfigKey]:
 def _invalid(key: ConfigKey, text: str, why: str) -> InvalidConfigError:
     if key.type is ConfigType.PASSWORD:
         text = "[hidden]"
-    return InvalidConfigError(f"Invalid value {text} for configuration {key.name}: {why}")
+    return InvalidConfigError(f"{key.name} cannot be {text}: {why}")
 
 
 def parse(key: ConfigKey, text: str) -> Value:
-    """The typed value. Raises `InvalidConfigError` in Kafka's wording."""
+    """The typed value. Raises `InvalidConfigError`."""
     try:
         value = read(key.type, text)
     except ValueError as error:
@@ -83,12 +83,12 @@ def parse(key: ConfigKey, text: str) -> Value:
     if isinstance(value, list):
         return _check_items(key, value)
     if key.choices and value not in key.choices:
-        raise _invalid(key, text, f"String must be one of: {', '.join(key.choices)}")
+        raise _invalid(key, text, f"choose one of {', '.join(key.choices)}")
     if isinstance(value, int | float) and value not in key.also:
         if key.minimum is not None and value < key.minimum:
-            raise _invalid(key, text, f"Value must be at least {key.minimum}")
+            raise _invalid(key, text, f"it must be at least {key.minimum}")
         if key.maximum is not None and value > key.maximum:
-            raise _invalid(key, text, f"Value must be no more than {key.maximum}")
+            raise _invalid(key, text, f"it must be at most {key.maximum}")
     if key.check is not None and (wrong := key.check(value)):
         raise _invalid(key, text, wrong)
     return value
@@ -105,10 +105,10 @@ def _check_items(key: ConfigKey, items: list[str]) -> list[str]:
     """An empty list is valid, an empty item is not; duplicates are removed."""
     if key.choices:
         if "" in items:
-            raise InvalidConfigError(f"Configuration '{key.name}' values must not be empty.")
+            raise InvalidConfigError(f"the list in {key.name} has an empty item")
         for item in items:
             if item not in key.choices:
-                raise _invalid(key, item, f"String must be one of: {', '.join(key.choices)}")
+                raise _invalid(key, item, f"choose one of {', '.join(key.choices)}")
         items = list(dict.fromkeys(items))
     if key.check is not None and (wrong := key.check(items)):
         raise _invalid(key, ",".join(items), wrong)

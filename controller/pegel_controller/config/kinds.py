@@ -79,7 +79,7 @@ def write(value: Value) -> str:
 
 def _boolean(text: str) -> bool:
     if text.lower() not in ("true", "false"):
-        raise ValueError("Expected value to be either true or false")
+        raise ValueError("write true or false")
     return text.lower() == "true"
 
 
@@ -89,7 +89,7 @@ def _integer(kind: ConfigType, text: str) -> int:
         number = int(text)
         if -(1 << _BITS[kind] - 1) <= number < 1 << _BITS[kind] - 1:
             return number
-    raise ValueError(f"Not a number of type {kind.name}")
+    raise ValueError(f"write a whole number that fits the type {kind.name}")
 
 
 def _double(text: str) -> float:
@@ -103,7 +103,7 @@ def _double(text: str) -> float:
             return float.fromhex(found[1])
         except OverflowError:
             return -float("inf") if text.startswith("-") else float("inf")
-    raise ValueError(f"Not a number of type {ConfigType.DOUBLE.name}")
+    raise ValueError("write a number, such as 0.5")
 
 
 def _write_double(value: float) -> str:

@@ -138,7 +138,7 @@ class BrokerControl:
         if request.cluster_id and request.cluster_id != cluster_id:
             return [], RegisterBrokerResponse(
                 ErrorCode.INCONSISTENT_CLUSTER_ID,
-                f"Expected cluster ID {cluster_id}, but got cluster ID {request.cluster_id}",
+                f"This is cluster {cluster_id}, but the broker belongs to {request.cluster_id}",
             )
         abilities = dict(request.features)
         why_not = levels.why_not(proposed, abilities)
@@ -156,9 +156,9 @@ class BrokerControl:
             elif session is not None and now < min(session.deadline, session.replaceable_at):
                 return [], RegisterBrokerResponse(
                     ErrorCode.DUPLICATE_BROKER_REGISTRATION,
-                    f"Another broker is registered with that broker id. If the broker "
-                    f"{request.broker_id} was recently restarted this should self-resolve "
-                    "once the heartbeat manager expires the broker's session.",
+                    f"Another process still has a session as broker {request.broker_id}. After a "
+                    "restart, wait until that session ends; otherwise, give each broker its own "
+                    "node.id.",
                 )
             if not old.fenced:
                 records += self.fence(now, proposed, request.broker_id, Reason.RESTARTED)

@@ -61,7 +61,7 @@ def plan_configs(
     """Return the records that change one resource's configs. Raises ``TopicError``."""
     kind, name = resource.resource_type, resource.resource_name
     if (kind, name) in twice:
-        raise _refused("Each resource must appear at most once.")
+        raise _refused("The request names this resource twice.")
     _check_operations(resource.operations, full)
     if kind == RESOURCE_TOPIC:
         return _plan(proposed, resource, full, TOPIC_CONFIGS, _check_topic)
@@ -70,7 +70,7 @@ def plan_configs(
         if name and any(operation.key == MIN_ISR for operation in resource.operations):
             # The minimum cannot differ between brokers, because the ELR depends on a value that all
             # brokers and controllers share (KIP-966).
-            message = f"Broker-level {MIN_ISR} cannot be altered while ELR is enabled."
+            message = f"Set {MIN_ISR} for the cluster or for a topic, not for one broker."
             raise _refused(message, ErrorCode.INVALID_CONFIG)
         return _plan(proposed, resource, full, BROKER_CONFIGS, _check_broker)
     if kind == RESOURCE_GROUP:
@@ -84,10 +84,10 @@ def _refused(message: str, code: ErrorCode = ErrorCode.INVALID_REQUEST) -> Topic
 
 def _check_operations(operations: Sequence[ConfigOperation], full: bool) -> None:
     if len({operation.key for operation in operations}) < len(operations):
-        raise _refused("Error due to duplicate config keys")
+        raise _refused("The request names a setting twice")
     empty = [o.key for o in operations if o.value is None and (full or o.operation != DELETE)]
     if empty:
-        raise _refused(f"Null value not supported for: {', '.join(empty)}")
+        raise _refused(f"Give a value for {', '.join(empty)}")
     unknown = [
         o.operation for o in operations if o.operation not in (SET, DELETE, APPEND, SUBTRACT)
     ]
@@ -99,7 +99,7 @@ def _check_broker_name(proposed: ProposedState, name: str) -> None:
     if not name:
         return
     if not (name.isascii() and name.isdecimal()):
-        raise _refused(f"The name of a broker is its id, a number, not {name!r}")
+        raise _refused(f"The name of a broker must be its id, a number, not {name!r}")
     if int(name) not in proposed.image.brokers:
         raise _refused(f"There is no broker with the id {name}")
 
@@ -139,7 +139,7 @@ def _check_topic(
     proposed: ProposedState, name: str, old: Mapping[str, str], new: Mapping[str, str]
 ) -> None:
     if not name:
-        raise _refused("Default topic resources are not allowed.")
+        raise _refused("Name a topic: the defaults of all topics are settings of the brokers.")
     check_name(name)
     try:
         validate_topic_configs(_changed(old, new), new)
@@ -148,7 +148,7 @@ def _check_topic(
     check_fencing(proposed, _changed(old, new))
     if name not in proposed.image.topics_by_name:
         code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        raise _refused(f"The topic '{name}' does not exist.", code)
+        raise _refused(f"There is no topic '{name}'.", code)
 
 
 def _check_broker(
@@ -159,7 +159,9 @@ def _check_broker(
     except InvalidConfigError as error:
         raise _refused(str(error)) from None
     if not name and MIN_ISR in old and MIN_ISR not in new:
-        message = f"Cluster-level {MIN_ISR} cannot be removed while ELR is enabled."
+        message = (
+            f"Elections depend on the cluster's {MIN_ISR}: change its value instead of removing it."
+        )
         raise _refused(message, ErrorCode.INVALID_CONFIG)
 
 
@@ -167,7 +169,7 @@ def _check_group(
     proposed: ProposedState, name: str, old: Mapping[str, str], new: Mapping[str, str]
 ) -> None:
     if not name:
-        raise _refused("Default group resources are not allowed.")
+        raise _refused("Name a group: the defaults of all groups are settings of the brokers.")
     _check_dead_letters(proposed, _changed(old, new).get(dead_letters.TOPIC_SETTING, ""))
     brokers = {limit: proposed.value_now(limit) for key in GROUP_CONFIGS for limit in limits(key)}
     every = group_configs(proposed.image, new, proposed.static)
@@ -204,7 +206,7 @@ def _operate(
         return
     if key is None or key.type is not ConfigType.LIST:
         verb = "APPEND" if mode == APPEND else "SUBTRACT"
-        message = f"Can't {verb} to key {operation.key} because its type is not LIST."
+        message = f"{verb} works only on lists: use SET for {operation.key}."
         raise _refused(message, ErrorCode.INVALID_CONFIG)
     items = [trim(i) for i in values.get(operation.key, key.default or "").split(",") if trim(i)]
     given = [trim(i) for i in operation.value.split(",")]

@@ -288,7 +288,7 @@ class Controller:
     def unregister_broker(self, now: float, request: m.UnregisterBrokerRequest) -> ControllerResult:
         broker = self.proposed.image.brokers.get(request.broker_id)
         if broker is None:
-            message = f"Broker ID {request.broker_id} is not currently registered"
+            message = f"The cluster has no broker {request.broker_id}"
             code = ErrorCode.BROKER_ID_NOT_REGISTERED
             return ControllerResult((), m.UnregisterBrokerResponse(code, message))
         records: list[r.Record] = []

@@ -59,7 +59,7 @@ def plan_credentials(
     for user, own in changes.items():
         try:
             if any(named[user, change.mechanism] > 1 for change in own):
-                message = "A user credential cannot be altered twice in the same request"
+                message = "The request changes this user twice: send one change at a time"
                 raise TopicError(ErrorCode.DUPLICATE_RESOURCE, message)
             made = [_record(proposed, change) for change in own]
         except TopicError as error:
@@ -76,12 +76,12 @@ def _record(proposed: ProposedState, change: CredentialChange) -> Record:
     """Return the record for one change. Raises ``TopicError`` with Kafka's error code."""
     user = change.user
     if not user:
-        raise TopicError(ErrorCode.UNACCEPTABLE_CREDENTIAL, "Username must not be empty")
+        raise TopicError(ErrorCode.UNACCEPTABLE_CREDENTIAL, "The user name is empty")
     if change.mechanism not in set(Mechanism):
         raise TopicError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, "Unknown SCRAM mechanism")
     if not change.iterations:
         if change.mechanism not in proposed.image.credentials.get(user, {}):
-            message = "Attempt to delete a user credential that does not exist"
+            message = "The user has no password for this mechanism"
             raise TopicError(ErrorCode.RESOURCE_NOT_FOUND, message)
         return ScramCredentialRemovedRecord(user, change.mechanism)
     why = _unacceptable(change)

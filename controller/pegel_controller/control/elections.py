@@ -164,7 +164,7 @@ def elect_leaders(
         old = None if topic is None else proposed.find((topic.topic_id, number))
         if topic is None or old is None:
             missing = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-            message = f"No such partition as {name}-{number}"
+            message = f"There is no partition {name}-{number}"
             results.append(m.ElectLeaderResult(name, number, missing, message))
             continue
         key = (topic.topic_id, number)
@@ -191,7 +191,7 @@ def _elect_one(
     preferred = old.preferred_leader
     if old.leader == preferred or (election_type == 1 and old.leader != -1):
         code = ErrorCode.ELECTION_NOT_NEEDED
-        return None, code, "Leader election not needed for topic partition."
+        return None, code, "The partition already has the leader that this election would choose."
     eligible = proposed.eligible_for(key)
     if election_type == 0 and not (preferred in old.isr and eligible(preferred)):
         code = ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE
@@ -211,7 +211,7 @@ def _elect_one(
     )
     if change is None or change.leader == -1:
         code = ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
-        return None, code, "Eligible topic partition leaders are not available."
+        return None, code, "No replica can lead now: start a broker that has one."
     return recoveries.with_unused_epoch(proposed, change), ErrorCode.NONE, None
 
 

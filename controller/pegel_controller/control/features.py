@@ -114,7 +114,7 @@ def update(
     for asked in request.updates:
         why = _refusal(proposed, known, controllers, asked)
         if why:
-            text = f"Invalid update version {asked.level} for feature {asked.name}. {why}"
+            text = f"{asked.name} cannot get level {asked.level}. {why}"
             return [], UpdateFeaturesResponse(ErrorCode.INVALID_UPDATE_VERSION, text)
         if asked.level != max(0, level_of(proposed.image, asked.name)):
             records.append(FeatureRecord(asked.name, asked.level))
@@ -131,9 +131,9 @@ def _refusal(
     asked: FeatureUpdate,
 ) -> str:
     if asked.kind != UPGRADE and asked.kind not in DOWNGRADES:
-        return "The controller does not support the given upgrade type."
+        return "Ask for an upgrade, a safe downgrade or an unsafe downgrade."
     if asked.level < 0:
-        return "A feature version cannot be less than 0."
+        return "Levels begin at 0."
     supported = SUPPORTED.get(asked.name)
     if supported is None:
         return "This release does not support this feature."
@@ -156,10 +156,7 @@ def _refusal(
             if asked.level > abilities.get(asked.name, 0):
                 return f"Controller {controller} does not support this feature."
     if asked.level < current and asked.kind == UPGRADE:
-        return (
-            "Can't downgrade the version of this feature without setting the upgrade type to "
-            "either safe or unsafe downgrade."
-        )
+        return "That is below its current level: ask for a downgrade."
     if asked.name == SHARED_STATE and asked.level < current:
         fenced = [
             name for (_, name), values in proposed.image.configs.items() if values.get(FENCING_LOCK)
@@ -170,5 +167,5 @@ def _refusal(
         if asked.kind != UNSAFE_DOWNGRADE and state is not None and (lost := state.contents()):
             return f"{lost} would be deleted: only an unsafe downgrade (--unsafe) does that."
     if asked.level > current and asked.kind != UPGRADE:
-        return "Can't downgrade to a newer version."
+        return "That is above its current level: ask for an upgrade."
     return ""

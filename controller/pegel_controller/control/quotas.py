@@ -39,16 +39,14 @@ TOO_MANY_CHANGES = f"More than {MAX_CHANGES:,} limits in a request: send several
 # certificate subjects can be long.
 MAX_NAME_BYTES = 1_024
 
-# Each pair holds the largest value that a limit may have, and the words with which Kafka's error
-# message names the limit's type.
-_LONG, _INT, _FRACTION = (LONG_MAX, " for a LONG"), (INT_MAX, " for an INT"), (inf, "")
+# The largest value of each limit. Only those without one may have fractions.
 _OF_CLIENTS = {
-    PRODUCER_BYTE_RATE: _LONG,
-    CONSUMER_BYTE_RATE: _LONG,
-    REQUEST_PERCENTAGE: _FRACTION,
-    CONTROLLER_MUTATION_RATE: _FRACTION,
+    PRODUCER_BYTE_RATE: LONG_MAX,
+    CONSUMER_BYTE_RATE: LONG_MAX,
+    REQUEST_PERCENTAGE: inf,
+    CONTROLLER_MUTATION_RATE: inf,
 }
-_OF_ADDRESSES = {CONNECTION_CREATION_RATE: _INT}
+_OF_ADDRESSES = {CONNECTION_CREATION_RATE: INT_MAX}
 
 
 def plan_quotas(
@@ -70,7 +68,7 @@ def plan_quotas(
         parts = frozenset(alteration.entity)
         try:
             if named[parts] > 1:
-                raise _refused("Each entity must appear at most once.")
+                raise _refused("The request names this entity twice.")
             made = _plan(now, alteration)
         except TopicError as error:
             results[parts] = QuotaResult(alteration.entity, error.code, error.message)
@@ -96,7 +94,7 @@ def _plan(now: Mapping[str, str], alteration: QuotaAlteration) -> list[Record]:
         if rate is not None:
             if key not in allowed:
                 raise _refused(f"Invalid configuration key {key}")
-            _check(key, rate, *allowed[key])
+            _check(key, rate, allowed[key])
             value = repr(rate)
         name = setting(entity, key)
         if now.get(name) != value:
@@ -104,36 +102,33 @@ def _plan(now: Mapping[str, str], alteration: QuotaAlteration) -> list[Record]:
     return records
 
 
-def _check(key: str, rate: float, most: float, of_type: str) -> None:
+def _check(key: str, rate: float, most: float) -> None:
     if not isfinite(rate):
         raise _refused(f"Quota {key} must be a finite number")
     if rate <= 0:
         raise _refused(f"Quota {key} must be greater than 0")
     if rate > most:
-        raise _refused(f"Proposed value for {key} is too large{of_type}.")
+        raise _refused(f"{key} must be at most {most}.")
     if most < inf and rate % 1 > 1e-6:
-        raise _refused(f"{key} cannot be a fractional value.")
+        raise _refused(f"{key} must be a whole number.")
 
 
 def _checked(parts: tuple[tuple[str, str | None], ...]) -> Entity:
     names = dict(parts)
     if not names:
-        raise _refused("Invalid empty client quota entity")
+        raise _refused("A quota needs a user, a client id or an address")
     if len(names) < len(parts):
-        raise _refused("Invalid client quota entity, a type appears more than once")
+        raise _refused("The entity names a type more than once")
     for kind, name in parts:
         if kind not in ENTITY_TYPES:
-            raise _refused(f"Unhandled client quota entity type: {kind}")
+            raise _refused(f"Quotas are for the types user, client-id and ip, not {kind}")
         if name == "":
-            raise _refused(f"Empty {kind} not supported")
+            raise _refused(f"The {kind} is empty")
         if name is not None and len(name.encode()) > MAX_NAME_BYTES:
             raise _refused(f"The {kind} is longer than {MAX_NAME_BYTES:,} bytes")
     if IP in names:
         if USER in names or CLIENT_ID in names:
-            raise _refused(
-                "Invalid quota entity combination, IP entity should not be combined with User or "
-                "ClientId"
-            )
+            raise _refused("A quota for an address cannot name a user or a client id as well")
         address = names[IP]
         if address is not None:
             names[IP] = _address(address)

@@ -64,7 +64,8 @@ def alter(
         check_target(proposed, old, target)
         if not allow_replication_factor_change and len(target) != old.replication_factor:
             message = (
-                f"The replication factor is changed from {old.replication_factor} to {len(target)}"
+                f"The request must keep the number of replicas at {old.replication_factor}, but "
+                f"lists {len(target)}"
             )
             raise TopicError(ErrorCode.INVALID_REPLICATION_FACTOR, message)
         if target == old.target and (old.reassigning or target == old.replicas):
@@ -117,15 +118,12 @@ def check_target(proposed: ProposedState, old: PartitionState, target: Sequence[
     brokers = proposed.brokers
     message = ""
     if not target:
-        message = "The manual partition assignment includes an empty replica list."
+        message = "A partition needs at least one replica."
     elif len(set(target)) != len(target):
         twice = next(r for r in target if target.count(r) > 1)
-        message = f"The manual partition assignment includes the broker {twice} more than once."
+        message = f"The replicas name broker {twice} more than once."
     elif unknown := [r for r in target if r not in brokers]:
-        message = (
-            f"The manual partition assignment includes broker {unknown[0]}, but no such broker is "
-            f"registered; registered are {_names(brokers)}."
-        )
+        message = f"There is no broker {unknown[0]}; the brokers are {_names(brokers)}."
     elif dead := [r for r in target if r not in old.replicas and not brokers[r].eligible]:
         live = [i for i, b in brokers.items() if b.eligible and i not in old.replicas]
         able = (
@@ -174,8 +172,8 @@ def _cancel(
     if not set(old.original) & set(last_holders(old)):
         name = proposed.image.topics_by_id[key[0]].name
         message = (
-            f"Unable to revert partition assignment for {name}:{key[1]} because it would require "
-            f"an unclean leader election: {_why_not(old)}."
+            f"The move of {name}-{key[1]} cannot be cancelled without an unclean election: "
+            f"{_why_not(old)}."
         )
         raise TopicError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
     if old.leader == NO_LEADER or old.leader in old.original:

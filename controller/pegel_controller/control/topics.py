@@ -1,4 +1,4 @@
-"""Create, grow and delete topics: validates with Kafka's messages and plans the records."""
+"""Create, grow and delete topics: validates requests and plans the records."""
 
 import re
 from collections import Counter
@@ -61,18 +61,15 @@ def check_name(name: str) -> None:
     """Check a topic's name as Kafka's Topic.validate does. Raises ``TopicError``."""
     why = ""
     if not name:
-        why = "the empty string is not allowed"
+        why = "it is empty"
     elif name in (".", ".."):
         why = f"'{name}' is not allowed"
     elif len(name) > NAME_LENGTH_MAX:
-        why = f"the length of '{name}' is longer than the max allowed length {NAME_LENGTH_MAX}"
+        why = f"'{name}' must have at most {NAME_LENGTH_MAX} characters"
     elif not _LEGAL.fullmatch(name):
-        why = (
-            f"'{name}' contains one or more characters other than ASCII alphanumerics, "
-            "'.', '_' and '-'"
-        )
+        why = f"'{name}' must consist of a-z, A-Z, 0-9, '.', '_' and '-'"
     if why:
-        raise TopicError(ErrorCode.INVALID_TOPIC_EXCEPTION, f"Topic name is invalid: {why}")
+        raise TopicError(ErrorCode.INVALID_TOPIC_EXCEPTION, f"Choose another topic name: {why}")
 
 
 def check_fencing(proposed: ProposedState, configs: Mapping[str, str]) -> None:
@@ -116,16 +113,18 @@ def plan_topic(
     """
     check_name(topic.name)
     if topic.name == _CONTROLLERS_LOG:
-        message = f"Creation of internal topic {topic.name} is prohibited."
+        message = f"The name {topic.name} is reserved for the cluster itself."
         raise TopicError(ErrorCode.INVALID_REQUEST, message)
     if topic.name in proposed.image.topics_by_name:
         raise TopicError(ErrorCode.TOPIC_ALREADY_EXISTS, f"Topic '{topic.name}' already exists.")
     if (other := taken.get(folded(topic.name))) is not None:
-        message = f"Topic '{topic.name}' collides with existing topic: {other}"
+        message = (
+            f"'{topic.name}' collides with the topic {other}, as '.' and '_' count as the same"
+        )
         raise TopicError(ErrorCode.INVALID_TOPIC_EXCEPTION, message)
     empty = [key for key, value in topic.configs if value is None]
     if empty:
-        message = f"Null value not supported for topic configs: {','.join(empty)}"
+        message = f"Give a value for {', '.join(empty)}"
         raise TopicError(ErrorCode.INVALID_CONFIG, message)
     configs = {key: value for key, value in topic.configs if value is not None}
     try:
@@ -138,7 +137,7 @@ def plan_topic(
     else:
         placed = _automatic(proposed, topic, room, random, options)
     if len(placed) > room:
-        message = f"Excessively large number of partitions per request. Limit: {room}"
+        message = f"This request has room for only {room} partitions: create fewer at a time"
         raise TopicError(ErrorCode.POLICY_VIOLATION, message)
     minimum = proposed.number_now("default.min.insync.replicas")
     if 1 < minimum < len(placed[0]) and proposed.number_now(MIN_ISR) == 1:
@@ -161,15 +160,15 @@ def _automatic(
 ) -> list[tuple[int, ...]]:
     count, factor = topic.num_partitions, topic.replication_factor
     if count != -1 and count <= 0:
-        message = "Number of partitions was set to an invalid non-positive value."
+        message = "A topic needs at least one partition; -1 takes num.partitions."
         raise TopicError(ErrorCode.INVALID_PARTITIONS, message)
     if factor != -1 and factor <= 0:
-        message = "Replication factor must be larger than 0, or -1 to use the default value."
+        message = "A topic needs at least one replica; -1 takes default.replication.factor."
         raise TopicError(ErrorCode.INVALID_REPLICATION_FACTOR, message)
     count = proposed.number_now("num.partitions") if count == -1 else count
     factor = proposed.number_now("default.replication.factor") if factor == -1 else factor
     if count > room:
-        message = f"Excessively large number of partitions per request. Limit: {room}"
+        message = f"This request has room for only {room} partitions: create fewer at a time"
         raise TopicError(ErrorCode.POLICY_VIOLATION, message)
     if count > options.partitions_per_topic_max:
         message = f"A topic may have at most {options.partitions_per_topic_max} partitions."
@@ -181,15 +180,12 @@ def place_checked(
     proposed: ProposedState, count: int, factor: int, random: Random
 ) -> list[tuple[int, ...]]:
     brokers = [b for _, b in sorted(proposed.image.brokers.items())]
-    prefix = f"Unable to replicate the partition {factor} time(s): "
+    prefix = f"The replication factor cannot be {factor}: "
     if factor > len(brokers):
-        message = (
-            f"The target replication factor of {factor} cannot be reached because only "
-            f"{len(brokers)} broker(s) are registered."
-        )
+        message = f"each replica needs its own broker, and the cluster has only {len(brokers)}."
         raise TopicError(ErrorCode.INVALID_REPLICATION_FACTOR, prefix + message)
     if not any(b.eligible for b in brokers):
-        message = prefix + "All brokers are currently fenced."
+        message = prefix + "no broker is live."
         raise TopicError(ErrorCode.INVALID_REPLICATION_FACTOR, message)
     return place(brokers, count, factor, random)
 
@@ -198,41 +194,36 @@ def check_replicas(proposed: ProposedState, replicas: tuple[int, ...], factor: i
     """Check one manual assignment. Raises `TopicError`."""
     message = ""
     if not replicas:
-        message = "The manual partition assignment includes an empty replica list."
+        message = "A partition needs at least one replica."
     elif len(set(replicas)) != len(replicas):
         message = (
-            "The manual partition assignment includes the broker "
-            f"{next(r for r in replicas if replicas.count(r) > 1)} more than once."
+            f"The replicas name broker {next(r for r in replicas if replicas.count(r) > 1)} "
+            "more than once."
         )
     elif len(replicas) != factor:
         message = (
-            f"The manual partition assignment includes a partition with {len(replicas)} "
-            f"replica(s), but this is not consistent with previous partitions, which have "
-            f"{factor} replica(s)."
+            f"All partitions must have the same number of replicas: {factor}, not {len(replicas)}."
         )
     else:
         for broker in replicas:
             if broker not in proposed.image.brokers:
-                message = (
-                    f"The manual partition assignment includes broker {broker}, but no such "
-                    "broker is registered."
-                )
+                message = f"There is no broker {broker} to put a replica on."
                 break
         else:
             if not any(proposed.eligible(r) for r in replicas):
-                message = "All brokers specified in the manual partition assignment are fenced."
+                message = "At least one replica of each partition must be on a live broker."
     if message:
         raise TopicError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
 
 
 def _manual(proposed: ProposedState, topic: CreatableTopic) -> list[tuple[int, ...]]:
     if topic.num_partitions != -1 or topic.replication_factor != -1:
-        which = "numPartitions" if topic.num_partitions != -1 else "replicationFactor"
-        message = f"A manual partition assignment was specified, but {which} was not set to -1."
+        which = "a number of partitions" if topic.num_partitions != -1 else "a replication factor"
+        message = f"Give either lists of replicas or {which}, not both."
         raise TopicError(ErrorCode.INVALID_REQUEST, message)
     assignments = dict(topic.assignments)
     if sorted(assignments) != list(range(len(topic.assignments))):
-        message = "partitions should be a consecutive 0-based integer sequence"
+        message = "Number the partitions from 0 on, without gaps"
         raise TopicError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
     placed = [assignments[number] for number in sorted(assignments)]
     for replicas in placed:
@@ -263,7 +254,7 @@ def plan_growth(
     if state is None:
         raise TopicError(
             ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-            "This server does not host this topic-partition.",
+            "There is no topic '{topic.name}'.",
         )
     have = len(state.partitions)
     if topic.count == have:
@@ -271,8 +262,8 @@ def plan_growth(
         raise TopicError(ErrorCode.INVALID_PARTITIONS, message)
     if topic.count < have:
         message = (
-            f"The topic {topic.name} currently has {have} partition(s); "
-            f"{topic.count} would not be an increase."
+            f"A topic can only get more partitions: {topic.name} has {have}, so {topic.count} is "
+            "too few."
         )
         raise TopicError(ErrorCode.INVALID_PARTITIONS, message)
     if topic.name in _HOLDS:
@@ -283,7 +274,7 @@ def plan_growth(
         raise TopicError(ErrorCode.INVALID_TOPIC_EXCEPTION, message)
     added = topic.count - have
     if added > room:
-        message = f"Excessively large number of partitions per request. Limit: {room}"
+        message = f"This request has room for only {room} partitions: create fewer at a time"
         raise TopicError(ErrorCode.POLICY_VIOLATION, message)
     factor = len(state.partitions[0].target)
     if topic.assignments is None:
@@ -291,8 +282,8 @@ def plan_growth(
     else:
         if len(topic.assignments) != added:
             message = (
-                f"Attempted to add {added} additional partition(s), but only "
-                f"{len(topic.assignments)} assignment(s) were specified."
+                f"Give one list of replicas for each new partition: {added}, not "
+                f"{len(topic.assignments)}."
             )
             raise TopicError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
         placed = list(topic.assignments)
@@ -329,9 +320,9 @@ def plan_deletions(
             missing = ErrorCode.UNKNOWN_TOPIC_ID
         code, message = ErrorCode.INVALID_REQUEST, ""
         if name is not None and topic_id.int:
-            message = "You may not specify both topic name and topic id."
+            message = "Give either the topic's name or its id, not both."
         elif name is None and not topic_id.int:
-            message = "Neither topic name nor id were specified."
+            message = "Give the topic's name or its id."
         elif times > 1:
             message = DUPLICATE_NAME if name is not None else "Duplicate topic id."
         elif topic is None:
@@ -339,7 +330,7 @@ def plan_deletions(
         elif topic.topic_id in named_both_ways and name is None:
             continue  # Skip this entry, because the topic's result is reported under its name.
         elif topic.topic_id in named_both_ways:
-            message = "The provided topic name maps to an ID that was already supplied."
+            message = "The request has this topic twice: by name and by id."
             results.append(DeleteTopicResult(name, topic.topic_id, code, message))
             continue
         if message:

@@ -104,7 +104,7 @@ class Leadership:
         leader = self._raft.leader_id
         return RpcRefusedError(
             ErrorCode.NOT_CONTROLLER,
-            "This is not the correct controller for this cluster.",
+            "This node is not the active controller: try again.",
             -1 if leader is None or leader == self._raft.node_id else leader,
         )
 

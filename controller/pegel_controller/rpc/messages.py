@@ -1,7 +1,7 @@
 """Messages of the controller RPC: one request and one response per method.
 
 Each is sent as a msgpack array of its fields in this order (`to_wire`, `from_wire`); new fields are
-only ever appended, with a default. `error` is a Kafka error code (0 = none), `message` Kafka's text
+only ever appended, with a default. `error` is a Kafka error code (0 = none), `message` its text
 for it.
 """
 

@@ -45,8 +45,8 @@ def test_commas_spaces_and_lines_separate_topics() -> None:
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("a/b", "ASCII alphanumerics"),
-        (":1:1", "the empty string is not allowed"),
+        ("a/b", "must consist of"),
+        (":1:1", "it is empty"),
         ("a:0", "partitions must be a number from 1 to 10000"),
         ("a:10001", "partitions must be a number"),
         ("a:1:three", "replicas must be a number"),

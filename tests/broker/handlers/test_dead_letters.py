@@ -264,7 +264,9 @@ async def test_brokers_can_create_the_topic_and_demand_another_prefix() -> None:
 async def test_a_topic_is_refused_if_it_would_never_get_letters() -> None:
     async with running_node() as node:
         internal = {names.TOPIC_SETTING: "__consumer_offsets"}
-        assert "must not start with '__'" in await configure(node, RESOURCE_GROUP, "g", internal)
+        assert "begin with '__' are reserved" in await configure(
+            node, RESOURCE_GROUP, "g", internal
+        )
         update = uf.FeatureUpdateKey(feature="share.version", max_version_level=1, upgrade_type=2)
         request = uf.UpdateFeaturesRequest(timeout_ms=60_000, feature_updates=[update])
         await (await node.connect()).ask(request, 1, uf.UpdateFeaturesResponse)

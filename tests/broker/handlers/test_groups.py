@@ -157,7 +157,10 @@ async def test_clients_cannot_write_to_the_internal_topic() -> None:
     async with node_with_coordinator() as (_, client):
         answer = await produce(client, "__consumer_offsets", records(b"v", keys=[b"k"]))
         assert answer.error_code == ErrorCode.INVALID_TOPIC_EXCEPTION
-        assert answer.error_message == "Cannot append to internal topic __consumer_offsets"
+        assert (
+            answer.error_message
+            == "only the brokers write to __consumer_offsets: choose another topic"
+        )
 
 
 async def test_there_is_no_coordinator_until_a_client_looks_for_one() -> None:

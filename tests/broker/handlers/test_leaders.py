@@ -154,7 +154,7 @@ async def test_not_enough_replicas_before_and_after_the_append() -> None:
         # Appended records stay and keep waiting; new ones are rejected.
         refused = await replicas.produce(1, b"c")
         assert refused.error is ErrorCode.NOT_ENOUGH_REPLICAS
-        assert "min.isr requirement of 2" in (refused.message or "")
+        assert "min.insync.replicas is 2" in (refused.message or "")
         replicas.configure(min_insync_replicas=1)
         replicas.tell(1)
         assert (await waiting).error is ErrorCode.NONE

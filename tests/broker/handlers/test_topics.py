@@ -119,10 +119,10 @@ async def test_error_messages_are_those_of_kafka() -> None:
         assert said == [
             "Topic 't' already exists.",
             (
-                "Unable to replicate the partition 3 time(s): The target replication factor of 3 "
-                "cannot be reached because only 1 broker(s) are registered."
+                "The replication factor cannot be 3: each replica needs its own broker, and the "
+                "cluster has only 1."
             ),
-            "Topic 'a.b' collides with existing topic: a_b",
+            "'a.b' collides with the topic a_b, as '.' and '_' count as the same",
         ]
 
 
@@ -197,7 +197,7 @@ async def test_partitions_can_be_added(version: int) -> None:
         )
         assert await grow("t", 2) == (
             ErrorCode.INVALID_PARTITIONS,
-            "The topic t currently has 5 partition(s); 2 would not be an increase.",
+            "A topic can only get more partitions: t has 5, so 2 is too few.",
         )
         assert (await grow("nope", 2))[0] == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 

@@ -129,11 +129,11 @@ async def test_a_page_whose_password_file_is_missing_rejects_everybody_with_the_
         1, "", {1: ("127.0.0.1", 1)}, settings={"sasl.enabled.mechanisms": "SCRAM-SHA-256"}
     )
     shown = RequestCredentials(b"Basic " + base64.b64encode(b"admin:secret"), None, "127.0.0.1:1")
-    with pytest.raises(PegelError, match=r"admin\.password is to have the password of admin: No"):
+    with pytest.raises(PegelError, match=r"admin\.password must contain the password of admin: No"):
         owner.credentials(config)
 
     authenticator = owner.authenticator(real_world())
-    with pytest.raises(AccessDeniedError, match="is to have the password") as refused:
+    with pytest.raises(AccessDeniedError, match="must contain the password") as refused:
         await authenticator.admit(shown)
     assert refused.value.status == 503
     file.write_text("secret\n")

@@ -99,7 +99,7 @@ async def test_a_session_expires_with_its_token_unless_it_is_renewed() -> None:
         stranger = await node.connect()
         await log_in(stranger, KEY.token())
         assert (await log_in(stranger, KEY.token("bob"))).error_message == (
-            "Cannot change principals during re-authentication"
+            "A connection keeps its user: open another one for this login"
         )
 
 

@@ -79,5 +79,5 @@ async def test_a_busy_consumer_does_not_block_the_event_loop() -> None:
 @pytest.mark.parametrize("wrong", [0, -1, 1.5, True])
 async def test_at_least_one_record(wrong: int) -> None:
     async with AsyncClient() as client:
-        with pytest.raises(ValueError, match="max_records is 1 or more"):
+        with pytest.raises(ValueError, match="max_records must be 1 or more"):
             client.consumer("t", max_records=wrong)

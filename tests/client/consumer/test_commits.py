@@ -122,11 +122,11 @@ async def test_a_fenced_member_returns_no_more_records(by_record: bool) -> None:
     [
         ({"group": "x" * 32_768}, "group has at most 32767 bytes, not 32768"),
         ({"instance_id": "x" * 40_000}, "instance_id has at most 32767 bytes"),
-        ({"assignors": ("foo",)}, "assignors are one or more of range, .*cooperative-sticky"),
-        ({"assignors": ()}, "assignors are one or more"),
+        ({"assignors": ("foo",)}, "assignors must be one or more of range, .*cooperative-sticky"),
+        ({"assignors": ()}, "assignors must be one or more"),
         ({"max_wait": -1}, "max_wait"),
-        ({"on_assigned": 5}, "on_assigned is a function"),
-        ({"on_lost": "x"}, "on_lost is a function"),
+        ({"on_assigned": 5}, "on_assigned must be a function"),
+        ({"on_lost": "x"}, "on_lost must be a function"),
     ],
 )
 async def test_arguments_are_checked_before_anything_is_sent(

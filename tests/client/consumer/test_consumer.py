@@ -131,7 +131,7 @@ async def test_seeking_to_an_offset_a_time_the_beginning_and_the_end() -> None:
             assert await consumer.end_offsets() == {T0: 100}
             with pytest.raises(KeyError):
                 consumer.seek(("other", 0), 1)
-            with pytest.raises(ValueError, match="begin at 0"):
+            with pytest.raises(ValueError, match="must be 0 or more"):
                 consumer.seek(T0, -1)
 
 

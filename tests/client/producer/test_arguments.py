@@ -50,7 +50,7 @@ async def test_the_first_and_the_last_level_of_each_codec(compression: Any, leve
 @pytest.mark.parametrize(
     ("setting", "message"),
     [
-        ({"delivery_timeout": 0}, "delivery_timeout is more than 0"),
+        ({"delivery_timeout": 0}, "delivery_timeout must be more than 0"),
         ({"linger_ms": -1}, "linger_ms is 0 or more, not -1"),
         ({"delivery_timeout": float("nan")}, "delivery_timeout is 0 or more, not nan"),
         ({"max_in_flight": 0, "idempotent": False}, "max_in_flight at least 1"),
@@ -110,18 +110,18 @@ async def test_columns_may_be_anything_to_go_through() -> None:
 @pytest.mark.parametrize("values", [b"bytes", "text", {b"a": 1}, 5, None])
 async def test_values_that_are_no_list_are_refused(values: Any) -> None:
     async with connected() as (_, client):
-        with pytest.raises(TypeError, match="give a list, or what can be gone through, not"):
+        with pytest.raises(TypeError, match="give a list or another iterable, not"):
             await client.send_many("t", values)
 
 
 @pytest.mark.parametrize(
     ("headers", "message"),
     [
-        ({"name": b"value"}, "headers are a list of pairs .* not dict; of a dict give"),
-        (iter([("name", b"value")]), "headers are a list of pairs"),
-        ([("name",)], "a header is a pair"),
-        (["ab"], "a header is a pair"),
-        ([5], "a header is a pair"),
+        ({"name": b"value"}, "headers must be a list of pairs .* not dict; for a dict, give"),
+        (iter([("name", b"value")]), "headers must be a list of pairs"),
+        ([("name",)], "a header must be a pair"),
+        (["ab"], "a header must be a pair"),
+        ([5], "a header must be a pair"),
     ],
 )
 async def test_headers_that_are_no_pairs_are_refused(headers: Any, message: str) -> None:

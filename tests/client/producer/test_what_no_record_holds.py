@@ -9,11 +9,15 @@ import pytest
 from tests.client.producer.harness import connected, values_in
 
 IMPOSSIBLE = [
-    ({"headers": [("h", "text")]}, TypeError, "header's value is bytes, not str; encode text"),
-    ({"headers": [(b"h", b"1")]}, TypeError, "name of a header is text, not bytes"),
+    ({"headers": [("h", "text")]}, TypeError, "header's value must be bytes, not str; encode text"),
+    ({"headers": [(b"h", b"1")]}, TypeError, "name of a header must be text, not bytes"),
     ({"headers": [("\ud800", b"1")]}, UnicodeEncodeError, "surrogates not allowed"),
-    ({"headers": [("h", b"1", b"2")]}, TypeError, "a header is a pair"),
-    ({"timestamp": 1.5}, TypeError, "timestamp is an int, milliseconds since the epoch, not float"),
+    ({"headers": [("h", b"1", b"2")]}, TypeError, "a header must be a pair"),
+    (
+        {"timestamp": 1.5},
+        TypeError,
+        "timestamp must be an int, milliseconds since the epoch, not float",
+    ),
     ({"timestamp": 1 << 63}, ValueError, r"below 2\*\*63"),
     ({"timestamp": -1}, ValueError, "at least 0"),
 ]

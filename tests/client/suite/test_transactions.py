@@ -156,5 +156,5 @@ def test_open_transactions_are_listed_and_aborted(client: Any, new_topic: New, g
     with pytest.raises(ProducerFencedError):
         producer.commit_transaction()
     producer.close()
-    with pytest.raises(BrokerError, match="no producer has it"):
+    with pytest.raises(BrokerError, match="no producer has this id"):
         admin.abort_transaction("nobody")

@@ -116,7 +116,7 @@ def test_mistakes_are_errors_of_the_call_itself() -> None:
             producer.send("t", b"")
             with pytest.raises(TypeError, match="bytes, not str"):
                 producer.send_soon("t", "text")  # type: ignore[arg-type]
-            with pytest.raises(TypeError, match="key is bytes"):
+            with pytest.raises(TypeError, match="key must be bytes"):
                 producer.send_soon("t", b"", key=1)  # type: ignore[arg-type]
             with pytest.raises(ValueError, match="partition"):
                 producer.send_soon("t", b"", partition=3)

@@ -58,7 +58,7 @@ def test_values_that_kafka_accepts(kind: ConfigType, text: str, value: Value) ->
     ],
 )
 def test_invalid_values_are_rejected(kind: ConfigType, text: str) -> None:
-    with pytest.raises(ValueError, match=r"^(Not a number of type \w+|Expected value to be .*)$"):
+    with pytest.raises(ValueError, match=r"^(write a (whole )?number.*|write true or false)$"):
         read(kind, text)
 
 

@@ -254,7 +254,7 @@ def test_invalid_topics_are_rejected(name: str, count: int, factor: int, code: i
 
 def test_unknown_topic_settings_are_rejected() -> None:
     result = three().create("n", 1, 1, no_such="1")
-    assert (result.error, result.message) == (40, "Unknown topic config name: no.such")
+    assert (result.error, result.message) == (40, "Topics have no setting no.such")
 
 
 def test_the_cost_is_linear_in_the_number_of_partitions() -> None:
@@ -448,9 +448,9 @@ def test_an_ambiguous_topic_is_not_deleted() -> None:
     ids = {name: h.create(name, 1, 1) and h.image.topics_by_name[name].topic_id for name in "abcd"}
     Topic = m.DeletableTopic
     wanted = [
-        (Topic("a", ids["b"]), "You may not specify both topic name and topic id."),
-        (Topic("a", ids["a"]), "You may not specify both topic name and topic id."),
-        (Topic(), "Neither topic name nor id were specified."),
+        (Topic("a", ids["b"]), "Give either the topic's name or its id, not both."),
+        (Topic("a", ids["a"]), "Give either the topic's name or its id, not both."),
+        (Topic(), "Give the topic's name or its id."),
         (Topic("b"), "Duplicate topic name."),
         (Topic("b"), "Duplicate topic name."),
         (Topic(None, ids["c"]), "Duplicate topic id."),
@@ -460,7 +460,7 @@ def test_an_ambiguous_topic_is_not_deleted() -> None:
     request = m.DeleteTopicsRequest((*(topic for topic, _ in wanted), *both))
     answer = h.commit(h.controller.delete_topics(h.now, request)).response
     told = [(m.DeletableTopic(t.name, t.topic_id), t.message) for t in answer.topics]
-    why = "The provided topic name maps to an ID that was already supplied."
+    why = "The request has this topic twice: by name and by id."
     assert told == [*dict.fromkeys(wanted), (Topic("d", ids["d"]), why)]
     assert {t.error for t in answer.topics} == {ErrorCode.INVALID_REQUEST}
     assert set(h.image.topics_by_name) == set(ids)

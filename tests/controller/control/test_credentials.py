@@ -71,7 +71,7 @@ def test_short_salts_are_allowed(salt: bytes) -> None:
 @pytest.mark.parametrize(
     ("wrong", "code", "why"),
     [
-        (change(""), ErrorCode.UNACCEPTABLE_CREDENTIAL, "Username must not be empty"),
+        (change(""), ErrorCode.UNACCEPTABLE_CREDENTIAL, "The user name is empty"),
         (change("__broker"), ErrorCode.UNACCEPTABLE_CREDENTIAL, "reserved for brokers"),
         (change("ä" * 128), ErrorCode.UNACCEPTABLE_CREDENTIAL, "longer than 255 bytes"),
         (change(iterations=4095), ErrorCode.UNACCEPTABLE_CREDENTIAL, "Too few iterations"),
@@ -81,7 +81,7 @@ def test_short_salts_are_allowed(salt: bytes) -> None:
         (change(stored_key=b"s" * 33), ErrorCode.UNACCEPTABLE_CREDENTIAL, "32 bytes each"),
         (change(mechanism=2, server_key=b""), ErrorCode.UNACCEPTABLE_CREDENTIAL, "64 bytes each"),
         (change(mechanism=0), ErrorCode.UNSUPPORTED_SASL_MECHANISM, "Unknown SCRAM mechanism"),
-        (CredentialChange("bob", 1), ErrorCode.RESOURCE_NOT_FOUND, "does not exist"),
+        (CredentialChange("bob", 1), ErrorCode.RESOURCE_NOT_FOUND, "has no password"),
     ],
 )
 def test_invalid_changes_are_rejected_without_affecting_others(

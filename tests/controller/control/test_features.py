@@ -100,21 +100,21 @@ def test_at_level_0_an_older_release_can_register_and_disables_the_feature() -> 
 
 def test_a_level_can_be_changed_within_its_range_as_in_kafka() -> None:
     h = upgraded(1)
-    assert "without setting the upgrade type" in update(h, 1)
+    assert "ask for a downgrade" in update(h, 1)
     assert update(h, 1, DOWNGRADE, validate_only=True) == ""
     assert level(h) == 2
     assert update(h, 1, UNSAFE) == ""
     assert level(h) == 1
-    assert "to a newer version" in update(h, 2, DOWNGRADE)
+    assert "ask for an upgrade" in update(h, 2, DOWNGRADE)
     assert update(h, 2) == update(h, 2) == ""
     assert level(h) == 2
 
 
-@pytest.mark.parametrize(("to", "why"), [(3, "only supports versions 0-2"), (-1, "less than 0")])
+@pytest.mark.parametrize(("to", "why"), [(3, "only supports versions 0-2"), (-1, "begin at 0")])
 def test_an_unknown_level_is_rejected(to: int, why: str) -> None:
     h = upgraded(1)
     assert why in update(h, to)
-    assert "upgrade type" in update(h, 1, 7)
+    assert "a safe downgrade" in update(h, 1, 7)
     assert level(h) == 2
 
 

@@ -89,7 +89,7 @@ def test_older_releases_can_read_quotas() -> None:
         (change(*ALICE, producer_byte_rate=0.0), "greater than 0"),
         (change(*ALICE, producer_byte_rate=float("nan")), "finite"),
         (change(*ALICE, producer_byte_rate=1.5), "fractional"),
-        (change(*ALICE, producer_byte_rate=1e30), "too large"),
+        (change(*ALICE, producer_byte_rate=1e30), "must be at most"),
         (change(*ALICE, request_percentage=float("inf")), "finite"),
         (QuotaAlteration(ALICE, ((RATE, 1.0), (RATE, 2.0))), "Duplicate"),
     ],

@@ -265,9 +265,9 @@ def test_a_partition_without_known_replicas_stays_offline_and_blocks_no_broker()
 @pytest.mark.parametrize(
     ("target", "says"),
     [
-        ((), "empty replica list"),
+        ((), "at least one replica"),
         ((1, 1), "broker 1 more than once"),
-        ((1, 9), "no such broker is registered; registered are 1, 2, 3, 4, 5"),
+        ((1, 9), "; the brokers are 1, 2, 3, 4, 5"),
         ((1, 5), "5 is fenced and cannot take a new replica; live brokers without a replica are 4"),
     ],
 )

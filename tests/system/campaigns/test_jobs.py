@@ -252,8 +252,8 @@ def test_a_module_that_exits_on_import_is_an_error(
         ("src/billing.py:send", "is not module:function"),
         ("no_such_module.py:send", "there is no module 'no_such_module.py'"),
         ("json:send", "the module 'json' has no 'send'"),
-        ("json:__name__", "handler is a function"),
-        ("os:getpid", "called with one argument"),
+        ("json:__name__", "handler must be a function"),
+        ("os:getpid", "must take one argument"),
     ],
 )
 def test_a_function_that_the_command_cannot_call(

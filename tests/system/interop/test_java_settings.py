@@ -56,7 +56,7 @@ def _configs(cluster: LocalCluster, line: str) -> tuple[int, str]:
             "topics --entity-name t",
             "retention.ms=7200000",
             "DYNAMIC_TOPIC_CONFIG:retention.ms=7200000",
-            "Unknown topic config name: nope",
+            "Topics have no setting nope",
         ),
         (
             "brokers --entity-name 1",

@@ -391,7 +391,7 @@ ANYWHERE = ("--data-dir", "{}", "--base-port", "0")
         (["server", "--node-id", "1", "--data-dir", "{}", "--controllers", "1@h:0"], "a port"),
         (["server", "--node-id", "2", "--data-dir", "{}", "--controllers", "1@h:1"], "node 2"),
         (["server", "--node-id", "1", "--data-dir", "{}", "--controllers", "1@h:1",
-          "--roles", "king"], "roles are"),
+          "--roles", "king"], "roles must be"),
         (["server", "--config", "/no/such/file"], "--config"),
     ],
 )  # fmt: skip

@@ -15,7 +15,7 @@ import pegel
 from dev.support.load import PATIENCE, Load
 from dev.support.upgrades import ROOT, Nodes, roll, sources_of
 from pegel.runtime.free_ports import Ports
-from pegel_bench.chaos.releases import LATEST, PREVIOUS, RELEASES
+from pegel_bench.chaos.releases import RECENT, RELEASES
 from tests.system.process.shared_value import share_a_value
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
@@ -82,7 +82,7 @@ def test_a_downgrade(release: str, tmp_path: Path) -> None:
         asyncio.run(main(nodes, sources_of(RELEASES[release], tmp_path / "old")))
 
 
-@pytest.mark.parametrize("commit", [PREVIOUS, LATEST])
+@pytest.mark.parametrize("commit", RECENT)
 def test_an_upgrade_from_a_recent_release_and_back(commit: str, tmp_path: Path) -> None:
     """Nothing has to be disabled first."""
 

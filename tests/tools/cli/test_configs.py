@@ -59,11 +59,11 @@ async def test_resources_are_named_in_words() -> None:
         found = await admin.describe_config(pegel.ConfigResourceType.GROUP, "workers")
         assert found == await admin.describe_config("group", "workers")
         assert "earliest" in {entry.value for entry in found}
-        with pytest.raises(ValueError, match=r"resource is .*, not 'groups'"):
+        with pytest.raises(ValueError, match=r"resource must be .*, not 'groups'"):
             await admin.alter_config("groups", "workers", {})  # type: ignore[arg-type]
-        with pytest.raises(ValueError, match=r"a broker is \"1\", its id, .* not 'one'"):
+        with pytest.raises(ValueError, match=r"a broker must be \"1\", its id, .* not 'one'"):
             await admin.describe_config("broker", "one")
-        with pytest.raises(TypeError, match="name is text, not int: 1"):
+        with pytest.raises(TypeError, match="name must be text, not int: 1"):
             await admin.describe_config("broker", 1)  # type: ignore[arg-type]
 
     async with running_node() as node:

@@ -52,7 +52,10 @@ async def test_a_quota_is_set_shown_and_removed() -> None:
         await client.frame()
         listed = await quotas("list")
         assert "nobody is" not in listed
-        assert "limits apply on each broker; changes to the whole cluster\n" in listed
+        assert (
+            "limits apply on each broker, but the limit on changes applies to the whole cluster\n"
+            in listed
+        )
         assert re.search(
             r"^broker 1: client id raw is throttled for [\d.]+ s more: "
             r"write 1\d\d(\.\d)? B/s is above its quota of 1 B/s$",

@@ -30,7 +30,7 @@ from pegel_tools.cli.produce import produce
         ("topics list --timeout 99999999", "is not between 0.1 and 2000000 s"),
         ("quotas set --user ann --changes nan", "'nan' is not a number"),
         ("quotas set --each-address --connections inf", "'inf' is not a number"),
-        ("quotas set --user ann --time 0.25", "may be a part of 1: write 25% or 0.25%"),
+        ("quotas set --user ann --time 0.25", "may be a fraction: write 25% or 0.25%"),
         ("page --listen 9099", "'9099' has no host"),
         ("topics trim t --before-time 2999-01-01", "'2999-01-01' is in the future"),
         ("groups reset-offsets g --to-time 2999-01-01", "'2999-01-01' is in the future"),

@@ -43,7 +43,7 @@ def _percent(text: str) -> float:
     if not 0 <= share < math.inf:
         raise ValueError(f"{text!r:.80} is not a share of time, such as 25%")
     if 0 < share < 1 and not typed.endswith("%"):
-        raise ValueError(f"{text!r:.80} may be a part of 1: write {share * 100:g}% or {typed}%")
+        raise ValueError(f"{text!r:.80} may be a fraction: write {share * 100:g}% or {typed}%")
     return share
 
 
@@ -219,7 +219,7 @@ async def list_quotas(bootstrap: str, timeout: float, as_json: bool) -> None:
         for q in found
     ]
     print_table(["whose", *KEYS], rows, right=range(1, 6))
-    echo("limits apply on each broker; changes to the whole cluster")
+    echo("limits apply on each broker, but the limit on changes applies to the whole cluster")
     for one in waiting or ():
         echo(
             f"broker {one.node_id}: {_described(one.user, one.client_id)} is throttled for "

@@ -44,7 +44,7 @@ def _refusal(topic: str, records: memoryview | None) -> str:
     if records is None or not len(records):
         return "the request holds no record batch"
     if topic in INTERNAL_TOPICS:
-        return f"Cannot append to internal topic {topic}"
+        return f"only the brokers write to {topic}: choose another topic"
     try:
         count = sum(1 for _ in iter_batches(records))
     except CorruptBatchError as error:

@@ -32,7 +32,7 @@ _WAYS: dict[str, Callable[[str, str], Credentials]] = {
     "PLAIN": Plain,
 }
 _LOG_IN = (
-    "this cluster asks who reads and writes: set http.authentication=basic, and log in to this "
+    "this cluster requires authentication: set http.authentication=basic, and log in to this "
     "page with a user's name and password"
 )
 
@@ -86,7 +86,9 @@ class ViewersClients:
         if len(self._users) >= USERS_MAX:
             idle = next((name for name, desk in self._users.items() if not desk.is_open), None)
             if idle is None:
-                raise NotAllowedError(f"{USERS_MAX} users are at work here already")
+                raise NotAllowedError(
+                    f"this page already serves {USERS_MAX} users, which is its limit"
+                )
             del self._users[idle]
         return way(user, password)
 

@@ -306,8 +306,7 @@ def group_describe(asking: AuthorizedRequest) -> Answer:
                 answer.groups[place] = type(group)(
                     group_id=group.group_id,
                     error_code=_TOPIC_REFUSED,
-                    error_message="The group has described topic(s) that the client is not "
-                    "authorized to describe.",
+                    error_message="The group reads a topic that this user may not describe.",
                 )
             elif group.authorized_operations != OPERATIONS_NOT_ASKED:
                 group.authorized_operations = asking.all_that_may(_R.GROUP, group.group_id)

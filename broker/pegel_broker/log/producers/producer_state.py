@@ -237,8 +237,8 @@ class ProducerTable:
         if coordinator_epoch < producer.coordinator_epoch:
             raise LogError(
                 ErrorCode.TRANSACTION_COORDINATOR_FENCED,
-                f"coordinator epoch {coordinator_epoch} of producer {producer_id} is smaller than "
-                f"the last seen one, {producer.coordinator_epoch}",
+                f"the marker for producer {producer_id} has coordinator epoch "
+                f"{coordinator_epoch}, but the log has reached {producer.coordinator_epoch}",
             )
 
     def revoke_verification(self, producer_id: int) -> None:
@@ -361,5 +361,5 @@ def _check_order(header: BatchHeader, verification: VerificationState, *, is_fir
 def _old_epoch(producer_id: int, epoch: int, known: int) -> LogError:
     return LogError(
         ErrorCode.INVALID_PRODUCER_EPOCH,
-        f"epoch {epoch} of producer {producer_id} is smaller than the last seen epoch {known}",
+        f"producer {producer_id} sent epoch {epoch}, but the log has reached its epoch {known}",
     )

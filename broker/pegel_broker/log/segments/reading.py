@@ -113,7 +113,9 @@ def read_batches(
             return FileRead(nothing_before(base, offset, limit_offset), position + at)
         if at + batch_size > size:
             if position + at + batch_size > end:
-                raise MisreadError(position + at, f"a batch of {batch_size} bytes ends beyond")
+                raise MisreadError(
+                    position + at, f"a batch of {batch_size} bytes ends beyond the segment"
+                )
             position += at
             wanted = max(batch_size, max_bytes)
             continue
@@ -168,7 +170,7 @@ def find_batches(
             if following > limit_offset or (size > max_bytes and not min_one):
                 return FileRead(nothing_before(base, offset, limit_offset), at)
             if at + size > end:
-                raise MisreadError(at, f"a batch of {size} bytes ends beyond")
+                raise MisreadError(at, f"a batch of {size} bytes ends beyond the segment")
             start, first_offset = at, base
             next_offset = following
             later = known(min(start + max_bytes, end - HEADER_SIZE))

@@ -238,7 +238,7 @@ def quorum_view(node: NodeComponents) -> Page:
     """The controller quorum as seen by this controller."""
     controller = node.controller
     if controller is None or not controller.raft.running:
-        return json_page({"error": "this node is no controller"}, 404)
+        return json_page({"error": "this node is not a controller"}, 404)
     stats, status = controller.raft.stats, controller.status()
     view = _controller(controller) | {
         "node_id": node.config.node_id,

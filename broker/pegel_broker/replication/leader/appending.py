@@ -198,9 +198,8 @@ class Appender:
             assert isinstance(state, Leader)
             return PartitionProduceResult(
                 ErrorCode.NOT_ENOUGH_REPLICAS,
-                message=f"The size of the current ISR {list(state.isr)} is insufficient to "
-                f"satisfy the min.isr requirement of {replica.min_insync_replicas} for "
-                f"partition {replica.name}",
+                message=f"{replica.name} has only the in-sync replicas {list(state.isr)}, but "
+                f"min.insync.replicas is {replica.min_insync_replicas}",
             )
         return None
 

@@ -43,7 +43,9 @@ class BearerConversation:
         bearer = _BEARER.fullmatch(pairs.get(b"auth", b""))
         if found is None or bearer is None:
             raise AuthenticationFailedError(
-                "Invalid OAUTHBEARER client first message", "", "no message with a bearer token"
+                "Authentication failed: the message contains no bearer token",
+                "",
+                "no message with a bearer token",
             )
         asked = (found["user"] or b"").decode("ascii")
         self._asked_for = asked.replace("=2C", ",").replace("=3D", "=")
@@ -53,8 +55,7 @@ class BearerConversation:
         """Raises AuthenticationFailedError."""
         if self._asked_for not in ("", proven.user):
             raise AuthenticationFailedError(
-                "Authentication failed: Client requested an authorization id that is different "
-                "from the token's principal name",
+                "Authentication failed: leave the authorization id out, or give the token's user",
                 proven.user,
                 "another authorization id",
             )

@@ -187,16 +187,18 @@ class PlainConversation:
             authorization, user, password = token.decode().split("\0")
         except ValueError:  # includes invalid UTF-8
             raise AuthenticationFailedError(
-                "Invalid SASL/PLAIN response: expected 3 tokens", "", "no PLAIN token"
+                "Authentication failed: PLAIN takes an authorization id, a user and a password",
+                "",
+                "no PLAIN token",
             ) from None
         if not user or not password:
             raise AuthenticationFailedError(
-                "Authentication failed: username or password not specified", user, "nothing given"
+                "Authentication failed: give both a user and a password", user, "nothing given"
             )
         if authorization not in ("", user):
             raise AuthenticationFailedError(
-                "Authentication failed: Client requested an authorization id that is different "
-                "from username",
+                "Authentication failed: leave the authorization id out, or give the user's own "
+                "name",
                 user,
                 "another authorization id",
             )
@@ -206,7 +208,7 @@ class PlainConversation:
         """Raises AuthenticationFailedError."""
         if not fits:
             raise AuthenticationFailedError(
-                "Authentication failed: Invalid username or password",
+                "Authentication failed: unknown user or wrong password",
                 check.user,
                 "unknown user or wrong password",
             )
@@ -254,8 +256,7 @@ class ScramConversation:
         except (library().ScramException, ValueError) as error:
             reason = "unknown user or wrong password" if self._who else f"no SCRAM token: {error}"
             raise AuthenticationFailedError(
-                "Authentication failed during authentication due to invalid credentials with SASL "
-                f"mechanism {self._name}",
+                f"Authentication failed: {self._name} does not accept this user and password",
                 self._who,
                 reason,
             ) from None

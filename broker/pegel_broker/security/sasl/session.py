@@ -187,9 +187,9 @@ class SaslSession:
             self.failed = self.user is None
             return SaslAuthenticateResponse(
                 error_code=ErrorCode.ILLEGAL_SASL_STATE,
-                error_message="SaslAuthenticate request received without a SaslHandshake"
+                error_message="Send SaslHandshake before SaslAuthenticate"
                 if self.failed
-                else "SaslAuthenticate request received after successful authentication",
+                else "This connection has logged in already",
             )
         lifetime = self._lifetime if self._conversation is None else 0.0
         return SaslAuthenticateResponse(auth_bytes=answer, session_lifetime_ms=int(lifetime * 1000))
@@ -235,7 +235,7 @@ class SaslSession:
         """``lifetime``: seconds for which the credentials are valid."""
         if self.user not in (None, user):
             raise AuthenticationFailedError(
-                "Cannot change principals during re-authentication", user, "another user"
+                "A connection keeps its user: open another one for this login", user, "another user"
             )
         try:
             self.principal = (

@@ -140,7 +140,7 @@ def created_at(key: str, revision: int) -> StateComparison:
 def check_key(key: object) -> None:
     """Raise TypeError or ValueError unless the key is a non-empty str."""
     if not isinstance(key, str):
-        raise TypeError(f"a key is text, not {type(key).__name__}: {key!r:.200}")
+        raise TypeError(f"a key must be text, not {type(key).__name__}: {key!r:.200}")
     if not key:
         raise ValueError("a key cannot be empty")
 
@@ -148,7 +148,9 @@ def check_key(key: object) -> None:
 def _check_value(value: object) -> None:
     if not isinstance(value, bytes | bytearray | memoryview):
         advice = "; encode() it" if isinstance(value, str) else ""
-        raise TypeError(f"a value is bytes, not {type(value).__name__}: {value!r:.200}{advice}")
+        raise TypeError(
+            f"a value must be bytes, not {type(value).__name__}: {value!r:.200}{advice}"
+        )
 
 
 def _comparison(key: str, expected: Expected) -> StateComparison:

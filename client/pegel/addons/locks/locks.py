@@ -42,7 +42,7 @@ class Locks:
 def _contest(kind: Kind, name: str, ttl: float, timeout: float | None) -> Contest:
     check_text("name", name)
     if not name:
-        raise ValueError("a lock or election has a name")
+        raise ValueError("a lock or election needs a name")
     check_number("ttl", ttl, least=TTL_MIN, most=TTL_MAX)
     if timeout is not None:
         check_number("timeout", timeout)

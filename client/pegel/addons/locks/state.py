@@ -149,8 +149,8 @@ class State:
         if lock is not None:
             if not isinstance(lock, Ownership):
                 raise TypeError(
-                    "lock is what the `with` statement returns (`with client.lock(…) as lock`), "
-                    f"not {type(lock).__name__}"
+                    "lock must be what the `with` statement returns (`with client.lock(…) as "
+                    f"lock`), not {type(lock).__name__}"
                 )
             lock.check()
             owner = lock.key, lock.token

@@ -98,7 +98,7 @@ async def attempts_within_limit(
     most = max(1, int(told) - 1)
     if wanted is not None and wanted > most:
         _log.warning(
-            "share group %r: attempts=%d counts as %d, as brokers give a job up after %d "
+            "share group %r: attempts=%d is lowered to %d, as brokers give a job up after %d "
             "deliveries, and it would miss the dead letters. %s",
             group,
             wanted,

@@ -45,7 +45,7 @@ class Queues:
     ) -> Queue:
         """See ``AsyncClient.queue``."""
         if not topics or not group or prefetch < 1 or (attempts is not None and attempts < 1):
-            raise ValueError("give topics and a group; prefetch and attempts are at least 1")
+            raise ValueError("give topics and a group; prefetch and attempts must be at least 1")
         if attempts is not None and dead_letters is None:
             warnings.warn(
                 "attempts is ignored without dead_letters, a topic for the jobs that fail: the "

@@ -307,7 +307,7 @@ class JobSupply:
         try:
             await session.end()
         except PegelError as error:
-            _log.info("%s was not told what became of jobs: %s", session.node, error)
+            _log.info("%s did not get the outcomes of its jobs: %s", session.node, error)
 
     async def _end_tasks(self) -> None:
         """Requests are about to be answered: jobs that they bring are given back.

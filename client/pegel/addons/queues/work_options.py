@@ -38,7 +38,7 @@ class WorkOptions:
             check_number("timeout", self.timeout, least=_SHORTEST)
         if not isinstance(self.backoff, tuple | list) or len(self.backoff) != 2:
             raise TypeError(
-                "backoff is the first and the last pause in seconds, such as (1, 60), not "
+                "backoff must be the first and the last pause in seconds, such as (1, 60), not "
                 f"{self.backoff!r:.200}"
             )
         first, last = self.backoff

@@ -111,7 +111,7 @@ def message_place(body: bytes) -> tuple[list[int], bytes]:
     if count == 0:  # short for the first message in the file
         return [0], body[at:]
     if not 0 < count <= len(body):
-        raise FramingError("no message has such a place in its file")
+        raise FramingError("the schema has no message at this index")
     place = []
     for _ in range(count):
         index, at = _number(body, at)
@@ -129,4 +129,4 @@ def _number(data: bytes, at: int) -> tuple[int, int]:
         at += 1
         if data[at - 1] < 0x80:
             return (found >> 1) ^ -(found & 1), at
-    raise FramingError("no message has such a place in its file")
+    raise FramingError("the schema has no message at this index")

@@ -1,7 +1,6 @@
 """AddOffsetsToTxn (API 25), versions 0 to 4.
 
-- Version 2 adds the support for new error code PRODUCER_FENCED.
-- Version 4 adds support for new error code TRANSACTION_ABORTABLE (KIP-890).
+Clients understand PRODUCER_FENCED from version 2 on, and TRANSACTION_ABORTABLE from 4 (KIP-890).
 """
 
 from __future__ import annotations

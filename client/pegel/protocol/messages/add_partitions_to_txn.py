@@ -1,14 +1,8 @@
 """AddPartitionsToTxn (API 24), versions 0 to 5.
 
-- Version 2 adds the support for new error code PRODUCER_FENCED.
-- Version 5 adds support for new error code TRANSACTION_ABORTABLE (KIP-890).
-
-Request:
-- Version 4 asks for several transactions at once, and can ask whether partitions belong to one.
-- Clients send versions 0 to 3, brokers the later ones.
-
-Response:
-- Version 4 answers for several transactions, and adds an error for all of them.
+Clients send versions 0 to 3. The later ones are for brokers, which ask about several transactions
+at once, and may only want to verify a partition. Clients understand PRODUCER_FENCED from version 2
+on, and TRANSACTION_ABORTABLE from 5 (KIP-890).
 """
 
 from __future__ import annotations

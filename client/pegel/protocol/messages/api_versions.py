@@ -1,17 +1,9 @@
 """ApiVersions (API 18), versions 0 to 5.
 
-Request:
-- Version 3 is the first flexible version and adds ClientSoftwareName and ClientSoftwareVersion.
-- Version 4 fixes KAFKA-17011, which blocked SupportedFeatures.MinVersion in the response from
-  being 0.
-- Version 5 can say which broker of which cluster the client means to reach (KIP-1242).
-
-Response:
-- Version 3 is the first flexible version. Tagged fields are only supported in the body but not
-  in the header. The length of the header must not change in order to guarantee the backward
-  compatibility.
-- Version 4 fixes KAFKA-17011, which blocked SupportedFeatures.MinVersion from being 0.
-- Version 5 can return REBOOTSTRAP_REQUIRED, if the client has reached another broker.
+The response's header never has tagged fields, because a client reads it before it knows the
+broker's versions. Clients before version 4 cannot read a feature whose lowest level is 0. With
+version 5, a client can name the broker that it means to reach, and gets REBOOTSTRAP_REQUIRED from
+any other (KIP-1242).
 """
 
 from __future__ import annotations

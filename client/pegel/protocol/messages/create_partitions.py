@@ -1,7 +1,6 @@
 """CreatePartitions (API 37), versions 0 to 3.
 
-- Version 3 is identical to version 2 but may return a THROTTLING_QUOTA_EXCEEDED error in the
-  response if the partitions creation is throttled (KIP-599).
+Only from version 3 on can a quota refuse the request (KIP-599).
 """
 
 from __future__ import annotations

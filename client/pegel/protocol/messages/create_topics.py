@@ -1,13 +1,7 @@
 """CreateTopics (API 19), versions 2 to 7.
 
-- Version 4 makes partitions/replicationFactor optional even when assignments are not present
-  (KIP-464).
-- Version 5 also returns topic configs in the response (KIP-525).
-- Version 6 is identical to version 5 but may return a THROTTLING_QUOTA_EXCEEDED error in the
-  response if the topics creation is throttled (KIP-599).
-
-Response:
-- Version 7 returns the topic ID of the newly created topic if creation is successful.
+From version 4 on, -1 partitions or replicas selects the broker's default (KIP-464). Only from
+version 6 on can a quota refuse the request (KIP-599).
 """
 
 from __future__ import annotations

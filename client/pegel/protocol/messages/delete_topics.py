@@ -1,16 +1,7 @@
 """DeleteTopics (API 20), versions 1 to 6.
 
-- Version 5 adds ErrorMessage in the response and may return a THROTTLING_QUOTA_EXCEEDED error
-  in the response if the topics deletion is throttled (KIP-599).
-
-Request:
-- Version 6 reorganizes topics, adds topic IDs and allows topic names to be null.
-
-Response:
-- Starting in version 3, a TOPIC_DELETION_DISABLED error code may be returned.
-- Version 6 adds topic ID to responses. An UNSUPPORTED_VERSION error code will be returned when
-  attempting to delete using topic IDs when IBP < 2.8. UNKNOWN_TOPIC_ID error code will be
-  returned when IBP is at least 2.8, but the topic ID was not found.
+Clients understand TOPIC_DELETION_DISABLED from version 3 on. Only from version 5 on can a quota
+refuse the request (KIP-599). In version 6, each topic has either a name or an id.
 """
 
 from __future__ import annotations

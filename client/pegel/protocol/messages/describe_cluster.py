@@ -1,13 +1,7 @@
 """DescribeCluster (API 60), versions 0 to 2.
 
-Request:
-- Version 1 adds EndpointType for KIP-919 support.
-- Version 2 adds IncludeFencedBrokers for KIP-1073 support.
-
-Response:
-- Version 1 adds the EndpointType field, and makes MISMATCHED_ENDPOINT_TYPE and
-  UNSUPPORTED_ENDPOINT_TYPE valid top-level response error codes.
-- Version 2 adds IsFenced field to Brokers for KIP-1073 support.
+A client can ask for controllers instead of brokers (KIP-919), and for fenced brokers too
+(KIP-1073).
 """
 
 from __future__ import annotations

@@ -1,11 +1,4 @@
-"""DescribeConfigs (API 32), versions 1 to 4.
-
-Request:
-- Version 1 adds IncludeSynonyms and removes IsDefault.
-
-Response:
-- Version 1 adds ConfigSource and the synonyms.
-"""
+"""DescribeConfigs (API 32), versions 1 to 4."""
 
 from __future__ import annotations
 

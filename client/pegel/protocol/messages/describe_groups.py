@@ -1,15 +1,6 @@
 """DescribeGroups (API 15), versions 0 to 6.
 
-Request:
-- Starting in version 3, authorized operations can be requested.
-- Starting in version 4, the response will include group.instance.id info for members.
-
-Response:
-- Version 1 added throttle time.
-- Starting in version 3, brokers can send authorized operations.
-- Starting in version 4, the response will optionally include group.instance.id info for
-  members.
-- Version 6 has an error, with a message, for a group that is not there (KIP-1043).
+A missing group is an error from version 6 on (KIP-1043), and has the state "Dead" before.
 """
 
 from __future__ import annotations

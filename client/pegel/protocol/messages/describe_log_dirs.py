@@ -1,14 +1,4 @@
-"""DescribeLogDirs (API 35), versions 1 to 5.
-
-Request:
-- Version 3 is the same as version 2 (new field in response).
-- Version 4 is the same as version 2 (new fields in response).
-
-Response:
-- Version 3 adds the top-level ErrorCode field.
-- Version 4 adds the TotalBytes and UsableBytes fields.
-- Version 5 adds IsCordoned (KIP-1066).
-"""
+"""DescribeLogDirs (API 35), versions 1 to 5."""
 
 from __future__ import annotations
 

@@ -1,10 +1,6 @@
 """ElectLeaders (API 43), versions 0 to 2.
 
-Request:
-- Version 1 implements multiple leader election types, as described by KIP-460.
-
-Response:
-- Version 1 adds a top-level error code.
+Version 0 can only ask for preferred leaders; unclean elections came with KIP-460.
 """
 
 from __future__ import annotations

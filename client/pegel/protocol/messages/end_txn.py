@@ -1,13 +1,7 @@
 """EndTxn (API 26), versions 0 to 5.
 
-- Version 2 adds the support for new error code PRODUCER_FENCED.
-- Version 4 adds support for new error code TRANSACTION_ABORTABLE (KIP-890).
-
-Request:
-- Version 5 gives the producer a new epoch for each transaction (KIP-890, part 2).
-
-Response:
-- Version 5 tells the producer id and epoch of the next transaction.
+Clients understand PRODUCER_FENCED from version 2 on, and TRANSACTION_ABORTABLE from 4 (KIP-890).
+With version 5, each transaction has its own epoch, and the response names the next one.
 """
 
 from __future__ import annotations

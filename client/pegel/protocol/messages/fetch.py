@@ -1,39 +1,9 @@
 """Fetch (API 1), versions 4 to 18.
 
-- Version 5 adds LogStartOffset to indicate the earliest available offset of partition data that
-  can be consumed.
-- Version 7 adds incremental fetch request support.
-
-Request:
-- Version 4 adds IsolationLevel.  Starting in version 4, the requestor must be able to handle
-  Kafka log message format version 2.
-- Version 9 adds CurrentLeaderEpoch, as described in KIP-320.
-- Version 10 indicates that we can use the ZStd compression algorithm, as described in KIP-110.
-- Version 12 adds flexible versions support as well as epoch validation through the
-  `LastFetchedEpoch` field.
-- Version 13 replaces topic names with topic IDs (KIP-516). May return UNKNOWN_TOPIC_ID error
-  code.
-- Version 14 is the same as version 13 but it also receives a new error called
-  OffsetMovedToTieredStorageException(KIP-405).
-- Version 15 adds the ReplicaState which includes new field ReplicaEpoch and the ReplicaId.
-  Also, deprecate the old ReplicaId field and set its default value to -1. (KIP-903).
-- Version 16 is the same as version 15 (KIP-951).
-- Version 17 adds directory id support from KIP-853.
-- Version 18 adds the high watermark that a replica knows (KIP-1166).
-
-Response:
-- Version 4 adds features for transactional consumption.
-- Starting in version 6, we may return KAFKA_STORAGE_ERROR as an error code.
-- Version 10 indicates that the response data can use the ZStd compression algorithm, as
-  described in KIP-110.
-- Version 12 adds support for flexible versions, epoch detection through the `TruncationOffset`
-  field, and leader discovery through the `CurrentLeader` field.
-- Version 13 replaces the topic name field with topic ID (KIP-516).
-- Version 14 is the same as version 13 but it also receives a new error called
-  OffsetMovedToTieredStorageException (KIP-405).
-- Version 15 is the same as version 14 (KIP-903).
-- Version 16 adds the 'NodeEndpoints' field (KIP-951).
-- Version 17 no changes to the response (KIP-853).
+Fetch sessions need version 7, and batches in zstd version 10. From version 12 on, the leader tells
+a fetcher where their logs diverge. Topics go by id from version 13 on (KIP-516), and a follower
+names itself in ``replica_state`` from 15 (KIP-903). Clients understand KAFKA_STORAGE_ERROR from
+version 6 on.
 """
 
 from __future__ import annotations

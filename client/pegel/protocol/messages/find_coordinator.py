@@ -1,15 +1,7 @@
 """FindCoordinator (API 10), versions 0 to 6.
 
-- Version 5 adds support for new error code TRANSACTION_ABORTABLE (KIP-890).
-- Version 6 adds share groups as a type of keys (KIP-932).
-
-Request:
-- Version 1 adds KeyType.
-- Version 4 adds support for batching via CoordinatorKeys (KIP-699).
-
-Response:
-- Version 1 adds throttle time and error messages.
-- Version 4 adds support for batching via Coordinators (KIP-699).
+A request has one key up to version 3, and a list of keys afterwards (KIP-699). Keys of share groups
+need version 6 (KIP-932).
 """
 
 from __future__ import annotations

@@ -1,11 +1,7 @@
 """InitProducerId (API 22), versions 0 to 5.
 
-- Version 4 adds the support for new error code PRODUCER_FENCED.
-- Version 5 adds support for new error code TRANSACTION_ABORTABLE (KIP-890).
-
-Request:
-- Version 3 adds ProducerId and ProducerEpoch, allowing producers to try to resume after an
-  INVALID_PRODUCER_EPOCH error.
+From version 3 on, a producer can present its id and epoch to get the next epoch. Clients understand
+PRODUCER_FENCED from version 4 on, and TRANSACTION_ABORTABLE from 5 (KIP-890).
 """
 
 from __future__ import annotations

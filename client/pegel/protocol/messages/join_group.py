@@ -1,14 +1,7 @@
 """JoinGroup (API 11), versions 0 to 9.
 
-Request:
-- Version 1 adds RebalanceTimeoutMs. Version 2 and 3 are the same as version 1.
-- Version 8 adds the Reason field (KIP-800).
-
-Response:
-- Starting in version 4, the client needs to issue a second request to join group with assigned
-  id.
-- Version 5 is bumped to apply group.instance.id to identify member across restarts.
-- Version 9 adds the SkipAssignment field.
+From version 4 on, a new member first gets MEMBER_ID_REQUIRED with its id, and then joins with that
+id. Static members need version 5.
 """
 
 from __future__ import annotations

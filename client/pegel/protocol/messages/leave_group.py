@@ -1,12 +1,6 @@
 """LeaveGroup (API 13), versions 0 to 5.
 
-Request:
-- Version 3 defines batch processing scheme with group.instance.id + member.id for identity.
-- Version 5 adds the Reason field (KIP-800).
-
-Response:
-- Starting in version 3, we will make leave group request into batch mode and add
-  group.instance.id.
+Up to version 2, one member leaves. Later versions list members, by member id or instance id.
 """
 
 from __future__ import annotations

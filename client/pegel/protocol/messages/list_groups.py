@@ -1,12 +1,6 @@
 """ListGroups (API 16), versions 0 to 5.
 
-Request:
-- Version 4 adds the StatesFilter field (KIP-518).
-- Version 5 adds the TypesFilter field (KIP-848).
-
-Response:
-- Version 4 adds the GroupState field (KIP-518).
-- Version 5 adds the GroupType field (KIP-848).
+Groups can be filtered by state (KIP-518) and by type (KIP-848).
 """
 
 from __future__ import annotations

@@ -1,25 +1,8 @@
 """ListOffsets (API 2), versions 1 to 11.
 
-- Version 9 enables listing offsets by last tiered offset (KIP-1005).
-- Version 10 enables async remote list offsets support (KIP-1075).
-- Version 11 enables listing the first offset that is not in tiered storage yet (KIP-1023).
-
-Request:
-- Version 1 removes MaxNumOffsets.  From this version forward, only a single offset can be
-  returned.
-- Version 2 adds the isolation level, which is used for transactional reads.
-- Version 4 adds the current leader epoch, which is used for fencing.
-- Version 7 enables listing offsets by max timestamp (KIP-734).
-- Version 8 enables listing offsets by local log start offset (KIP-405).
-
-Response:
-- Version 1 removes the offsets array in favor of returning a single offset.
-- Version 1 also adds the timestamp associated with the returned offset.
-- Version 4 adds the leader epoch, which is used for fencing.
-- Version 5 adds a new error code, OFFSET_NOT_AVAILABLE.
-- Version 7 is the same as version 6 (KIP-734).
-- Version 8 enables listing offsets by local log start offset. This is the earliest log start
-  offset in the local log. (KIP-405).
+Negative timestamps name places in the log: -1 its end, -2 its start, and -3 the record with the
+highest timestamp (from version 7 on). -4, -5 and -6 concern tiered storage, and need versions 8, 9
+and 11. Clients understand OFFSET_NOT_AVAILABLE from version 5 on.
 """
 
 from __future__ import annotations

@@ -1,18 +1,6 @@
 """Metadata (API 3), versions 0 to 13.
 
-Response:
-- Version 1 adds fields for the rack of each broker, the controller id, and whether or not the
-  topic is internal.
-- Version 2 adds the cluster ID field.
-- Version 5 adds a per-partition offline_replicas field. This field specifies the list of
-  replicas that are offline.
-- Version 7 adds the leader epoch to the partition metadata.
-- Starting in version 8, brokers can send authorized operations for topic and cluster.
-- Version 10 adds topicId.
-- Version 11 deprecates ClusterAuthorizedOperations. This is now exposed by the DescribeCluster
-  API (KIP-700).
-- Version 12 supports topicId.
-- Version 13 supports top-level error code in the response.
+Responses have topic ids from version 10 on, but asking by id needs version 12.
 """
 
 from __future__ import annotations

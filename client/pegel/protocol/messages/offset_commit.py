@@ -1,21 +1,7 @@
 """OffsetCommit (API 8), versions 2 to 10.
 
-- Version 10 has topic ids instead of names (KIP-848).
-
-Request:
-- Version 2 adds retention time.  It removes the commit timestamp added in version 1.
-- Version 5 removes the retention time, which is now controlled only by a broker configuration.
-- Version 6 adds the leader epoch for fencing.
-- Version 9 is the first version that can be used with the new consumer group protocol
-  (KIP-848). The request is the same as version 8.
-
-Response:
-- Version 7 offsetCommitRequest supports a new field called groupInstanceId to indicate member
-  identity across restarts.
-- Version 9 is the first version that can be used with the new consumer group protocol
-  (KIP-848). The response is the same as version 8 but can return STALE_MEMBER_EPOCH when the
-  new consumer group protocol is used and GROUP_ID_NOT_FOUND when the group does not exist for
-  both protocols.
+Members with the consumer protocol need version 9, whose clients understand STALE_MEMBER_EPOCH and
+GROUP_ID_NOT_FOUND. Version 10 has topic ids instead of names (KIP-848).
 """
 
 from __future__ import annotations

@@ -1,27 +1,8 @@
 """OffsetFetch (API 9), versions 1 to 10.
 
-- Version 10 has topic ids instead of names (KIP-848).
-
-Request:
-- Starting in version 1, the broker supports fetching offsets from the internal
-  __consumer_offsets topic.
-- Starting in version 2, the request can contain a null topics array to indicate that offsets
-  for all topics should be fetched. It also returns a top level error code for group or
-  coordinator level errors.
-- Version 7 is adding the require stable flag.
-- Version 8 is adding support for fetching offsets for multiple groups at a time.
-- Version 9 is the first version that can be used with the new consumer group protocol
-  (KIP-848). It adds the MemberId and MemberEpoch fields. Those are filled in and validated when
-  the new consumer protocol is used.
-
-Response:
-- Version 2 adds a top-level error code.
-- Version 5 adds the leader epoch to the committed offset.
-- Version 7 adds pending offset commit as new error response on partition level.
-- Version 8 is adding support for fetching offsets for multiple groups.
-- Version 9 is the first version that can be used with the new consumer group protocol
-  (KIP-848). The response is the same as version 8 but can return STALE_MEMBER_EPOCH and
-  UNKNOWN_MEMBER_ID errors when the new consumer group protocol is used.
+From version 2 on, null instead of topics asks for all of a group's offsets. A request is about one
+group up to version 7, and has a list of groups afterwards. Members with the consumer protocol
+identify themselves from version 9 on. Version 10 has topic ids instead of names (KIP-848).
 """
 
 from __future__ import annotations

@@ -1,10 +1,6 @@
 """OffsetForLeaderEpoch (API 23), versions 2 to 4.
 
-Request:
-- Version 2 adds the current leader epoch to support fencing.
-- Version 3 adds ReplicaId (the default is -2 which conventionally represents a "debug" consumer
-  which is allowed to see offsets beyond the high watermark). Followers will use this replicaId
-  when using an older version of the protocol.
+Followers and consumers ask where an epoch ends, to find out whether a log has diverged.
 """
 
 from __future__ import annotations

@@ -1,29 +1,9 @@
 """Produce (API 0), versions 3 to 13.
 
-- Version 11 adds support for new error code TRANSACTION_ABORTABLE (KIP-890).
-- Version 13 replaces topic names with topic IDs (KIP-516). May return UNKNOWN_TOPIC_ID error
-  code.
-
-Request:
-- Version 3 adds the transactional ID, which is used for authorization when attempting to write
-  transactional data.  Version 3 also adds support for Kafka Message Format v2.
-- Version 4 is the same as version 3, but the requester must be prepared to handle a
-  KAFKA_STORAGE_ERROR.
-- Starting in version 7, records can be produced using ZStandard compression.  See KIP-110.
-- Version 10 is the same as version 9 (KIP-951).
-- Version 12 is the same as version 11 (KIP-890). Note when produce requests are used in
-  transaction, if transaction V2 (KIP_890 part 2) is enabled, the produce request will also
-  include the function for a AddPartitionsToTxn call. If V2 is disabled, the client can't use
-  produce request version higher than 11 within a transaction.
-
-Response:
-- Version 4 added KAFKA_STORAGE_ERROR as a possible error code.
-- Version 5 added LogStartOffset to filter out spurious OutOfOrderSequenceExceptions on the
-  client.
-- Version 8 added RecordErrors and ErrorMessage to include information about records that cause
-  the whole batch to be dropped.  See KIP-467 for details.
-- Version 10 adds 'CurrentLeader' and 'NodeEndpoints' as tagged fields (KIP-951).
-- Version 12 is the same as version 10 (KIP-890).
+Batches in zstd need version 7. From version 12 on, a write also adds its partition to the
+transaction, so producers that send AddPartitionsToTxn stay at 11 (KIP-890). Topics go by id in
+version 13 (KIP-516). Clients understand KAFKA_STORAGE_ERROR from version 4 on, and
+TRANSACTION_ABORTABLE from 11.
 """
 
 from __future__ import annotations

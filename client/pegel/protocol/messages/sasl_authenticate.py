@@ -1,8 +1,4 @@
-"""SaslAuthenticate (API 36), versions 0 to 2.
-
-Response:
-- Version 1 adds the session lifetime.
-"""
+"""SaslAuthenticate (API 36), versions 0 to 2."""
 
 from __future__ import annotations
 

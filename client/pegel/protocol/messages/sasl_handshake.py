@@ -1,12 +1,6 @@
 """SaslHandshake (API 17), versions 0 to 1.
 
-Request:
-- Version 1 supports SASL_AUTHENTICATE. NOTE: Version cannot be easily bumped due to incorrect
-  client negotiation for clients <= 2.4. See https://issues.apache.org/jira/browse/KAFKA-9577.
-
-Response:
-- Version 1 is the same as version 0. NOTE: Version cannot be easily bumped due to incorrect
-  client negotiation for clients <= 2.4. See https://issues.apache.org/jira/browse/KAFKA-9577.
+After version 0, the tokens follow as bare frames; after version 1, in SaslAuthenticate requests.
 """
 
 from __future__ import annotations

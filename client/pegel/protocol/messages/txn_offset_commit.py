@@ -1,17 +1,8 @@
 """TxnOffsetCommit (API 28), versions 0 to 6.
 
-- Version 4 adds support for new error code TRANSACTION_ABORTABLE (KIP-890).
-- Version 5 is the same as version 4; with it the group joins the transaction by being written
-  to, without AddOffsetsToTxn (KIP-890, part 2).
-- Version 6 has topic ids instead of names, and can return GROUP_ID_NOT_FOUND and
-  STALE_MEMBER_EPOCH (KIP-1319).
-
-Request:
-- Version 2 adds the committed leader epoch.
-- Version 3 adds the member.id, group.instance.id and generation.id.
-
-Response:
-- Version 3 adds illegal generation, fenced instance id, and unknown member id errors.
+The coordinator can check the membership from version 3 on. From version 5 on, the commit also adds
+the group to the transaction, without AddOffsetsToTxn (KIP-890). Version 6 has topic ids instead of
+names, and can return GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-1319).
 """
 
 from __future__ import annotations

@@ -1,8 +1,5 @@
 """WriteTxnMarkers (API 27), versions 1 to 2.
 
-Request:
-- Version 2 adds TransactionVersion field to the WritableTxnMarker (KIP-1228).
-
 The tagged fields are Pegel's own: a coordinator asks for a receipt for each commit marker.
 """
 

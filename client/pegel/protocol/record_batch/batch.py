@@ -206,7 +206,9 @@ def check_batch(
         raise corrupt(f"a batch of {size} bytes, but only {len(buffer) - position} are here")
     crc = compute_crc(buffer, position, size)
     if crc != header.crc:
-        raise corrupt(f"Record is corrupt (stored crc = {header.crc}, computed crc = {crc})")
+        raise corrupt(
+            f"the batch is damaged: its checksum is {crc}, but its header says {header.crc}"
+        )
     codec = header.attributes & _CODEC_MASK
     if codec > Codec.ZSTD:
         raise invalid(f"there is no compression codec {codec}")
@@ -228,9 +230,9 @@ def _check_client_batch(header: BatchHeader) -> None:
     # The leader overwrites it. Kafka checks it only if it decodes the records, and some clients
     # forward batches as they read them.
     if header.base_offset != 0 and attributes & _CODEC_MASK:
-        raise invalid(f"a producer's batch starts at offset 0, not at {header.base_offset}")
+        raise invalid(f"a producer's batch must start at offset 0, not at {header.base_offset}")
     if header.record_count == 0:
-        raise invalid("a producer's batch has at least one record")
+        raise invalid("a producer's batch must have at least one record")
     if header.last_offset_delta != header.record_count - 1:
         raise invalid(
             f"last offset delta {header.last_offset_delta} and count {header.record_count} differ"
@@ -238,9 +240,9 @@ def _check_client_batch(header: BatchHeader) -> None:
     if attributes & _CONTROL:
         raise invalid("a producer may not write control records")
     if header.producer_id >= 0 and (header.base_sequence < 0 or header.producer_epoch < 0):
-        raise invalid("a batch with a producer id has a producer epoch and a sequence")
+        raise invalid("a batch with a producer id must have a producer epoch and a sequence")
     if attributes & _TRANSACTIONAL and header.producer_id < 0:
-        raise invalid("a transactional batch has a producer id")
+        raise invalid("a transactional batch must have a producer id")
 
 
 def set_base_offset(buffer: bytearray | memoryview, position: int, offset: int) -> None:

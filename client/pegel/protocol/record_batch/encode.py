@@ -69,7 +69,7 @@ def encode_batch(
     """
     count = len(values)
     if count == 0:
-        raise ValueError("a batch has at least one record")
+        raise ValueError("a batch must have at least one record")
     if keys is not None and len(keys) != count:
         raise ValueError(f"{count} values, but {len(keys)} keys")
     if headers is not None and len(headers) != count:

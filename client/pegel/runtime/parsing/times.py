@@ -122,10 +122,11 @@ def to_milliseconds(at: int | datetime) -> int:
         return max(0, _milliseconds(at.astimezone(UTC)))
     if isinstance(at, bool) or not isinstance(at, int):
         raise TypeError(
-            f"a time is a datetime, or an int of milliseconds since 1970, not {type(at).__name__}"
+            "a time must be a datetime, or an int of milliseconds since 1970, not "
+            f"{type(at).__name__}"
         )
     if at < 0:
-        raise ValueError(f"a time is 0 or more milliseconds since 1970, not {at}")
+        raise ValueError(f"a time must be 0 or more milliseconds since 1970, not {at}")
     if at in LIKE_SECONDS:
         raise ValueError(
             f"{at} milliseconds is a day in 1970: give a date or, for seconds, {at}000"

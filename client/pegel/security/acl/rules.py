@@ -173,14 +173,11 @@ def problem_of(rule: Rule) -> str:
     if rule.permission not in (Permission.DENY, Permission.ALLOW):
         return f"Invalid permissionType {_called(Permission, rule.permission)}"
     if not rule.name:
-        return "Resource name should not be empty"
+        return "Give the resource a name"
     if rule.resource == Resource.CLUSTER and rule.name != CLUSTER_NAME:
-        return f"The only valid name for the CLUSTER resource is {CLUSTER_NAME}"
+        return f"A rule for the cluster must have the resource name {CLUSTER_NAME}"
     if ":" not in rule.principal:
-        return (
-            f"Could not parse principal from `{rule.principal}` (no colon is present separating "
-            "the principal type from the principal name)"
-        )
+        return f"The principal `{rule.principal}` has no type: write User:NAME"
     if not rule.host:
         return f"The host is empty: write {ANY_HOST} for all"
     return ""

@@ -22,7 +22,9 @@ _SECONDS_MAX = 100 * 365 * 86_400
 
 def _check_mapping(name: str, value: object) -> None:
     if not isinstance(value, Mapping):
-        raise TypeError(f'{name} is a dict, such as {{"retention.ms": 1000}}, not {value!r:.200}')
+        raise TypeError(
+            f'{name} must be a dict, such as {{"retention.ms": 1000}}, not {value!r:.200}'
+        )
 
 
 CHECKS: Mapping[str, Check] = {

@@ -44,7 +44,7 @@ def write(
 ) -> None:
     if not isinstance(values, list) or not all(isinstance(value, str) for value in values):
         raise CallError(
-            f'write: values is a list of strings, such as ["10 euros"], not {values!r:.200}'
+            f'write: values must be a list of strings, such as ["10 euros"], not {values!r:.200}'
         )
     if key is not None:
         check_text("key", key)
@@ -151,7 +151,9 @@ def call(kafka: Kafka, name: str, arguments: Mapping[str, Any]) -> Any:
         return _break(kafka, name, dict(arguments))
     function = CALLS.get(name)
     if function is None:
-        raise CallError(f"there is no call {name!r}, but {', '.join(sorted({*CALLS, *_BROKER}))}")
+        raise CallError(
+            f"there is no call {name!r}; the calls are {', '.join(sorted({*CALLS, *_BROKER}))}"
+        )
     try:
         inspect.signature(function).bind(kafka, **arguments)
     except TypeError as error:

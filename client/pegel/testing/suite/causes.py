@@ -195,10 +195,10 @@ def _reads_on_after_abort(case: Evidence) -> Iterator[str]:
             elif offsets:
                 if is_undone:
                     yield (
-                        f"{event.client} aborted a transaction and read on: what it had read for "
-                        f"it is never done, for {offsets[0].group} has committed "
-                        f"{offsets[0].offset} of {_named(offsets[0].place)} since. After an abort "
-                        "seek to the committed offsets"
+                        f"{event.client} aborted a transaction and read on, so that transaction's "
+                        f"input is never processed: {offsets[0].group} has committed "
+                        f"{offsets[0].offset} of {_named(offsets[0].place)} since. After an "
+                        "abort, seek to the committed offsets"
                     )
                 is_undone = False
                 committed |= {commit.place: commit.offset for commit in offsets}
@@ -328,7 +328,7 @@ def _stuck(case: Evidence) -> Iterator[str]:
         same = same + 1 if before == now else 1
         if same == _STUCK:
             yield (
-                f"the program ends each time that it reads {now[0]} at {now[1]}: nothing behind "
+                f"the program ends each time that it reads {now[0]} at {now[1]}: nothing after "
                 "that record is ever read. Put what cannot be handled aside, and commit it"
             )
 
@@ -343,8 +343,8 @@ def _began_at_the_end(case: Evidence) -> Iterator[str]:
             before = [r for r in log.records if r.offset < event.offset] if log else []
             if before:
                 yield (
-                    f"{event.client} began to read {_named(event.place)} at "
-                    f"{event.offset}, behind {counted(len(before), 'record')} that nobody had read "
+                    f"{event.client} began to read {_named(event.place)} at {event.offset}, after "
+                    f"{counted(len(before), 'record')} that nobody had read "
                     "(auto.offset.reset=latest): earliest begins with the first one"
                 )
         if isinstance(event, Begin | Read | Commit):

@@ -226,7 +226,7 @@ class ClusterServer:
                 member.answer(done=what)
             except KeyError as error:  # a test may name any node id
                 known = ", ".join(map(str, self._cluster.nodes))
-                member.answer(error=f"there is no broker {error}, but {known}")
+                member.answer(error=f"there is no broker {error}; the brokers are {known}")
             except (ClusterError, OSError, ValueError) as error:
                 member.answer(error=str(error))
 

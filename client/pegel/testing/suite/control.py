@@ -60,8 +60,8 @@ class Request:
         expected = RESPONSES[self.message.api_key]
         if not isinstance(response, expected):
             raise TypeError(
-                f"response is a {expected.__name__}, as request.refusal(error) returns it, not "
-                f"{response!r:.200}"
+                f"response must be a {expected.__name__}, as request.refusal(error) returns it, "
+                f"not {response!r:.200}"
             )
         self.response = response
 

@@ -31,7 +31,7 @@ def records(name: str, data: bytes, key: str = "", encoding: str | None = None) 
         raise ValueError(f"{name} has more than {most} MiB: write it with `pegel produce`")
     ending = name[name.rfind(".") :].lower()
     if key and ending not in TABLES:
-        raise ValueError(f"only a .csv has columns, of which {key!r} could be the key")
+        raise ValueError(f"the key {key!r} names a column, but only a .csv file has columns")
     try:
         stream = Utf8Stream(encoding)
         data = stream.feed(data) + stream.feed(b"")

@@ -353,8 +353,8 @@ class Deliveries:
                     and not self._is_passed_over(group, place, record.offset)
                 ):
                     text = (
-                        f"{group} committed offset {end}, and nobody read {shown(record.value)} at "
-                        f"{record.offset}: commit the offset behind the last record that is done"
+                        f"{group} committed offset {end}, and nobody read {shown(record.value)} "
+                        f"at {record.offset}: commit the offset after the last record that is done"
                     )
                     found.append(Finding(*place, record.value, text))
         return found + _findings(self._jobs.skipped)

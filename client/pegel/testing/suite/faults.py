@@ -196,7 +196,9 @@ class Broker:
             cluster = await faults.session.client.admin.describe_cluster()
             found = {one.node_id: one for one in cluster.brokers}
             if node_id not in found:
-                raise PegelError(f"there is no broker {node_id}, but {', '.join(map(str, found))}")
+                raise PegelError(
+                    f"there is no broker {node_id}; the brokers are {', '.join(map(str, found))}"
+                )
             link = faults.view.link(found[node_id].host, found[node_id].port)
             do(link)
             link.changed()

@@ -207,5 +207,5 @@ def _start(home: ClusterHome, wanted: ClusterSpec) -> socket.socket:
             )
     connection = _connect(home)
     if connection is None:
-        raise SharedClusterError("the server of the common cluster did not start")
+        raise SharedClusterError("the server of the shared cluster did not start")
     return connection

@@ -137,9 +137,9 @@ class _Handler(BaseHTTPRequestHandler):
         try:
             arguments = json.loads(body) if body else {}
         except ValueError as error:
-            raise CallError(f"the arguments are a JSON object: {error}") from None
+            raise CallError(f"the arguments must be a JSON object: {error}") from None
         if not isinstance(arguments, dict):
-            raise CallError("the arguments are a JSON object")
+            raise CallError("the arguments must be a JSON object")
         tests = self.server.tests
         match self.command, *self.path.strip("/").split("/"):
             case "POST", "tests":

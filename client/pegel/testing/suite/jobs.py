@@ -120,7 +120,7 @@ class Jobs:
                 job.place,
                 value,
                 f"no worker of {job.group} got {shown(value)} at {job.offset}: the group began "
-                "behind it (share.auto.offset.reset=latest); earliest begins with the first one",
+                "after it (share.auto.offset.reset=latest); earliest begins with the first one",
             )
             for job, value in self._passed()
             if not self._deliveries[job] and job not in self._ended

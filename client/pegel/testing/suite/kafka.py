@@ -452,7 +452,9 @@ class Kafka(ClientSettings, Faults):
         Clients that are still open are disconnected, as if every broker had been restarted.
         """
         if not isinstance(snapshot, Snapshot):
-            raise TypeError(f"snapshot is what kafka.snapshot() returned, not {snapshot!r:.200}")
+            raise TypeError(
+                f"snapshot must be what kafka.snapshot() returned, not {snapshot!r:.200}"
+            )
         self._restore(snapshot.kept)
 
     def start_with(self, prepare: Callable[[Kafka], object]) -> None:

@@ -145,7 +145,7 @@ class Login:
         except (library().ScramException, ValueError):
             return SaslAuthenticateResponse(
                 error_code=ErrorCode.SASL_AUTHENTICATION_FAILED,
-                error_message="Authentication failed: Invalid username or password",
+                error_message="Authentication failed: unknown user or wrong password",
             )
         return SaslAuthenticateResponse(auth_bytes=proved)
 

@@ -182,7 +182,7 @@ HURTS = {
 def unknown_faults(names: Sequence[str]) -> str:
     """What is wrong with the names in a marker; empty if nothing is."""
     unknown = [name for name in names if name not in HURTS]
-    return f"there is no fault {unknown[0]!r}, but {', '.join(HURTS)}" if unknown else ""
+    return f"there is no fault {unknown[0]!r}; the faults are {', '.join(HURTS)}" if unknown else ""
 
 
 def chosen(names: Sequence[str]) -> list[str]:

@@ -24,8 +24,8 @@ Door = Callable[[str, int], tuple[str, int]]
 _TOPIC, _BROKER, _GROUP = 2, 4, 32  # types of config resources
 _READS_SETTINGS = {ApiKey.DESCRIBE_CONFIGS, ApiKey.LIST_CONFIG_RESOURCES}
 _EVERYBODYS = "it changes the cluster for the other tests as well"
-_NO_TOKENS = "the cluster of a test suite knows no tokens"
-_NO_RIGHTS = "rights hold for users of the whole cluster"
+_NO_TOKENS = "the fixture's cluster does not support delegation tokens"
+_NO_RIGHTS = "ACLs would apply to the other tests as well"
 REFUSED = {
     ApiKey.CREATE_DELEGATION_TOKEN: _NO_TOKENS,
     ApiKey.RENEW_DELEGATION_TOKEN: _NO_TOKENS,
@@ -43,9 +43,9 @@ REFUSED = {
     ApiKey.ADD_RAFT_VOTER: _EVERYBODYS,
     ApiKey.REMOVE_RAFT_VOTER: _EVERYBODYS,
     ApiKey.WRITE_TXN_MARKERS: "only brokers send it",
-    ApiKey.DESCRIBE_EVENTS: "it tells what happened to the topics of others",
-    ApiKey.DESCRIBE_LEVELS: "it tells of the topics of others",
-    ApiKey.DESCRIBE_THROTTLED: "it tells of the clients of others",
+    ApiKey.DESCRIBE_EVENTS: "it would show the history of other tests' topics",
+    ApiKey.DESCRIBE_LEVELS: "it would show other tests' topics",
+    ApiKey.DESCRIBE_THROTTLED: "it would show other tests' clients",
 }
 _GROUPS = "group.version"
 # The only topic that it concerns belongs to nobody.
@@ -79,7 +79,7 @@ def _plan(cls: StructType) -> _Plan:
 def why_not(api_key: int) -> str:
     """Why tests may not send this request; empty if they may."""
     if api_key not in APIS:
-        return "nobody here knows this request"
+        return "the fixture does not know this request"
     return REFUSED.get(ApiKey(api_key), "")
 
 
@@ -134,7 +134,9 @@ class Names:
         """Make a regular expression match the whole prefixed name, as brokers evaluate it."""
         inner = pattern.removeprefix("^")
         if re.search(r"(?<![\\\[])\^", inner):
-            raise RefusedError(f"the pattern {pattern!r} has a ^ within, which a test cannot have")
+            raise RefusedError(
+                f"the fixture supports ^ only at the start of a pattern, unlike in {pattern!r}"
+            )
         return f"{re.escape(self.prefix)}(?:{inner})"
 
     # -- responses

@@ -71,7 +71,7 @@ class Plan:
 
     def add(self, rule: Rule) -> None:
         if rule.left < 1:
-            raise ValueError(f"{rule.left} requests: at least one has to meet a fault")
+            raise ValueError(f"a fault must apply to at least one request, not {rule.left}")
         self._rules.append(rule)
 
     def remove(self, rule: Rule) -> None:

@@ -341,9 +341,7 @@ class _Client(FrameProtocol):
                 return
             request = decode_request(header, frame)
         except ProtocolError as error:
-            self._view.on_note(
-                f"a request that nobody here can read, connection closed: {error}", False
-            )
+            self._view.on_note(f"an unreadable request, connection closed: {error}", False)
             self.end()
             return
         if not self._login.may_ask(header.api_key):
@@ -497,9 +495,7 @@ class _Client(FrameProtocol):
                 raise ProtocolError("an answer to another request")
             version, answer = _decode_answer(pending.header, frame)
         except (ProtocolError, IndexError) as error:
-            self._view.on_note(
-                f"an answer that nobody here can read, connection closed: {error}", False
-            )
+            self._view.on_note(f"an unreadable response, connection closed: {error}", False)
             self.end()
             return
         rule = pending.rule

@@ -82,9 +82,11 @@ def check_transaction(
         _check_one_of(operation.order, _ORDERS, "order")
         _check_key(limits, operation.key, is_range=operation.range_end is not None)
         if operation.kind == OperationKind.PUT and operation.range_end is not None:
-            raise StateError(ErrorCode.INVALID_REQUEST, "A value is put to one key, not a range.")
+            raise StateError(ErrorCode.INVALID_REQUEST, "A put must name one key, not a range.")
         if operation.kind == OperationKind.DELETE and (operation.limit or operation.created_before):
-            raise StateError(ErrorCode.INVALID_REQUEST, "A deletion is of all entries in a range.")
+            raise StateError(
+                ErrorCode.INVALID_REQUEST, "A deletion must cover all entries in its range."
+            )
         if len(operation.value) > limits.value_max:
             raise _too_large("A value", limits.value_max)
     if size > limits.transaction_max:
@@ -169,7 +171,8 @@ class StateRates:
             if bucket.tokens(now) < 0:
                 raise StateError(
                     ErrorCode.THROTTLING_QUOTA_EXCEEDED,
-                    f"The cluster's shared state takes {bucket.rate:,.0f} {what} a second.",
+                    f"The cluster's shared state accepts at most {bucket.rate:,.0f} {what} a "
+                    "second.",
                     max(1, round(bucket.wait(now) * 1000)),
                 )
 

@@ -84,7 +84,7 @@ def translate(environment: Mapping[str, str], as_pem: AsPem) -> Translated:
     variables.take("HOST_NAME")  # every such container has it, for forwarding to a leader
     for name, value in sorted(variables.left.items()):
         if not (row := treatment(name)).allows(value):
-            raise ValueError(f"{_PREFIX}{name} cannot be followed, because {row.why}: remove it")
+            raise ValueError(f"{_PREFIX}{name} is not supported, because {row.why}: remove it")
     found.ignored = [_PREFIX + name for name in sorted(variables.left)]
     return found
 
@@ -117,7 +117,7 @@ def _listen(variables: _Variables, found: Translated) -> None:
     # Kubernetes sets PORT to tcp://…, if a service has the registry's name.
     if not listeners and not re.fullmatch("|8081|tcp://.*", variables.left.get("PORT", "")):
         raise ValueError(
-            f"{_PREFIX}PORT cannot be followed: name the port in {_PREFIX}LISTENERS, such as "
+            f"{_PREFIX}PORT is not supported: name the port in {_PREFIX}LISTENERS, such as "
             "http://0.0.0.0:8085"
         )
     listeners = listeners or "http://0.0.0.0:8081"

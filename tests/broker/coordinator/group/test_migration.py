@@ -158,7 +158,7 @@ def test_the_migration_policy_can_forbid_conversions() -> None:
     old = classic_group(cluster)
     refused = cluster.join_with("new")
     assert refused.error_code == ErrorCode.GROUP_ID_NOT_FOUND
-    assert "online upgrade is disabled" in refused.error_message
+    assert "migration.policy forbids" in refused.error_message
     assert old.beat() is ErrorCode.NONE
     cluster.consumers = ConsumerOptions(may_downgrade=False)
     new = Consumer(cluster, "new")
@@ -185,7 +185,7 @@ def test_a_group_with_a_custom_assignor_is_not_upgraded() -> None:
     cluster.sync(joined, {joined.member_id: every})
     refused = cluster.join_with("new")
     assert refused.error_code == ErrorCode.GROUP_ID_NOT_FOUND
-    assert "custom assignor" in refused.error_message
+    assert "passes data of its own" in refused.error_message
     assert cluster.heartbeat(joined.member_id, joined.generation_id) is ErrorCode.NONE
 
 

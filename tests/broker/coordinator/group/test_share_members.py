@@ -233,7 +233,7 @@ def test_a_full_group_refuses_new_members() -> None:
         assert beat(cluster, f"{number}", 0, ["topic"]).error_code == 0
     refused = beat(cluster, "late", 0, ["topic"])
     assert refused.error_code == ErrorCode.GROUP_MAX_SIZE_REACHED
-    assert f"maximum capacity of {limit} members" in (refused.error_message or "")
+    assert f"full with {limit} members" in (refused.error_message or "")
     assert beat(cluster, "0", 0, ["topic"]).error_code == 0
 
 

@@ -378,7 +378,7 @@ async def test_the_page_does_not_bypass_client_certificates() -> None:
         await node.create("t")
         head, told = await ask(node, "/page/api/records?topic=t")
         assert " 403" in head
-        assert "asks who reads" in json.loads(told)["error"]
+        assert "requires authentication" in json.loads(told)["error"]
 
 
 async def test_who_has_a_lock_and_who_waits() -> None:

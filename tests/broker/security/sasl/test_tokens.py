@@ -190,7 +190,7 @@ def test_a_key_is_used_only_with_its_algorithm_and_never_as_a_secret() -> None:
 )
 def test_the_message_with_the_token_is_parsed(message: bytes, token: str | None) -> None:
     if token is None:
-        with pytest.raises(AuthenticationFailedError, match="Invalid OAUTHBEARER"):
+        with pytest.raises(AuthenticationFailedError, match="contains no bearer token"):
             BearerConversation().step(message)
     else:
         assert BearerConversation().step(message).text == token

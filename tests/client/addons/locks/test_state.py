@@ -124,7 +124,7 @@ async def test_mistakes_are_explained() -> None:
     async with running_node() as node, connect(node) as client:
         with pytest.raises(TypeError, match="encode"):
             await client.state.put("a", "text")  # type: ignore[arg-type]
-        with pytest.raises(TypeError, match="a key is text"):
+        with pytest.raises(TypeError, match="a key must be text"):
             await client.state.get(b"a")  # type: ignore[arg-type]
         with pytest.raises(ValueError, match="cannot be empty"):
             await client.state.put("", b"")
@@ -135,7 +135,7 @@ async def test_mistakes_are_explained() -> None:
         with pytest.raises(TypeError, match="`with` statement returns"):
             await client.state.put("a", b"", lock=client.lock("a"))  # type: ignore[arg-type]
         for ttl in (-1, 0.5, 86_401):
-            with pytest.raises(ValueError, match="ttl is 1 to 86400"):
+            with pytest.raises(ValueError, match="ttl must be 1 to 86400"):
                 client.lock("a", ttl=ttl)
-        with pytest.raises(ValueError, match="has a name"):
+        with pytest.raises(ValueError, match="needs a name"):
             client.lock("")

@@ -292,7 +292,7 @@ def test_schemas_that_cannot_be_registered(registry: SchemaRegistry) -> None:
     registry.register("addresses", {"schema": json.dumps(ADDRESS)})
     assert _write(strict, {"city": "Köln"})[:5] == b"\0\0\0\0\1"
     registry.is_strict = True
-    with pytest.raises(pegel.SchemaRegistryError, match="Schema being registered is incompatible"):
+    with pytest.raises(pegel.SchemaRegistryError, match="The new schema is incompatible"):
         _write(ours.avro_serializer('"string"', subject="addresses"), "")
 
 

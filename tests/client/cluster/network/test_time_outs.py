@@ -183,7 +183,9 @@ async def test_a_topic_that_is_not_a_string_is_rejected_and_not_remembered(topic
                 lambda: client.consumer(topic, group="g").start(),
             ]
             for call in calls:
-                with pytest.raises(TypeError, match=r"a topic's name is text|\(topic, number\)"):
+                with pytest.raises(
+                    TypeError, match=r"a topic's name must be text|\(topic, number\)"
+                ):
                     await call()
             assert (await client.send("t", b"v")).offset == 0
 
@@ -199,9 +201,9 @@ async def test_a_partition_that_is_not_a_number_is_rejected_and_not_remembered(
                 lambda: client.send("t", b"v", partition=partition),
                 lambda: client.send_many("t", [b"v"], partition=partition),
             ):
-                with pytest.raises(TypeError, match="a partition is an int, not"):
+                with pytest.raises(TypeError, match="a partition must be an int, not"):
                     await call()
-            with pytest.raises(TypeError, match="a partition is a pair"):
+            with pytest.raises(TypeError, match="a partition must be a pair"):
                 client.consumer(partitions=[("t", partition)])
             assert (await client.send("t", b"v", partition=1)).offset == 0
 
@@ -210,9 +212,9 @@ async def test_names_that_are_not_strings_are_rejected_by_the_call() -> None:
     async with FakeCluster() as fake, AsyncClient(fake.bootstrap) as client:
         for name in ("group", "instance_id", "rack"):
             settings: dict[str, Any] = {"group": "g", name: b"bytes"}
-            with pytest.raises(TypeError, match=f"{name} is text, not bytes"):
+            with pytest.raises(TypeError, match=f"{name} must be text, not bytes"):
                 client.consumer("t", **settings)
-    with pytest.raises(TypeError, match="client_id is text, not bytes"):
+    with pytest.raises(TypeError, match="client_id must be text, not bytes"):
         ClientOptions(client_id=b"bytes")  # type: ignore[arg-type]
 
 

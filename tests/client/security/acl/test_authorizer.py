@@ -187,8 +187,8 @@ def test_any_topic() -> None:
 
 def test_error_messages_are_those_of_kafka() -> None:
     assert not problem_of(rule())
-    assert "no colon is present" in problem_of(rule(who="alice"))
-    assert "should not be empty" in problem_of(rule(name=""))
+    assert "has no type" in problem_of(rule(who="alice"))
+    assert "Give the resource a name" in problem_of(rule(name=""))
     assert "kafka-cluster" in problem_of(rule(resource=Resource.CLUSTER))
     assert problem_of(rule(Op.ANY)) == "Invalid operation ANY"
     assert problem_of(rule()._replace(operation=99)) == "Invalid operation UNKNOWN"

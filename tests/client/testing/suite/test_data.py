@@ -26,7 +26,7 @@ def test_what_is_no_record_is_told() -> None:
         records("a.jsonl", b'{"value": 1}\nnonsense\n')
     with pytest.raises(ValueError, match="no column 'shop', but customer, euros"):
         records("a.csv", b"customer,euros\n", "shop")
-    with pytest.raises(ValueError, match=r"only a \.csv has columns"):
+    with pytest.raises(ValueError, match=r"only a \.csv file has columns"):
         records("a.jsonl", b"", "shop")
 
 

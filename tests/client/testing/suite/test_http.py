@@ -91,10 +91,10 @@ def test_what_makes_no_sense_is_told(url: str) -> None:
     assert ask(url, f"{test}/kill", broker="2")["error"].startswith("broker is a whole number")
     with pytest.raises(urllib.error.HTTPError) as caught:
         urllib.request.urlopen(f"{url}/{test}/heal", b"{topic: orders}")
-    assert "the arguments are a JSON object: " in json.load(caught.value)["error"]
+    assert "the arguments must be a JSON object: " in json.load(caught.value)["error"]
     for values in ("10 euros", [{"euros": 10}]):
         told = ask(url, f"{test}/write", topic="orders", values=values)["error"]
-        assert told.startswith("write: values is a list of strings")
+        assert told.startswith("write: values must be a list of strings")
     assert ask(url, f"{test}/delay", request="Fetch", seconds="2")["error"] == (
         "seconds is a number, not str: '2'"
     )

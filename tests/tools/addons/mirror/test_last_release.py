@@ -11,7 +11,7 @@ import pytest
 import pegel
 from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
-from pegel_bench.chaos.releases import LATEST, PREVIOUS, Release, missing
+from pegel_bench.chaos.releases import RECENT, Release, missing
 
 # The installed entry points name today's modules, so the commands are called directly.
 PROGRAM = """
@@ -34,7 +34,7 @@ def values(client: pegel.Client, topic: str, start: int = 0) -> list[bytes]:
 
 @pytest.mark.long
 @pytest.mark.process
-@pytest.mark.parametrize("commit", [PREVIOUS, LATEST])
+@pytest.mark.parametrize("commit", RECENT)
 def test_each_release_continues_what_the_other_has_written(commit: str, tmp_path: Path) -> None:
     if reason := missing(commit):
         pytest.skip(reason)

@@ -256,7 +256,7 @@ def test_a_partition_that_could_not_be_compared_is_tried_again(monkeypatch):
         await topic.let_copy()
         assert await values(world.b, "a.t") == await values(world.a, "t")
         assert not await alarms(world)
-        assert "cannot be sought now: no leader" in said
+        assert "cannot be searched for now: no leader" in said
 
     world.run(story())
 

@@ -125,7 +125,7 @@ async def test_jobs_that_cannot_be_sent_are_named_and_keep_waiting() -> None:
         await system.letter(0, b"a", topic="gone")
         code, out, err = await system.run("--send-back", "--job", "jobs-0@2", "--job", "jobs-0@9")
         assert (code, out) == (1, "1 job sent back\n")
-        assert "jobs-0@9: no letter for it waits" in err
+        assert "jobs-0@9: no dead letter of this job is waiting" in err
         code, out, _ = await system.run("--send-back", "--json")
         failed = {one["job"]: one["why"] for one in json.loads(out)["failed"]}
         assert (code, list(failed)) == (1, ["jobs-0@0", "jobs-0@3", "gone-0@0"])

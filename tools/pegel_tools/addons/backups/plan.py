@@ -226,7 +226,7 @@ def _notes(topics: Sequence[TopicPlan], survey: Survey) -> Iterator[str]:
     if names := [topic.name for topic in topics if topic.is_complete]:
         yield (
             f"{some(names)}: there is nothing to add; settings and the offsets that groups have "
-            "there are not taken back"
+            "there stay as they are"
         )
     if names := [topic.name for topic in topics if topic.checked.has_deleted]:
         yield (

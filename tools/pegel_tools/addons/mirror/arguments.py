@@ -162,7 +162,7 @@ def _client_options(site: Site, timeout: float) -> ClientOptions:
         login["password"] = read_password(login["password_file"])
         login["mechanism"] = login.get("mechanism", MECHANISM_NAMES[0]).upper()
         if login["mechanism"] not in MECHANISM_NAMES:
-            raise ValueError(f"the mechanism is one of {', '.join(MECHANISM_NAMES)}")
+            raise ValueError(f"the mechanism must be one of {', '.join(MECHANISM_NAMES)}")
     tls = None
     if site.tls:
         files = [site.login.get(f"tls_{key}") for key in ("ca", "certificate", "key")]

@@ -236,7 +236,9 @@ class Copies:
                 if again is not None:
                     found[copy] = again
             except PegelError as error:
-                errors[copy] = Problem(f"its position is lost, and cannot be sought now: {error}")
+                errors[copy] = Problem(
+                    f"its position is lost, and cannot be searched for now: {error}"
+                )
 
         await each(ahead, find)
         if confirmed := sum(ends[copy].has_more for copy in found):

@@ -93,7 +93,9 @@ def _known(section: object, keys: Collection[str], where: str) -> dict[str, Any]
 
 def _site(name: str, section: object) -> Site:
     if not SITE_NAME.fullmatch(name):
-        raise ValueError(f"the name of a site has up to 40 letters, digits, - and _, not {name!r}")
+        raise ValueError(
+            f"the name of a site must have up to 40 letters, digits, - and _, not {name!r}"
+        )
     where = f"site {name}"
     keys = _known(section, (*_TEXT_KEYS, "tls"), where)
     tls = _flag(keys, "tls", where)
@@ -102,7 +104,7 @@ def _site(name: str, section: object) -> Site:
         keys["bootstrap"] = ",".join(map(str, keys["bootstrap"]))
     for key, value in keys.items():
         if not isinstance(value, str):
-            raise ValueError(f"{where}: {key} is a text in quotes, not {value!r}")
+            raise ValueError(f"{where}: {key} must be a text in quotes, not {value!r}")
     if "bootstrap" not in keys:
         raise ValueError(f"{where} needs {_EXAMPLE}")
     try:
@@ -148,12 +150,14 @@ def _patterns(keys: Mapping[str, Any], key: str, where: str) -> tuple[str, ...]:
     value = keys.get(key, [])
     texts = [value] if isinstance(value, str) else value
     if not isinstance(texts, list | tuple) or not all(isinstance(text, str) for text in texts):
-        raise ValueError(f'{where}: {key} is a list such as ["orders", "logs-*"], not {value!r}')
+        raise ValueError(
+            f'{where}: {key} must be a list such as ["orders", "logs-*"], not {value!r}'
+        )
     return tuple(part.strip() for text in texts for part in text.split(",") if part.strip())
 
 
 def _flag(keys: Mapping[str, Any], key: str, where: str) -> bool:
     value = keys.get(key, False)
     if not isinstance(value, bool):
-        raise ValueError(f"{where}: {key} is true or false without quotes, not {value!r}")
+        raise ValueError(f"{where}: {key} must be true or false without quotes, not {value!r}")
     return value

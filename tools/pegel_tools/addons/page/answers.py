@@ -104,7 +104,7 @@ async def _records(schemas: Schemas | None, client: AsyncClient, given: Argument
     if given.has("partition"):
         chosen = [p for p in chosen if p == given.partition()]
     if not chosen:
-        raise ArgumentError("nobody leads there: nothing can be read")
+        raise ArgumentError("the partition has no leader, so nothing can be read")
     partitions = [TopicPartition(topic, p) for p in chosen]
     starts, ends = await asyncio.gather(
         _offsets(client, partitions, EARLIEST), _offsets(client, partitions, LATEST)
@@ -180,7 +180,7 @@ async def _begin(
         case "time":
             found = await _offsets(client, partitions, given.time("value", datetime.now(UTC)))
             return {p: ends[p] if offset < 0 else offset for p, offset in found.items()}
-    raise ArgumentError(f"at is newest, now, oldest, offset or time, not {at!r:.40}")
+    raise ArgumentError(f"at must be newest, now, oldest, offset or time, not {at!r:.40}")
 
 
 async def _content(client: AsyncClient, given: Arguments) -> Page:
@@ -194,7 +194,7 @@ async def _content(client: AsyncClient, given: Arguments) -> Page:
         raise ArgumentError(f"there is no record {offset} in {tp} any more")
     found = {"key": record.key, "value": record.value}
     if part not in found:
-        raise ArgumentError(f"part is key or value, not {part!r:.40}")
+        raise ArgumentError(f"part must be key or value, not {part!r:.40}")
     saved = f'attachment; filename="{topic}-{partition}-{offset}.{part}"'
     headers = (("content-disposition", saved),)
     return Page(200, "application/octet-stream", found[part] or b"", headers)
@@ -319,7 +319,9 @@ async def _reset(client: AsyncClient, given: Arguments) -> Told:
         case "shift":
             after = await plan_reset(client, chosen, before, shift=value)
         case _:
-            raise ArgumentError(f"to is earliest, latest, time, offset or shift, not {to!r:.40}")
+            raise ArgumentError(
+                f"to must be earliest, latest, time, offset or shift, not {to!r:.40}"
+            )
     execute = given.has("execute")
     if execute:
         await client.admin.alter_group_offsets(name, after, timeout=TIMEOUT)

@@ -37,7 +37,7 @@ class Arguments:
         except ValueError:
             raise ArgumentError(f"{name} is no number: {found!r:.80}") from None
         if not least <= number <= most:
-            raise ArgumentError(f"{name} is a number from {least} to {most}")
+            raise ArgumentError(f"{name} must be a number from {least} to {most}")
         return number
 
     def time(self, name: str, now: datetime, *, past: bool = False) -> int:
@@ -59,7 +59,7 @@ class Arguments:
             pairs = [pair.split(":") for pair in self.text(name).split(",")]
             return {int(partition): int(offset) for partition, offset in pairs}
         except ValueError:
-            raise ArgumentError(f"{name} is partition:offset,… with numbers") from None
+            raise ArgumentError(f"{name} must be partition:offset,… with numbers") from None
 
     def pairs(self, name: str) -> list[tuple[str, str]]:
         """A list of pairs of strings; empty if missing. Raises ArgumentError."""
@@ -67,7 +67,7 @@ class Arguments:
         if not isinstance(found, list) or not all(
             isinstance(pair, list) and [type(part) for part in pair] == [str, str] for pair in found
         ):
-            raise ArgumentError(f"{name} is a list of pairs of texts")
+            raise ArgumentError(f"{name} must be a list of pairs of texts")
         return [(pair[0], pair[1]) for pair in found]
 
     def is_null(self, name: str) -> bool:

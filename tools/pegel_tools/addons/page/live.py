@@ -239,7 +239,7 @@ class Live:
                     async with asyncio.timeout(look_at - now()):
                         await self._wake.wait()
         except Exception:
-            _log.exception("the live page stands still")
+            _log.exception("the live page has stopped updating")
             gone, self._viewers = self._viewers, set()
             for viewer in gone:
                 viewer.end()  # they will reconnect

@@ -62,7 +62,7 @@ class SearchFilter:
     def __post_init__(self) -> None:
         if self.field and not self.field.partition("=")[1]:
             text = f"{self.field!r:.80}"
-            raise ArgumentError(f"field is PATH=VALUE, such as customer.id=42, not {text}")
+            raise ArgumentError(f"field must be PATH=VALUE, such as customer.id=42, not {text}")
 
     def __bool__(self) -> bool:
         return bool(self.key or self.text or self.field)

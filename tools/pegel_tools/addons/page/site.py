@@ -111,7 +111,7 @@ def _arguments(asked: SiteRequest) -> Arguments:
     try:
         found = json.loads(asked.body or b"{}")
     except (ValueError, RecursionError) as error:
-        raise ArgumentError(f"the body is no JSON: {error}") from None
+        raise ArgumentError(f"the body is not JSON: {error}") from None
     if not isinstance(found, dict):
-        raise ArgumentError("the body is a JSON object")
+        raise ArgumentError("the body must be a JSON object")
     return Arguments(found)

@@ -157,7 +157,7 @@ def _set_up_logging(level: str) -> None:
     type=click.Choice(["debug", "info", "warning", "error"], case_sensitive=False),
     default="info",
     show_default=True,
-    help="Of the function's and the worker's log lines, unless the module sets up logging.",
+    help="Log level of the function and the worker, unless the module sets up logging.",
 )
 @cluster_options
 def work(*, handler: str, log_level: str, **options: Any) -> None:

@@ -13,7 +13,7 @@ def state_refusal(config: NodeConfig, user: str | None, changes: bool) -> str:
     if user is not None or anonymous_access(config) >= needed:
         return ""
     if identifies_clients(config):
-        return "this cluster asks who reads and writes: set http.authentication, and log in"
+        return "this cluster requires authentication: set http.authentication, and log in"
     return (
         f"page.access does not allow this to everybody: set it to {needed.name.lower()}, or set "
         "http.authentication"

@@ -49,7 +49,7 @@ _CODES: Mapping[int, Code] = {
     ErrorCode.INVALID_SESSION_TIMEOUT: Code.INVALID_ARGUMENT,
     ErrorCode.MESSAGE_TOO_LARGE: Code.INVALID_ARGUMENT,
 }
-# Programs compare these texts.
+# etcd's texts: Patroni and etcd's Go client tell errors apart by comparing them.
 LEASE_NOT_FOUND = "etcdserver: requested lease not found"
 LEASE_EXISTS = "etcdserver: lease already exists"
 COMPACTED = "etcdserver: mvcc: required revision has been compacted"

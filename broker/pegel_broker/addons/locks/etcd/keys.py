@@ -14,6 +14,7 @@ _SURROGATES_END = 0xE000
 def text_of(data: bytes, what: str = "key") -> str:
     """Raises EtcdError."""
     if not data:
+        # Patroni and etcd's Go client recognise the error by this text.
         raise EtcdError(Code.INVALID_ARGUMENT, f"etcdserver: {what} is not provided")
     try:
         return data.decode()

@@ -17,7 +17,7 @@ async def grant(caller: Caller, asked: Fields) -> Json:
     seconds, session_id = asked.number("TTL"), asked.number("ID")
     asked.finish()
     if seconds > _SECONDS_MAX:
-        text = f"etcdserver: too large lease TTL; the maximum is {_SECONDS_MAX:,} s"
+        text = f"the TTL of a lease must be at most {_SECONDS_MAX:,} s"
         raise EtcdError(Code.OUT_OF_RANGE, text)
     try:
         opened = await caller.session(

@@ -65,7 +65,7 @@ async def watch(request: Request) -> WatchStateResponse:
 def _check(rights: StateRights, ranges: list[StateRange], reads: ChangeStateRequest) -> None:
     check_transaction(LIMITS, (), reads.success)
     if any(o.kind != OperationKind.GET for o in reads.success):
-        raise StateError(ErrorCode.INVALID_REQUEST, "A watch only reads.")
+        raise StateError(ErrorCode.INVALID_REQUEST, "A watch must not change anything.")
     check_rights(rights, reads)
     if len(ranges) > RANGES_MAX:
         text = f"A request can watch at most {RANGES_MAX:,} ranges."

@@ -33,8 +33,8 @@ class OwnerLogin:
         way = password_way(config)
         if way is None:
             raise PegelError(
-                f"brokers take no passwords, and this page has nothing else than {self._file}: "
-                "allow one in sasl.enabled.mechanisms"
+                f"this page logs in with the password in {self._file}, but the brokers take no "
+                "passwords: add SCRAM or PLAIN to sasl.enabled.mechanisms"
             )
         try:
             return way(self._user, self._password())
@@ -83,4 +83,4 @@ class OwnerLogin:
 
     def _missing(self, error: Exception) -> str:
         reason = error.strerror if isinstance(error, OSError) else error
-        return f"{self._file} is to have the password of {self._user}: {reason}"
+        return f"{self._file} must contain the password of {self._user}: {reason}"

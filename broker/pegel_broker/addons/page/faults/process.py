@@ -115,7 +115,7 @@ class FaultPage:
     async def _order(self, _client: AsyncClient, given: Arguments) -> Mapping[str, object]:
         act, node = given.text("act"), given.number("node")
         if act not in set(NodeAction):
-            raise ArgumentError(f"act is {', '.join(NodeAction)}, not {act!r:.40}")
+            raise ArgumentError(f"act must be one of {', '.join(NodeAction)}, not {act!r:.40}")
         if breaks := act in {NodeAction.KILL, NodeAction.PAUSE, NodeAction.CUT}:
             self._load.listen_anew()
             self._pressed = self._clock.wall_ms(), node, act
@@ -132,7 +132,7 @@ class FaultPage:
             return {"on": False}
         acks = given.text("acks", "all")
         if acks not in ACKS:
-            raise ArgumentError(f"acks is {', '.join(ACKS)}, not {acks!r:.40}")
+            raise ArgumentError(f"acks must be one of {', '.join(ACKS)}, not {acks!r:.40}")
         try:
             await self._load.start(acks)
         except ConnectionFailedError:

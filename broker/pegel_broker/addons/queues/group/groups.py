@@ -278,14 +278,14 @@ class ShareGroupMembers:
             if len(group.members) >= max_size:
                 raise GroupRequestError(
                     ErrorCode.GROUP_MAX_SIZE_REACHED,
-                    f"The share group has reached its maximum capacity of {max_size} members.",
+                    f"The group is full with {max_size} members: stop one, or raise "
+                    "group.share.max.size.",
                 )
             return ShareMember(request.member_id)
         if epoch not in (JOINS, member.epoch, member.previous_epoch):
             raise GroupRequestError(
                 ErrorCode.FENCED_MEMBER_EPOCH,
-                f"The share group member has another member epoch ({epoch}) than the one known by "
-                f"the group coordinator ({member.epoch}). The member must rejoin.",
+                f"The member sent epoch {epoch}, but is at epoch {member.epoch}: join again.",
             )
         return member
 
@@ -451,7 +451,7 @@ def _check(request: ShareGroupHeartbeatRequest) -> None:
     elif request.rack_id is not None and not request.rack_id.strip():
         problem = "RackId can't be empty."
     elif request.member_epoch == JOINS and not request.subscribed_topic_names:
-        problem = "SubscribedTopicNames must be set in first request."
+        problem = "A member that joins must name its topics."
     elif request.member_epoch < LEAVES:
         problem = "MemberEpoch is invalid."
     elif is_too_long(request.group_id) or is_too_long(request.member_id):
@@ -463,7 +463,7 @@ def _check(request: ShareGroupHeartbeatRequest) -> None:
 def _unknown(request: ShareGroupHeartbeatRequest) -> GroupRequestError:
     return GroupRequestError(
         ErrorCode.UNKNOWN_MEMBER_ID,
-        f"Member {request.member_id} is not a member of group {request.group_id}.",
+        f"Group {request.group_id} has no member {request.member_id}: join again.",
     )
 
 

@@ -267,7 +267,7 @@ async def _delete(
         failed = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         entry.error_message = failed.message
         if topic is not None and topic.topic_id not in group.state_partitions:
-            entry.error_message = "There is no offset information to delete."
+            entry.error_message = "The group has no offsets in this topic."
         elif topic is not None:
             entry.topic_id = topic.topic_id
             failed = await _delete_states(broker, group, topic.topic_id)

@@ -428,7 +428,7 @@ class SharePartition:
                 if kind is AcknowledgeType.RENEW and not self.limits.may_renew:
                     raise AcknowledgeError(
                         ErrorCode.INVALID_RECORD_STATE,
-                        "Renewing acquisition locks is not enabled for the group.",
+                        "To renew locks, set the group's share.renew.acknowledge.enable=true.",
                     )
                 steps.append((kind, each, self._held(member, first, last)))
         for kind, each, held in steps:

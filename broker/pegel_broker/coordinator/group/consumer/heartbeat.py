@@ -52,24 +52,21 @@ def check_request(
     problem = None
     if epoch == JOINS:
         if request.rebalance_timeout_ms == -1:
-            problem = "RebalanceTimeoutMs must be provided in first request."
+            problem = "A member that joins must give its rebalance timeout."
         elif request.topic_partitions is None or request.topic_partitions:
-            problem = "TopicPartitions must be empty when (re-)joining."
+            problem = "A member that joins must send an empty list of owned partitions."
         elif request.subscribed_topic_names is None and request.subscribed_topic_regex is None:
-            problem = (
-                "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when "
-                "(re-)joining."
-            )
+            problem = "A member that joins must name its topics, or give a pattern."
     elif epoch == AWAY and request.instance_id is None:
-        problem = "InstanceId can't be null."
+        problem = "A static member must give its instance id."
     elif epoch < AWAY:
-        problem = "MemberEpoch is invalid."
+        problem = "No member can have this epoch."
     if problem is not None:
         raise GroupRequestError(ErrorCode.INVALID_REQUEST, problem)
     if request.server_assignor is not None and request.server_assignor not in assignors:
         raise GroupRequestError(
             ErrorCode.UNSUPPORTED_ASSIGNOR,
-            f"ServerAssignor {request.server_assignor} is not supported. Supported assignors: "
+            f"There is no assignor {request.server_assignor}: choose one of "
             f"{', '.join(assignors)}.",
         )
 
@@ -102,7 +99,7 @@ def heartbeat(
     if not group.has_room_for(request.member_id, request.instance_id, limit):
         raise GroupRequestError(
             ErrorCode.GROUP_MAX_SIZE_REACHED,
-            f"The consumer group has reached its maximum capacity of {limit} members.",
+            f"The group is full with {limit} members: stop one, or raise group.consumer.max.size.",
         )
     listed = request.topic_partitions
     reported = ReportedPartitions(
@@ -188,8 +185,8 @@ def _member(
             if member.classic is None and member.epoch != AWAY:
                 raise GroupRequestError(
                     ErrorCode.UNRELEASED_INSTANCE_ID,
-                    f"Static member {member_id} with instance id {request.instance_id} cannot join "
-                    f"the group because the instance id is owned by {member.member_id} member.",
+                    f"Member {member.member_id} still has the instance id {request.instance_id}: "
+                    f"stop that member, or give {member_id} another instance id.",
                 )
             return take_over(work, group, member, member_id)
         if not joins:
@@ -205,7 +202,7 @@ def _member(
 def unknown_member(group: ConsumerGroup, member_id: str) -> GroupRequestError:
     return GroupRequestError(
         ErrorCode.UNKNOWN_MEMBER_ID,
-        f"Member {member_id} is not a member of group {group.group_id}.",
+        f"Group {group.group_id} has no member {member_id}: join again.",
     )
 
 
@@ -219,8 +216,8 @@ def check_static(group: ConsumerGroup, member_id: str, instance_id: str) -> Cons
     if member.member_id != member_id:
         raise GroupRequestError(
             ErrorCode.FENCED_INSTANCE_ID,
-            f"Static member {member_id} with instance id {instance_id} was fenced by member "
-            f"{member.member_id}.",
+            f"Member {member.member_id} has taken the instance id {instance_id} from {member_id}: "
+            "give each its own.",
         )
     return member
 
@@ -236,12 +233,10 @@ def _check_epoch(member: ConsumerMember, epoch: int, reported: ReportedPartition
         return
     if epoch == member.previous_epoch < member.epoch and reported.is_within(member.assigned):
         return
-    which = "greater" if epoch > member.epoch else "smaller"
     raise GroupRequestError(
         ErrorCode.FENCED_MEMBER_EPOCH,
-        f"The consumer group member has a {which} member epoch ({epoch}) than the one known by the "
-        f"group coordinator ({member.epoch}). The member must abandon all its partitions and "
-        "rejoin.",
+        f"The member sent epoch {epoch}, but is at epoch {member.epoch}, so it has lost its "
+        "partitions: join again.",
     )
 
 

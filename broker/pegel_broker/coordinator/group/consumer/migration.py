@@ -35,11 +35,11 @@ def check_upgrade(work: GroupOperation, group: ClassicGroup) -> None:
     """Check that the running group may change its protocol. Raises GroupRequestError."""
     problem = None
     if not work.options.may_upgrade:
-        problem = "online upgrade is disabled"
+        problem = "group.consumer.migration.policy forbids the change"
     elif group.protocol_type != CONSUMER_PROTOCOL_TYPE:
-        problem = "the group does not use the consumer embedded protocol"
+        problem = "its members are not consumers"
     elif len(group.members) > work.options.max_size:
-        problem = "the group size exceeds the consumer group maximum size"
+        problem = "it has more members than group.consumer.max.size"
     if problem is not None:
         raise _stays(group, problem)
 
@@ -47,7 +47,8 @@ def check_upgrade(work: GroupOperation, group: ClassicGroup) -> None:
 def _stays(group: ClassicGroup, problem: str) -> GroupRequestError:
     return GroupRequestError(
         ErrorCode.GROUP_ID_NOT_FOUND,
-        f"Cannot upgrade classic group {group.group_id} to consumer group because {problem}.",
+        f"Group {group.group_id} keeps the classic protocol while it runs, because {problem}. "
+        "Stop its members first, or set group.protocol=classic.",
     )
 
 
@@ -82,12 +83,11 @@ def _migrated(work: GroupOperation, group: ClassicGroup, member: Member) -> Cons
     try:
         partitions = decode_assignment(member.assignment)
     except GroupProtocolError:
-        raise _stays(group, "the embedded consumer protocol is malformed") from None
+        raise _stays(group, "a member's subscription or assignment cannot be decoded") from None
     if len(member.assignment) > len(encode_assignment(partitions)):
         raise _stays(
             group,
-            "an unsupported custom assignor is in use. Please refer to the documentation or "
-            "switch to a default assignor before re-attempting the upgrade",
+            "its assignor passes data of its own to the members",
         )
     assigned = partitions_by_id(partitions, work.topics)
     protocols = sorted(member.protocols, key=lambda each: each[0] != group.protocol_name)

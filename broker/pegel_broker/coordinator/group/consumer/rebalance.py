@@ -129,7 +129,7 @@ def _resolve(work: GroupOperation, group: ConsumerGroup, pattern: str) -> bool:
     except PatternError as error:
         raise GroupRequestError(
             ErrorCode.INVALID_REGULAR_EXPRESSION,
-            f"SubscribedTopicRegex `{pattern}` is not a valid regular expression: {error}.",
+            f"RE2 cannot compile the pattern `{pattern}`: {error}.",
         ) from None
     value = r.RegularExpressionValue(
         topics=sorted(found), version=work.topics.index, timestamp=now_ms

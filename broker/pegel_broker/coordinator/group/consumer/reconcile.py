@@ -81,8 +81,7 @@ def reconcile(
             if reported.partitions is None or reported.partitions:
                 raise GroupRequestError(
                     ErrorCode.FENCED_MEMBER_EPOCH,
-                    "The consumer group member is in a unknown state. The member must abandon all "
-                    "its partitions and rejoin.",
+                    "This release cannot continue from the member's stored state: join again.",
                 )
             member = replace(member, epoch=aim.epoch)
     return _advance(member, aim, reported)

@@ -39,7 +39,7 @@ class Handler:
         check_function("handler", function)
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
             raise TypeError(_NO_GENERATOR)
-        _check_one_argument(function, "a worker's function is called with one argument, the job")
+        _check_one_argument(function, "a worker's function must take one argument, the job")
         if deserializer is not None:
             _check_deserializer(deserializer)
         if around_worker is not None:
@@ -49,7 +49,7 @@ class Handler:
             check_function("around_job", around_job)
             hooks.check_hook("around_job", around_job)
             _check_one_argument(
-                hooks.called_part(around_job), "around_job is called with one argument, the job"
+                hooks.called_part(around_job), "around_job must take one argument, the job"
             )
         self.around_worker = around_worker
         self.around_job = around_job
@@ -200,7 +200,7 @@ def _check_deserializer(function: Callable[[bytes], object]) -> None:
     check_function("value_deserializer", function)
     if inspect.iscoroutinefunction(function):
         raise TypeError("value_deserializer cannot be an `async def`: its result is not awaited")
-    _check_one_argument(function, "value_deserializer is called with one argument, the bytes")
+    _check_one_argument(function, "value_deserializer must take one argument, the bytes")
 
 
 def _check_one_argument(function: Callable[..., object], rule: str) -> None:

@@ -296,7 +296,7 @@ async def test_watches_start_anywhere_and_leave_out_what_is_not_wanted() -> None
         ("kv/txn", {"compare": [{"key": b64("a")}] * 129}, 400, "compare has more than 128 items"),
         ("kv/txn", {f"a{n}": 0 for n in range(129)}, 400, "the body has more than 128 fields"),
         ("kv/put", {"key": b64("a"), "value": "A" * 2**17}, 400, "at most 131,072 bytes"),
-        ("lease/grant", {"TTL": 10**6}, 400, "too large lease TTL; the maximum is 86,400 s"),
+        ("lease/grant", {"TTL": 10**6}, 400, "the TTL of a lease must be at most 86,400 s"),
         ("lease/revoke", {"ID": 5}, 404, "requested lease not found"),
     ],
 )

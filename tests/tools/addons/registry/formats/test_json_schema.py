@@ -179,7 +179,7 @@ def test_a_change_inside_a_reference_counts(base: dict[str, str]) -> None:
         ('{"$ref": "#/definitions/none"}', "neither in this schema nor among its references"),
         ('{"minimum": NaN}', "not a finite number"),
         ('{"title": "\\ud800"}', "surrogate"),
-        ("[]", "is an object"),
+        ("[]", "must be an object"),
         ("", "not valid JSON"),
     ],
 )

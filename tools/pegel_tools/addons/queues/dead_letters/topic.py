@@ -177,7 +177,10 @@ class DeadLetterTopic:
                 jobs = [job for job in by_job(letters) if not only or job[0].origin in only]
                 waiting = {letter.place for letter in letters}
                 unknown = sorted(set(only) - {job[0].origin for job in jobs})
-                sent, failed = 0, [(origin, "no letter for it waits") for origin in unknown]
+                sent, failed = (
+                    0,
+                    [(origin, "no dead letter of this job is waiting") for origin in unknown],
+                )
 
                 async def store(in_doubt: dict[TopicPartition, int]) -> None:
                     progress = Progress(topic_id, waiting_before(survey.ends, waiting), in_doubt)

@@ -181,11 +181,19 @@ def _make_way(state: State, subject: str, number: int, schema_id: int) -> list[C
 
 def _check_room(state: State, subject: str, schema: Schema, policy: Policy) -> None:
     if state.version_count >= policy.versions_max:
-        full = f"The registry has its limit of {policy.versions_max:,} versions (--max-versions)"
+        full = (
+            f"The registry has reached its limit of {policy.versions_max:,} versions "
+            "(--max-versions)"
+        )
     elif state.text_size + len(schema.text) > policy.bytes_max:
-        full = f"The registry has its limit of {policy.bytes_max:,} bytes of schemas (--max-bytes)"
+        full = (
+            f"The registry has reached its limit of {policy.bytes_max:,} bytes of schemas "
+            "(--max-bytes)"
+        )
     elif len(state.versions(subject, deleted=True)) >= policy.subject_versions_max:
-        full = f"Subject '{subject}' has its limit of {policy.subject_versions_max:,} versions"
+        full = (
+            f"Subject '{subject}' has reached its limit of {policy.subject_versions_max:,} versions"
+        )
     else:
         return
     raise RegistryError(Code.NOT_PERMITTED, f"{full}: delete some permanently.")
@@ -228,8 +236,8 @@ def _check_successor(state: State, proposal: Proposal, finding: Finding, number:
         level = finding.inquiry.rules.level
         raise RegistryError(
             Code.INCOMPATIBLE,
-            f"Schema being registered is incompatible with an earlier schema for subject "
-            f"'{subject}' at the level {level}: {'; '.join(finding.problems)}.",
+            f"The new schema is incompatible with subject '{subject}' at the level {level}: "
+            f"{'; '.join(finding.problems)}.",
         )
 
 
@@ -267,12 +275,12 @@ def delete_version(state: State, subject: str, number: int, *, permanent: bool) 
     if permanent and not version.deleted:
         raise RegistryError(
             Code.VERSION_NOT_SOFT_DELETED,
-            f"{about} was not deleted first before being permanently deleted.",
+            f"{about} is still in use: delete it without permanent=true first.",
         )
     if version.deleted and not permanent:
         raise RegistryError(
             Code.VERSION_SOFT_DELETED,
-            f"{about} was soft deleted. Set permanent=true to delete permanently.",
+            f"{about} is deleted already; permanent=true removes it for good.",
         )
     changes = _deletions(state, [version], permanent=permanent)
     if permanent and len(state.versions(subject, deleted=True)) == 1:
@@ -287,12 +295,12 @@ def delete_subject(state: State, subject: str, *, permanent: bool) -> Decision[l
     if permanent and live:
         raise RegistryError(
             Code.SUBJECT_NOT_SOFT_DELETED,
-            f"Subject '{subject}' was not deleted first before being permanently deleted.",
+            f"Subject '{subject}' is still in use: delete it without permanent=true first.",
         )
     if not permanent and not live:
         raise RegistryError(
             Code.SUBJECT_SOFT_DELETED,
-            f"Subject '{subject}' was soft deleted. Set permanent=true to delete permanently.",
+            f"Subject '{subject}' is deleted already; permanent=true removes it for good.",
         )
     versions = everything if permanent else live
     changes = _deletions(state, versions, permanent=permanent)
@@ -359,7 +367,7 @@ def set_mode(state: State, subject: str | None, mode: str, *, force: bool) -> De
     if mode == IMPORT and state.mode(subject) != IMPORT and not (is_empty or force):
         raise RegistryError(
             Code.NOT_PERMITTED,
-            "Cannot import since found existing subjects: add force=true to import anyway.",
+            "There are schemas here already: add force=true to import anyway.",
         )
     return Decision(None, [] if state.modes.get(subject) == mode else [ModeSet(subject, mode)])
 

@@ -22,7 +22,7 @@ class JsonSchema(ParsedSchema):
         """Raises InvalidSchemaError."""
         document = load(text)
         if not isinstance(document, dict | bool):
-            raise InvalidSchemaError(f"a JSON Schema is an object, not {excerpt(document)}")
+            raise InvalidSchemaError(f"a JSON Schema must be an object, not {excerpt(document)}")
         others = [(name, load(other.text)) for name, other in all_references(references)]
         self._root = graph(document, others)
         super().__init__(dump(document), references)

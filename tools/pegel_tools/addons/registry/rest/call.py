@@ -77,7 +77,9 @@ class Call:
     def flag(self, name: str) -> bool:
         text = self.query.get(name, "").lower()
         if text not in {"true", "false", *ABSENT}:
-            raise RegistryError(Code.BAD_REQUEST, f"{name} is true or false, not {text!r:.50}.")
+            raise RegistryError(
+                Code.BAD_REQUEST, f"{name} must be true or false, not {text!r:.50}."
+            )
         return text == "true"
 
     def page(self, items: Sequence[T]) -> list[T]:
@@ -88,7 +90,7 @@ class Call:
     def _number(self, name: str, default: int) -> int:
         text = self.query.get(name, str(default))
         if not _NUMBER.fullmatch(text):
-            raise RegistryError(Code.BAD_REQUEST, f"{name} is a number, not {text!r:.50}.")
+            raise RegistryError(Code.BAD_REQUEST, f"{name} must be a number, not {text!r:.50}.")
         return int(text)
 
     def document(self) -> dict[str, Any]:
@@ -138,8 +140,8 @@ def checked_subject(name: str) -> str:
     if not _is_name(name):
         raise RegistryError(
             Code.INVALID_SUBJECT,
-            f"The subject {name!r:.100} is not valid: it has 1 to {NAME_LENGTH_MAX} characters in "
-            "UTF-8, and no control characters.",
+            f"The subject {name!r:.100} is not valid: it must have 1 to {NAME_LENGTH_MAX} "
+            "characters in UTF-8, and no control characters.",
         )
     return name
 
@@ -154,7 +156,7 @@ def _chosen(document: Mapping[str, Any], name: str) -> int | None:
     """Clients send 0 or -1 for a number that they leave to the registry."""
     number = document.get(name, 0)
     if type(number) is not int:
-        raise RegistryError(Code.BAD_REQUEST, f"{name} is a number, not {number!r:.50}.")
+        raise RegistryError(Code.BAD_REQUEST, f"{name} must be a number, not {number!r:.50}.")
     return number if number > 0 else None
 
 
@@ -170,7 +172,8 @@ def _references(listed: object) -> tuple[Reference, ...]:
             case _:
                 raise RegistryError(
                     Code.INVALID_SCHEMA,
-                    "Invalid schema: each reference has a name, a subject and a version number.",
+                    "Invalid schema: each reference must have a name, a subject and a version "
+                    "number.",
                 )
         if found.setdefault(name, reference) != reference:
             raise RegistryError(

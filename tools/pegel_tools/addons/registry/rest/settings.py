@@ -34,7 +34,8 @@ async def get_config(call: Call) -> object:
         if _lacks_own(call, state, state.configs):
             raise RegistryError(
                 Code.NO_SUBJECT_LEVEL,
-                f"Subject '{call.scope}' does not have subject-level compatibility configured.",
+                f"Subject '{call.scope}' has no level of its own; defaultToGlobal=true shows the "
+                "one that applies.",
             )
         return call.registry.policy.config_of(state, call.scope)
 
@@ -83,7 +84,8 @@ async def get_mode(call: Call) -> object:
         if _lacks_own(call, state, state.modes):
             raise RegistryError(
                 Code.NO_SUBJECT_MODE,
-                f"Subject '{call.scope}' does not have subject-level mode configured.",
+                f"Subject '{call.scope}' has no mode of its own; defaultToGlobal=true shows the "
+                "one that applies.",
             )
         return {"mode": state.mode(call.scope)}
 
