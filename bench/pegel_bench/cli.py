@@ -93,11 +93,11 @@ def bench() -> None:
     """Measure a Kafka-compatible cluster.
 
     \b
-    pegel bench                                 starts a cluster; compares the ack modes
+    pegel bench                                 compares the ack modes
     pegel bench throughput                      more ways to measure throughput
     pegel bench latency --rate 600              open loop, so that stalls count
-    pegel bench throughput --compare kafka      alternates with Apache Kafka in one run
-    pegel bench failover --how kill             longest gap, timeline, lost records
+    pegel bench throughput --compare kafka      takes turns with Apache Kafka
+    pegel bench failover --how kill             outage, timeline, lost records
     pegel bench baseline --compare kafka        all of Pegel's performance goals
     pegel bench profile                         where a broker spends its time
     pegel bench throughput -b host:9092 --html page.html
@@ -891,7 +891,9 @@ def crowd(**options: Any) -> None:
     ),
     default="partitions",
     show_default=True,
-    help="What to increase.",
+    metavar="WHAT",
+    help="What to increase: partitions, led-partitions, idle-partitions, connections, "
+    "record-bytes or replicas.",
 )
 @click.option(
     "--values",
@@ -978,7 +980,7 @@ def baseline(**options: Any) -> None:
 
     \b
     pegel bench baseline --list
-    pegel bench baseline --compare kafka                 five rounds of all rows: an hour
+    pegel bench baseline --compare kafka    five rounds of all rows: an hour
     pegel bench baseline --compare kafka --rows fetch,open-600
 
     Most goals are relative to the cluster given with --compare; without it, only absolute goals are

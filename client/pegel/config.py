@@ -353,7 +353,7 @@ class ConsumerOptions:
 
     def _check_group(self) -> None:
         if self.group == "":
-            raise ValueError("a group has a name")
+            raise ValueError("a group needs a name")
         known = get_args(AssignorName)
         if not self.assignors or any(name not in known for name in self.assignors):
             raise ValueError(

@@ -89,7 +89,8 @@ def plan(
     \b
     pegel deploy plan broker-1 broker-2 broker-3 --sync
     for host in broker-1 broker-2 broker-3; do
-      tar -C pegel-hosts/$host -c . | ssh root@$host 'rm -rf pegel && mkdir pegel &&
+      tar -C pegel-hosts/$host -c . |
+        ssh root@$host 'rm -rf pegel && mkdir pegel &&
         tar -C pegel -x && sh pegel/install.sh' || break
     done
     """

@@ -57,7 +57,7 @@ class Reader:
 
     def __init__(self, bootstrap: str | None = None, timeout: float = WAIT) -> None:
         if bootstrap is None and not _has_namespaces():
-            pytest.skip("following a page needs Linux and its namespaces")
+            pytest.skip("following a page needs Linux and its namespaces; on Ubuntu 24.04, root")
         self._bootstrap = bootstrap
         self._timeout = timeout
         self._terminals: list[_Terminal] = []

@@ -263,7 +263,7 @@ async def test_default_replication_factor() -> None:
         )
         response = await client.ask(request, 7, CreateTopicsResponse)
         assert response.topics[0].error_code == ErrorCode.INVALID_REPLICATION_FACTOR
-        assert "factor of 2" in (response.topics[0].error_message or "")
+        assert "factor cannot be 2" in (response.topics[0].error_message or "")
 
 
 async def test_requests_before_authentication_have_a_limit() -> None:

@@ -167,7 +167,7 @@ async def test_options_that_an_old_broker_does_not_support_are_rejected_and_not_
         ELECT_LEADERS=0, LIST_GROUPS=3, CREATE_TOPICS=3, LIST_OFFSETS=6, JOIN_GROUP=4
     ) as (cluster, client):
         before = len(cluster.log)
-        with pytest.raises(UnsupportedVersionError, match="ElectLeaders version 0 cannot say"):
+        with pytest.raises(UnsupportedVersionError, match="ElectLeaders version 0 cannot carry"):
             await client.admin.elect_leaders([TopicPartition("t", 0)], unclean=True)
         with pytest.raises(UnsupportedVersionError, match="states_filter="):
             await client.admin.list_groups(states=["Empty"])
@@ -265,7 +265,7 @@ async def test_an_unsupported_api_gets_a_readable_error() -> None:
             UnsupportedVersionError, match=r"DescribeConfigs up to version 0, .* 1 on"
         ):
             await admin.describe_config(ConfigResourceType.TOPIC, "t")
-        with pytest.raises(UnsupportedVersionError, match=r"twice: .*idempotent=False"):
+        with pytest.raises(UnsupportedVersionError, match=r"twice, .*idempotent=False"):
             await client.send("t", b"1")
         async with client.producer(idempotent=False) as producer:
             await producer.send("t", b"1")

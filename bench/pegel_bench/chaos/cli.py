@@ -125,7 +125,8 @@ def chaos(as_json: bool, html_file: str | None, **chosen: object) -> None:
 
     \b
     pegel chaos --rounds 50 --html chaos.html
-    pegel chaos --faults cut-off-leader,flapping --set broker.session.timeout.ms=5000
+    pegel chaos --faults cut-off-leader,flapping
+    pegel chaos --set broker.session.timeout.ms=5000
     pegel chaos --hosts --rounds 5
 
     With --hosts, each node runs on a host of its own. Cables are unplugged and links cut; hosts

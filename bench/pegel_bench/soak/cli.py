@@ -75,7 +75,8 @@ def soak(as_json: bool, minutes: float, settings: tuple[str, ...], **chosen: obj
 
     \b
     pegel soak --minutes 60
-    pegel soak --minutes 600 --restart-every 1800 --set log.cleaner.backoff.ms=15000
+    pegel soak --minutes 600 --restart-every 1800
+    pegel soak --minutes 60 --set log.cleaner.backoff.ms=15000
 
     The command stops at the first finding. The longer it runs, the slower the growth that it can
     detect. The exit code is 1 if anything was found, and the cluster's data is kept; it is 130

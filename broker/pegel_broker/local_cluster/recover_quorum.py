@@ -55,7 +55,7 @@ def recover(
     pegel cluster quorum recover --config node-1/server.properties            show
     pegel cluster quorum recover --config node-1/server.properties --apply
     pegel server --config node-1/server.properties
-    pegel cluster quorum add 2@host:9093              each other controller, once it runs
+    pegel cluster quorum add 2@host:9093    each other controller, once it runs
     """
     from pegel_broker.node.installed import ADDONS
     from pegel_controller.node.quorum_recovery import recover_quorum

@@ -83,7 +83,7 @@ def parse(key: ConfigKey, text: str) -> Value:
     if isinstance(value, list):
         return _check_items(key, value)
     if key.choices and value not in key.choices:
-        raise _invalid(key, text, f"choose one of {', '.join(key.choices)}")
+        raise _invalid(key, text, f"choose one of {', '.join(filter(None, key.choices))}")
     if isinstance(value, int | float) and value not in key.also:
         if key.minimum is not None and value < key.minimum:
             raise _invalid(key, text, f"it must be at least {key.minimum}")
@@ -108,7 +108,7 @@ def _check_items(key: ConfigKey, items: list[str]) -> list[str]:
             raise InvalidConfigError(f"the list in {key.name} has an empty item")
         for item in items:
             if item not in key.choices:
-                raise _invalid(key, item, f"choose one of {', '.join(key.choices)}")
+                raise _invalid(key, item, f"choose one of {', '.join(filter(None, key.choices))}")
         items = list(dict.fromkeys(items))
     if key.check is not None and (wrong := key.check(items)):
         raise _invalid(key, ",".join(items), wrong)

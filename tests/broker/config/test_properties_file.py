@@ -129,8 +129,8 @@ def test_all_errors_are_reported_at_once() -> None:
         "does not contain the controllers' ids",
         "log.dirs has 2 directories",
         "unknown setting 'log.retention.hour' (did you mean log.retention.hours?)",
-        "Invalid value 1_0 for configuration log.retention.hours",
-        "AclAuthorizer for configuration authorizer.class.name: String must be one of",
+        "log.retention.hours cannot be 1_0",
+        "AclAuthorizer: choose one of org.apache",
         "listener.name.external.max.connections: this setting cannot differ between listeners",
         "broker.lease.ms is 5000, but the maximum is 1333",
     ):

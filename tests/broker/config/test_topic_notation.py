@@ -53,7 +53,7 @@ def test_commas_spaces_and_lines_separate_topics() -> None:
         ("a:1:1:1", "'1' is not a setting"),
         ("a:retention.m=1", "did you mean retention.ms"),
         ("a:retention.ms=1h", "write retention.ms=3600000"),
-        ("a:retention.ms=x", "Invalid value x"),
+        ("a:retention.ms=x", "cannot be x"),
         ("a:1:1,retention.ms=1", "a setting follows its topic after a colon"),
         ("a:cleanup.policy=compact,delete", "both policies in brackets"),
         ("a:compact:delete", "cleanup.policy is set twice"),

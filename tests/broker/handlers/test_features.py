@@ -61,7 +61,7 @@ async def test_the_version_can_be_changed_within_its_range() -> None:
         client = await node.connect()
         refused = await update(client, 1)
         assert refused.error_code == ErrorCode.INVALID_UPDATE_VERSION
-        assert "a safe downgrade" in (refused.error_message or "")
+        assert "ask for a downgrade" in (refused.error_message or "")
         assert (await update(client, 1, upgrade_type=2, validate_only=True)).error_code == 0
         assert await told(client) == ((0, 2), 2)
         assert (await update(client, 1, upgrade_type=2)).error_code == 0

@@ -111,4 +111,4 @@ def test_a_topic_that_the_controller_refuses_stops_the_start(
         _restart(cluster, "a_b")
         _simulate_until(cluster, lambda: cluster.nodes[1].node)
         _simulate_until(cluster, lambda: cluster.nodes[1].node is None)
-    assert "cannot create topic a_b: Topic 'a_b' collides with existing topic: a.b" in caplog.text
+    assert "cannot create topic a_b: 'a_b' collides with the topic a.b" in caplog.text

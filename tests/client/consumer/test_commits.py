@@ -120,8 +120,8 @@ async def test_a_fenced_member_returns_no_more_records(by_record: bool) -> None:
 @pytest.mark.parametrize(
     ("options", "says"),
     [
-        ({"group": "x" * 32_768}, "group has at most 32767 bytes, not 32768"),
-        ({"instance_id": "x" * 40_000}, "instance_id has at most 32767 bytes"),
+        ({"group": "x" * 32_768}, "group must have at most 32767 bytes, not 32768"),
+        ({"instance_id": "x" * 40_000}, "instance_id must have at most 32767 bytes"),
         ({"assignors": ("foo",)}, "assignors must be one or more of range, .*cooperative-sticky"),
         ({"assignors": ()}, "assignors must be one or more"),
         ({"max_wait": -1}, "max_wait"),

@@ -51,8 +51,8 @@ async def test_the_first_and_the_last_level_of_each_codec(compression: Any, leve
     ("setting", "message"),
     [
         ({"delivery_timeout": 0}, "delivery_timeout must be more than 0"),
-        ({"linger_ms": -1}, "linger_ms is 0 or more, not -1"),
-        ({"delivery_timeout": float("nan")}, "delivery_timeout is 0 or more, not nan"),
+        ({"linger_ms": -1}, "linger_ms must be 0 or more, not -1"),
+        ({"delivery_timeout": float("nan")}, "delivery_timeout must be 0 or more, not nan"),
         ({"max_in_flight": 0, "idempotent": False}, "max_in_flight at least 1"),
     ],
 )

@@ -27,7 +27,7 @@ def test_only_fields_with_other_values_than_the_default_are_rejected() -> None:
     assert encode_request(request, 0, 1, None)
     request.allow_replication_factor_change = False
     assert encode_request(request, 1, 1, None)
-    with pytest.raises(UnsupportedFieldError, match="version 0 cannot say allow_replication"):
+    with pytest.raises(UnsupportedFieldError, match="version 0 cannot carry allow_replication"):
         encode_request(request, 0, 1, None)
 
 

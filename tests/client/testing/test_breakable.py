@@ -106,5 +106,5 @@ async def test_what_is_under_way_when_a_link_is_cut_arrives_later(tmp_path: Path
 
 
 def test_a_link_has_a_limit(tmp_path: Path) -> None:
-    with pytest.raises(ValueError, match="up to 66 s"):
+    with pytest.raises(ValueError, match="at most 66 s"):
         Switches(tmp_path).set_delay_to(9092, DELAY_MAX + 1)

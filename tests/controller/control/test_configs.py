@@ -63,7 +63,7 @@ def _set(h: Harness, kind: int = TOPIC, name: str = "t") -> dict[str, str]:
         ((BROKER, "1", [("min.insync.replicas", DELETE, None)]), 40, "not for one broker"),
         ((BROKER, "1", [("cordoned.log.dirs", SET, "/a")]), 42, "one log directory"),
         ((BROKER, "1", [("listener.name.x.max.connections", SET, "5")]), 42, "between listeners"),
-        ((BROKER, "1", [("listener.name.x.ssl.client.auth", SET, "no")]), 42, "one of: required"),
+        ((BROKER, "1", [("listener.name.x.ssl.client.auth", SET, "no")]), 42, "one of required"),
         ((BROKER, "", [("listener.name.x.ssl.client.auth", SET, "none")]), 42, "give its id"),
         ((BROKER, "9", [("log.retention.ms", SET, "1")]), 42, "no broker with the id 9"),
         ((BROKER, "٣", [("log.retention.ms", SET, "1")]), 42, "a number"),

@@ -7,6 +7,7 @@ import os
 import resource
 import socket
 import struct
+import sys
 from collections.abc import Iterator
 
 import pytest
@@ -45,6 +46,7 @@ def _is_answered(connection: socket.socket) -> bool:
     return len(connection.recv(size, socket.MSG_WAITALL)) == size
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 @pytest.mark.usefixtures("files")
 def test_idle_connections_use_little_memory_and_bursts_leave_nothing_behind() -> None:
     with LocalCluster(brokers=1) as cluster:

@@ -547,6 +547,10 @@ def test_errors_that_prevent_a_start_say_what_to_do(tmp_path: Path) -> None:
     said = _refusal(_pegel(*up))
     assert f"{wal.name} is damaged at offset " in said
     assert "Restore this node's `raft` directory from a backup" in said
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
+def test_a_data_directory_that_cannot_be_created_is_explained() -> None:
     nowhere = ("--node-id", "1", "--data-dir", "/proc/nope", "--controllers", "1@127.0.0.1:1")
     said = _refusal(_pegel("server", *nowhere))
     assert (

@@ -84,9 +84,9 @@ async def test_rejected_plans_name_one_that_would_work(cluster: LocalCluster) ->
         partition = TopicPartition("refused", 0)
         alter = client.admin.alter_reassignments
         (unknown,) = await alter({partition: [1, 9]})
-        assert "registered are 1, 2, 3, 4" in (unknown.error or "")
+        assert "the brokers are 1, 2, 3, 4" in (unknown.error or "")
         (idle,) = await alter({partition: None})
-        assert "no partition reassignment" in (idle.error or "").lower()
+        assert "nothing to cancel" in (idle.error or "").lower()
         (factor,) = await alter({partition: [1, 2, 3]}, allow_replication_change=False)
         assert "from 2 to 3" in (factor.error or "")
         (nowhere,) = await alter({TopicPartition("refused", 5): [1, 2]})

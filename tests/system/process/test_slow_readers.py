@@ -39,6 +39,7 @@ def _ask(address: str, frame: bytes) -> socket.socket:
     return client
 
 
+@pytest.mark.skipif(not hasattr(resource, "prlimit"), reason="only Linux changes others' limits")
 def test_a_hundred_slow_readers_use_less_than_fifty_megabytes() -> None:
     asked = FetchPartition(partition=0, fetch_offset=0, partition_max_bytes=20_000_000)
     request = FetchRequest(

@@ -155,7 +155,7 @@ def test_health_names_an_only_clock_that_is_behind(site: DisasterSite) -> None:
     assert "clock off" not in _problems(site)
     site.nodes[1].clock.wall_offset_ms = -400 * 86_400_000
     site.wait(1.0)
-    with pytest.raises(PegelError, match="out of range"):
+    with pytest.raises(PegelError, match="check the clocks"):
         site.write()
     assert _problems(site)["clock off"].health is Health.DEGRADED
 

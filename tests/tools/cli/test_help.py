@@ -28,7 +28,7 @@ def test_commands_of_the_broker_package_are_included() -> None:
 
 @pytest.mark.parametrize("path", COMMANDS, ids=" ".join)
 def test_help(path: tuple[str, ...]) -> None:
-    shown = CliRunner().invoke(pegel, [*path, "--help"], prog_name="pegel", terminal_width=100)
+    shown = CliRunner().invoke(pegel, [*path, "--help"], prog_name="pegel", terminal_width=80)
     assert shown.exit_code == 0
     assert "\\" not in shown.output.replace(r"\t", "")
     assert "None]" not in shown.output
@@ -37,4 +37,4 @@ def test_help(path: tuple[str, ...]) -> None:
     assert help_text, "a command says what it does"
     for example in _verbatim(help_text):
         assert example in lines
-    assert all("pegel" not in line or len(line) <= 100 for line in lines)
+    assert not [line for line in shown.output.splitlines() if len(line) > 80]

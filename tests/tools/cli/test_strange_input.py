@@ -29,7 +29,7 @@ async def test_an_empty_group_name() -> None:
     async with fake_cluster() as cluster:
         cluster.add_topic("t")
         code, _, err = await pegel(cluster, "consume", "t", "--group", "")
-        assert (code, err) == (1, "pegel: a group has a name\n")
+        assert (code, err) == (1, "pegel: a group needs a name\n")
 
 
 @pytest.mark.process

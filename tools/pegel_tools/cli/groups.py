@@ -76,7 +76,7 @@ def groups() -> None:
     pegel groups list
     pegel groups describe billing
     pegel groups configs billing --set consumer.session.timeout.ms=60000
-    pegel groups reset-offsets billing --to-earliest            # shows what it would do
+    pegel groups reset-offsets billing --to-earliest    # shows what it would do
     pegel groups reset-offsets billing --to-earliest --execute
     """
 

@@ -127,7 +127,8 @@ def produce(
     pegel produce logs --compression zstd < app.log
     echo '{"key": "alice", "value": {"euros": 10}, "headers": {"from": "shop"}}' |
         pegel produce payments --json-lines
-    pegel consume orders --from-beginning --exit-at-end --json | pegel produce copy --json-lines
+    pegel consume orders --from-beginning --exit-at-end --json |
+        pegel produce copy --json-lines
     """
     if json_lines and key_separator is not None:
         raise click.UsageError(

@@ -59,9 +59,9 @@ def quotas() -> None:
 
     \b
     pegel quotas set --user alice --write 10MB/s --read 50MB/s
-    pegel quotas set --client-id report --time 25%        all clients with this id, together
-    pegel quotas set --each-user --write 1MB/s            every user without a quota of their own
-    pegel quotas list                                     also shows who is throttled now
+    pegel quotas set --client-id report --time 25%   shared by all with this id
+    pegel quotas set --each-user --write 1MB/s       the default for users
+    pegel quotas list                                also shows who is throttled
     pegel quotas remove --user alice
 
     Limits apply on each broker separately, as in Apache Kafka: a client that writes to three

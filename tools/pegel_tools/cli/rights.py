@@ -29,9 +29,9 @@ def rights() -> None:
 
     \b
     pegel rights allow alice read orders --group billing
-    pegel rights allow alice write 'orders-*'            all topics with this prefix
-    pegel rights deny '*' delete '*'                     nobody may delete any topic
-    pegel rights explain alice write orders              which rule decides?
+    pegel rights allow alice write 'orders-*'    all topics with this prefix
+    pegel rights deny '*' delete '*'             nobody may delete any topic
+    pegel rights explain alice write orders      which rule decides?
     pegel rights list alice
     pegel rights remove alice write 'orders-*'
 
@@ -144,7 +144,7 @@ async def list_rules(
     """List rules: all, those for a user, or those about something.
 
     \b
-    pegel rights list --topic orders             also shows those for 'ord*' and '*'
+    pegel rights list --topic orders    also shows those for 'ord*' and '*'
     """
     async with connect(bootstrap, timeout) as client:
         with arguments_checked():

@@ -36,7 +36,7 @@ def topics() -> None:
     """Create, inspect and change topics.
 
     \b
-    pegel topics create orders --partitions 6 --replication 3 --config min.insync.replicas=2
+    pegel topics create orders --partitions 6 --config min.insync.replicas=2
     pegel topics describe orders
     pegel topics configs orders --set retention.ms=3600000
     pegel topics trim orders --before-time 2d
@@ -98,7 +98,7 @@ async def create(
 
     \b
     pegel topics create orders
-    pegel topics create orders --partitions 6 --replication 3 --config min.insync.replicas=2
+    pegel topics create orders --partitions 6 --config min.insync.replicas=2
     """
     from pegel.errors import TopicExistsError
 

@@ -40,7 +40,8 @@ async def list_transactions(bootstrap: str, timeout: float, only_open: bool, as_
 
     \b
     pegel transactions list
-    pegel transactions list --open --json | jq -r '.transactions[].transactional_id'
+    pegel transactions list --open --json |
+        jq -r '.transactions[].transactional_id'
     """
     from pegel.admin.types import OPEN_STATES
 

@@ -58,7 +58,7 @@ async def trim(
     records are only hidden.
 
     \b
-    pegel topics trim orders --before-time 2d                        # shows what would be deleted
+    pegel topics trim orders --before-time 2d    # shows what would be deleted
     pegel topics trim orders --before-time 2d --execute
     pegel topics trim orders --partition 0 --before-offset 1200 --execute
     """

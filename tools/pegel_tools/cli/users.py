@@ -32,7 +32,7 @@ def users() -> None:
 
     \b
     pegel users list
-    pegel users add alice            asks for a password; adds alice, or changes her password
+    pegel users add alice    asks for a password; also changes an existing one
     pegel users delete alice
     """
 

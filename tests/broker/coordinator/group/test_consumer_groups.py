@@ -190,7 +190,7 @@ def test_an_invalid_regex_is_rejected_and_changes_nothing() -> None:
     cluster = Cluster()
     refused = cluster.join_with("a", subscribed_topic_names=None, subscribed_topic_regex="logs_(.*")
     assert refused.error_code == ErrorCode.INVALID_REGULAR_EXPRESSION
-    assert "SubscribedTopicRegex `logs_(.*`" in refused.error_message
+    assert "the pattern `logs_(.*`" in refused.error_message
     assert cluster.shard.groups == {}
     assert cluster.log == []
 
@@ -210,7 +210,7 @@ def test_an_invalid_regex_is_rejected_and_changes_nothing() -> None:
         ({"subscribed_topic_names": None}, ErrorCode.INVALID_REQUEST, "must name its topics"),
         ({"member_epoch": -3}, ErrorCode.INVALID_REQUEST, "No member can have this epoch."),
         ({"member_epoch": -2}, ErrorCode.INVALID_REQUEST, "must give its instance id"),
-        ({"server_assignor": "x"}, ErrorCode.UNSUPPORTED_ASSIGNOR, "ServerAssignor x is not"),
+        ({"server_assignor": "x"}, ErrorCode.UNSUPPORTED_ASSIGNOR, "There is no assignor x"),
         ({"member_epoch": 1}, ErrorCode.GROUP_ID_NOT_FOUND, "Consumer group group not found."),
         ({"member_epoch": -1}, ErrorCode.GROUP_ID_NOT_FOUND, "Consumer group group not found."),
     ],
@@ -229,10 +229,10 @@ def test_member_epochs_that_are_too_old_or_too_new() -> None:
     cluster = Cluster()
     (member,) = consumers(cluster, 1)
     epoch = member.epoch
-    for wrong, which in ((epoch + 1, "greater"), (epoch - 1, "smaller")):
+    for wrong in (epoch + 1, epoch - 1):
         refused = cluster.answer(member_id=member.member_id, member_epoch=wrong)
         assert refused.error_code == ErrorCode.FENCED_MEMBER_EPOCH
-        assert f"has a {which} member epoch ({wrong})" in refused.error_message
+        assert f"sent epoch {wrong}," in refused.error_message
     cluster.set_topics(topic=5)
     lost = cluster.answer(**member.request())
     assert lost.member_epoch == epoch + 1

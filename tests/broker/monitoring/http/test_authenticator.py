@@ -75,7 +75,7 @@ async def test_a_missing_token_file_stops_the_node() -> None:
 @pytest.mark.parametrize(
     ("settings", "why"),
     [
-        ({"http.authentication": "password"}, "must be one of: basic, bearer, certificate"),
+        ({"http.authentication": "password"}, "choose one of basic, bearer, certificate"),
         ({"http.authentication": "bearer"}, "needs tokens to accept"),
         ({"http.tokens.file": "/t"}, "does not include bearer"),
         ({"http.authentication": "basic,certificate"}, "needs encrypted pages"),

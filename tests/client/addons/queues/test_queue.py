@@ -191,7 +191,7 @@ async def test_a_job_fails_before_the_brokers_give_it_up(
         assert await fail(attempts=None) == REJECT
         assert not caplog.messages
         assert await fail(attempts=3) == REJECT
-        assert "attempts=3 counts as 2" in caplog.messages[-1]
+        assert "attempts=3 is lowered to 2" in caplog.messages[-1]
         command = "`pegel groups configs g --set share.delivery.count.limit="
         assert caplog.messages[-1].endswith(f"{command}4`, then restart the workers")
         assert await fail(attempts=12) == REJECT

@@ -479,7 +479,7 @@ def generator(_job: pegel.Job) -> Any:
         ({"processes": 2, "concurrency": 8}, "either processes or concurrency"),
         ({"processes": 2, "handler": lambda _job: None}, "at the top level of a module"),
         ({"backoff": 5}, r"such as \(1, 60\)"),
-        ({"backoff": (60, 1)}, "the last pause of backoff is 60 to"),
+        ({"backoff": (60, 1)}, "the last pause of backoff must be 60 to"),
         ({"timeout": float("nan")}, "timeout must be"),
         ({"dead_letters": "jobs"}, "a topic of the queue itself"),
     ],

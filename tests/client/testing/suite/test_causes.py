@@ -290,7 +290,7 @@ def cannot_do_a_job(story: Story) -> None:
     story.passed(1)
 
 
-@first_line("no worker of billing got '1' at 0: the group began behind it")
+@first_line("no worker of billing got '1' at 0: the group began after it")
 def begins_a_queue_at_the_end(story: Story) -> None:
     story.write(b"1", b"2")
     story.get(1)

@@ -196,9 +196,12 @@ def test_what_is_over_at_once_may_have_a_block_too(kafka: Kafka) -> None:
             lambda kafka: kafka.coordinator("billing").kill(),
             "there is no group 'billing'; this test has 'bill'",
         ),
-        (lambda kafka: kafka.broker(9).kill(), "there is no broker 9, but 1, 2, 3"),
-        (lambda kafka: kafka.broker(1).cut_link(to=9), "there is no broker 9, but 1, 2, 3"),
-        (lambda kafka: kafka.broker(9).cut(), "there is no broker 9, but 1, 2, 3"),
+        (lambda kafka: kafka.broker(9).kill(), "there is no broker 9; the brokers are 1, 2, 3"),
+        (
+            lambda kafka: kafka.broker(1).cut_link(to=9),
+            "there is no broker 9; the brokers are 1, 2, 3",
+        ),
+        (lambda kafka: kafka.broker(9).cut(), "there is no broker 9; the brokers are 1, 2, 3"),
     ],
 )
 def test_a_mistake_is_told_in_the_names_of_the_test_and_at_its_line(

@@ -85,10 +85,10 @@ def test_a_program_finds_the_address_and_its_exit_code_is_that_of_the_command() 
 
 def test_what_makes_no_sense_is_told(url: str) -> None:
     test = f"tests/{ask(url, 'tests')['test']}"
-    assert "there is no call 'explode', but" in ask(url, f"{test}/explode")["error"]
+    assert "there is no call 'explode'; the calls are" in ask(url, f"{test}/explode")["error"]
     assert "missing a required argument: 'request'" in ask(url, f"{test}/fail")["error"]
     assert "say which broker" in ask(url, f"{test}/kill")["error"]
-    assert ask(url, f"{test}/kill", broker="2")["error"].startswith("broker is a whole number")
+    assert ask(url, f"{test}/kill", broker="2")["error"].startswith("broker must be a whole number")
     with pytest.raises(urllib.error.HTTPError) as caught:
         urllib.request.urlopen(f"{url}/{test}/heal", b"{topic: orders}")
     assert "the arguments must be a JSON object: " in json.load(caught.value)["error"]
@@ -96,7 +96,7 @@ def test_what_makes_no_sense_is_told(url: str) -> None:
         told = ask(url, f"{test}/write", topic="orders", values=values)["error"]
         assert told.startswith("write: values must be a list of strings")
     assert ask(url, f"{test}/delay", request="Fetch", seconds="2")["error"] == (
-        "seconds is a number, not str: '2'"
+        "seconds must be a number, not str: '2'"
     )
     assert (
         "no client has this group"

@@ -90,7 +90,7 @@ def test_a_fault_that_never_struck_is_not_reported_as_if_it_had(tmp_path: Path) 
 def test_a_wrong_seed_is_told_before_a_cluster_starts(tmp_path: Path) -> None:
     for seed, why in (("-1", "0 or more, not -1"), ("x", "a number, not 'x'")):
         said = pytest_says(tmp_path, SUITE, f"--kafka-seed={seed}", "-k", "careless and calm")
-        assert f"\nkafka_seed is {why}\n" in said
+        assert f"\nkafka_seed must be {why}\n" in said
 
 
 def test_who_waits_for_apache_kafka_is_told(

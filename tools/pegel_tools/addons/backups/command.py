@@ -67,7 +67,7 @@ def backup() -> None:
     pegel[s3] and set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_ENDPOINT_URL.
 
     \b
-    pegel backup create /backup/pegel          every hour, for example: copies only what is new
+    pegel backup create /backup/pegel    run it regularly: copies only what is new
     pegel backup list /backup/pegel
     pegel backup restore /backup/pegel --until 2026-11-23T20:05
     """
@@ -267,7 +267,7 @@ def salvage(place: str, directories: tuple[Path, ...], everything: bool, as_json
     records until you change that. Exits with 1 if files are damaged.
 
     \b
-    pegel backup salvage /backup/salvaged /var/lib/pegel          folders that end in -stray
+    pegel backup salvage /backup/salvaged /var/lib/pegel    takes *-stray folders
     pegel backup salvage /backup/salvaged node-1.old node-2.old --all
     pegel backup restore /backup/salvaged
     """
@@ -389,7 +389,7 @@ def restore(
     pegel backup restore /backup/pegel --dry-run
     pegel backup restore /backup/pegel
     pegel backup restore /backup/pegel --until 2026-11-23T20:05
-    pegel backup restore /backup/pegel --topic orders --as orders-yesterday --until 1d
+    pegel backup restore /backup/pegel --topic orders --as old-orders --until 1d
     pegel backup restore /backup/pegel --topic orders --set retention.ms=-1
     """
     from pegel.errors import PegelError
@@ -458,7 +458,7 @@ def prune(place: str, before: int, execute: bool, as_json: bool) -> None:
     to find damage within files.
 
     \b
-    pegel backup prune /backup/pegel --before 30d             # shows what would be removed
+    pegel backup prune /backup/pegel --before 30d    # shows what would be removed
     pegel backup prune /backup/pegel --before 30d --execute
     """
     from pegel_tools.addons.backups.prune import prune

@@ -69,7 +69,8 @@ async def list_locks(names: tuple[str, ...], bootstrap: str, timeout: float, as_
     \b
     pegel locks list
     pegel locks list nightly-report
-    pegel locks list --json | jq -r '.locks[] | select(.queue | length > 1) | .name'
+    pegel locks list --json |
+        jq -r '.locks[] | select(.queue | length > 1) | .name'
     """
     from pegel_tools.addons.locks.waiting import lock_queues
 
@@ -183,8 +184,10 @@ async def run_command(
 
     \b
     pegel locks run nightly -- ./write-report
-    pegel locks run nightly --once "$(date +%F)" -- ./write-report     on all hosts: one runs it
-    pegel locks run nightly --wait 0 --busy-code 0 -- ./write-report   skip if it still runs
+    # Started on all hosts, this runs on only one:
+    pegel locks run nightly --once "$(date +%F)" -- ./write-report
+    # Skip this run if the previous one has not ended:
+    pegel locks run nightly --wait 0 --busy-code 0 -- ./write-report
     """
     from pegel_tools.addons.locks.locked_command import BY_SIGNAL, LockedCommand, check_command
 
