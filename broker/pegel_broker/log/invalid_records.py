@@ -43,7 +43,7 @@ def _numbered(section: bytes, header: BatchHeader) -> Iterator[tuple[int, Walked
 def refuse_without_key(section: bytes, header: BatchHeader) -> None:
     """Reject records without a key, because compaction could not keep them."""
     rejected = (
-        (number, "Compacted topic cannot accept message without key.")
+        (number, "The topic is compacted, so each record needs a key.")
         for number, (_, _, key, _, _, _) in _numbered(section, header)
         if key is None
     )
@@ -56,7 +56,10 @@ def refuse_times(section: bytes, header: BatchHeader, config: LogConfig, now_ms:
     outside = (
         (
             number,
-            f"Timestamp {time} of message is out of range: it is not within {first} to {last}",
+            (
+                f"The timestamp {time} must be from {first} to {last}: check the clocks, and use "
+                "milliseconds"
+            ),
         )
         for number, (_, delta, _, _, _, _) in _numbered(section, header)
         if (time := header.base_timestamp + delta) != NO_TIMESTAMP and not first <= time <= last

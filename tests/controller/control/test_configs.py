@@ -51,7 +51,7 @@ def _set(h: Harness, kind: int = TOPIC, name: str = "t") -> dict[str, str]:
         ((TOPIC, "t", [("cleanup.policy", APPEND, None)]), 42, "Give a value for"),
         ((TOPIC, "t", [("cleanup.policy", APPEND, "")]), 40, "has an empty item"),
         ((TOPIC, "t", [(RETENTION, 9, "1")]), 42, "Unknown operation type 9"),
-        ((TOPIC, "t", [(RETENTION, SET, "1"), (RETENTION, DELETE, None)]), 42, "duplicate"),
+        ((TOPIC, "t", [(RETENTION, SET, "1"), (RETENTION, DELETE, None)]), 42, "a setting twice"),
         ((TOPIC, "t", [("remote.storage.enable", SET, "true")]), 40, "tiered storage"),
         ((TOPIC, "t", [("min.compaction.lag.ms", SET, "9"), ("max.compaction.lag.ms", SET, "5")]),
          40, "min.compaction.lag.ms is 9"),

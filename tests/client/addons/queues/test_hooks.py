@@ -87,7 +87,7 @@ async def test_a_hook_cannot_suppress_a_timeout(caplog):
     [
         (hooked.no_pool, None, "OSError: no database"),
         (dict, None, "around_worker has to return a context manager"),
-        (None, hooked.pool, "around_job is called with one argument"),
+        (None, hooked.pool, "around_job must take one argument"),
         (None, hooked.async_transaction, "make the handler an `async def`"),
         (None, hooked.transaction.__wrapped__, "add @contextmanager"),
     ],
