@@ -539,7 +539,7 @@ class PartitionLog:
         """
         config = self.state.config
         grown = segment.size + size
-        if grown > config.roll_bytes or grown > self._directory.segment_bytes_max:
+        if grown > config.roll_bytes or grown > self._directory.space.segment_bytes_max:
             return True
         first = segment.first_timestamp
         age = timestamp - first if first >= 0 and timestamp >= 0 else now_ms - segment.created_ms
@@ -631,7 +631,7 @@ class PartitionLog:
             memory_bytes=memory_bytes,
         )
         to_send = memory_bytes is not None and max_bytes > min(memory_bytes, _AT_ONCE_BYTES)
-        if to_send and not self._directory.can_send_more_files:
+        if to_send and not self._directory.handles.can_send_more_files:
             max_bytes, to_send = min(max_bytes, _BYTES_WITHOUT_FILE), False
         return self._files.read(
             offset, max_bytes, limit, min_one, to_send=to_send, read_from=read_from

@@ -25,9 +25,7 @@ from pegel.protocol.codec import (
 from pegel.protocol.errors import ErrorCode, ProtocolError
 from pegel.protocol.framing import FrameProtocol
 from pegel.protocol.messages.produce import ProduceRequest
-from pegel.protocol.messages.sasl_handshake import SaslHandshakeRequest
 from pegel.protocol.schema import Buffer, Message, Stored
-from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.handlers.api_versions import refused
 from pegel_broker.handlers.authorization.gate import answer as answer_within
 from pegel_broker.handlers.confirmed import UnconfirmedError
@@ -36,12 +34,13 @@ from pegel_broker.handlers.registry import advertised, handlers
 from pegel_broker.network.accounting import Accounting, ResponseSlot, Sender
 from pegel_broker.network.client_stats import ClientStats
 from pegel_broker.network.large_response import LargeResponse
+from pegel_broker.network.login import Login
 from pegel_broker.network.metering import Metering
 from pegel_broker.network.receiving import ReceivingMemory
+from pegel_broker.network.throttle import Throttle
 from pegel_broker.replication.prompt_future import PromptFuture
 from pegel_broker.security.errors import CloseConnectionError
-from pegel_broker.security.sasl.sasl import BROKER_MECHANISM, AuthenticationFailedError
-from pegel_broker.security.sasl.session import SaslServer, SaslSession, token_of
+from pegel_broker.security.sasl.session import SaslServer, token_of
 
 _log = logging.getLogger("pegel.broker")
 
@@ -102,15 +101,10 @@ class ClientConnection(FrameProtocol):
         self.peer = "?"
         self.last_used = 0.0
         self.opened_at = 0.0
-        # The SASL session, if this listener requires one.
-        self.session: SaslSession | None = None
-        # The principal if there is no SASL session.
-        self.principal = ANONYMOUS
+        self.login = Login(shared.sasl_server, shared.brokers, shared.called)
         self.has_asked = False
         self._max_known_frame_bytes = max_frame_bytes
-        self._raw_step: asyncio.Task[None] | None = None
         self._owner = owner
-        self._sasl_server = shared.sasl_server
         self._broker = shared.broker
         self._apis, self._handlers = advertised(), handlers()
         self._accounting = shared.accounting
@@ -121,8 +115,6 @@ class ClientConnection(FrameProtocol):
         self._counters = shared.counters
         self._now = shared.now
         self.listener = shared.listener
-        self._called = shared.called
-        self._brokers = shared.brokers
         self._metering = shared.metering
         self._quotas = shared.metering.quotas
         self._read_at = 0.0  # when the last bytes arrived, in monotonic seconds
@@ -139,10 +131,7 @@ class ClientConnection(FrameProtocol):
         self._received = 0  # bytes of the incomplete frame, as reported to ``_receiving``
         self._starved = False
         self._retired = False
-        self._muted: asyncio.TimerHandle | None = None  # set while it is over its quota ...
-        self._muted_until = 0.0  # ... until this time (not every uvloop handle can tell it)
-        # When it was last not read because of a quota: requests that arrived before wait as well.
-        self._throttled_from = self._throttled_until = 0.0
+        self._throttle = Throttle(shared.now)
 
     @property
     def in_flight(self) -> int:
@@ -151,7 +140,7 @@ class ClientConnection(FrameProtocol):
     @property
     def is_known(self) -> bool:
         """Whether it has authenticated or, if nobody has to, sent a request."""
-        return self.has_asked if self.session is None else self.session.user is not None
+        return self.has_asked if self.login.session is None else self.login.session.user is not None
 
     # -- FrameProtocol
 
@@ -161,11 +150,12 @@ class ClientConnection(FrameProtocol):
         self.peer = f"{peer[0]}:{peer[1]}" if isinstance(peer, tuple) else str(peer)
         self._count_for(None)
         self.last_used = self.opened_at = self._loop.time()
-        sasl_server = self._sasl_server
-        if sasl_server is not None:
-            self.session = SaslSession(sasl_server, self.peer)
-            self.max_frame_bytes = min(sasl_server.frame_bytes, self._max_known_frame_bytes)
-        elif not self._look_at_certificate(self.transport):
+        try:
+            self.max_frame_bytes = self.login.begin(self.transport, self.peer, self.max_frame_bytes)
+        except ValueError as error:
+            _log.warning("refusing %s: %s", self.peer, error)
+            self._counters.protocol_errors += 1
+            self.abort()
             return
         self._owner.on_opened(self)
 
@@ -178,24 +168,6 @@ class ClientConnection(FrameProtocol):
         if self._client.connections:
             self._accounting.clients.detach(self._client)
             self._client = ClientStats()
-
-    def _look_at_certificate(self, transport: asyncio.Transport) -> bool:
-        """Use the principal of the client's certificate.
-
-        False: it has none here, and the connection is closed.
-        """
-        tls = transport.get_extra_info("ssl_object")
-        certificate = None if tls is None else tls.getpeercert(binary_form=True)
-        if certificate is None or self._called is None:
-            return True
-        try:
-            self.principal = self._called(certificate)
-        except ValueError as error:
-            _log.warning("refusing %s: %s", self.peer, error)
-            self._counters.protocol_errors += 1
-            self.abort()
-            return False
-        return True
 
     def on_disconnected(self, exc: Exception | None) -> None:
         self._owner.on_closed(self)
@@ -211,16 +183,14 @@ class ClientConnection(FrameProtocol):
         waiting, self._waiting = self._waiting, {}
         for future in waiting:
             future.cancel()
-        if self._raw_step is not None:
-            self._raw_step.cancel()
-        if self._muted is not None:
-            self._muted.cancel()
+        self.login.close()
+        self._throttle.close()
         self._broker.on_disconnected(self.peer)
         if exc is not None and not self.is_patient:  # only followers are impatient
             self._broker.replicas.on_follower_reset()
 
     def on_oversized(self, size: int) -> None:
-        known = self.session is None or self.session.user is not None
+        known = self.login.session is None or self.login.session.user is not None
         limit = "socket.request.max.bytes" if known else "the limit before authentication"
         _log.warning(
             "closing the connection of %s: it announced a request of %d bytes (%s is %d); "
@@ -251,8 +221,10 @@ class ClientConnection(FrameProtocol):
 
     def on_frame(self, frame: memoryview) -> None:
         try:
-            if self.session is not None and self.session.raw:
-                self._take_raw_token(token_of(frame))
+            if self.login.session is not None and self.login.session.raw:
+                self.login.take_raw_token(
+                    token_of(frame), self._write_raw, self.abort, is_early=bool(self._slots)
+                )
             else:
                 self._handle(frame)
         except (ProtocolError, CloseConnectionError) as error:
@@ -294,13 +266,13 @@ class ClientConnection(FrameProtocol):
         if info is None or not info.min_version <= header.api_version <= info.max_version:
             self._refuse_version(header)
             return
-        session = self.session
+        session = self.login.session
         if session is not None:
             session.check_allowed(header.api_key, started)
         self.has_asked = True
         message = decode_request(header, frame)
         if session is None and header.api_key == ApiKey.SASL_HANDSHAKE:
-            session = self._meet_broker(message)
+            session = self.login.meet_broker(message, self.peer)
         request = Request(
             broker=self._broker,
             message=message,
@@ -308,7 +280,7 @@ class ClientConnection(FrameProtocol):
             client_id=header.client_id,
             peer=self.peer,
             session=session,
-            principal=self.principal if session is None else session.principal,
+            principal=self.login.principal if session is None else session.principal,
             listener=self.listener,
             close=self._close_for,
             holds_up_responses=self._has_ready_response,
@@ -321,8 +293,8 @@ class ClientConnection(FrameProtocol):
             header.correlation_id, header.api_version, stats, self._read_at, started
         )
         slot.allowed_wait = allowed_wait
-        if self._throttled_until > self._read_at:
-            slot.throttled = self._throttled_until - max(self._throttled_from, self._read_at)
+        if self._throttle.ended_at > self._read_at:
+            slot.throttled = self._throttle.ended_at - max(self._throttle.began_at, self._read_at)
         handler, authorizer = self._handlers[header.api_key], self._broker.authorizer
         if authorizer is not None:
             handler = partial(answer_within, authorizer, handler)
@@ -355,19 +327,6 @@ class ClientConnection(FrameProtocol):
 
     def _has_ready_response(self) -> bool:
         return any(slot.message is not None for slot in self._slots)
-
-    def _meet_broker(self, message: Message) -> SaslSession | None:
-        """The client claims to be a broker: from now on it has to authenticate."""
-        assert isinstance(message, SaslHandshakeRequest)
-        sasl_server = self._brokers
-        if (
-            message.mechanism != BROKER_MECHANISM
-            or sasl_server is None
-            or not sasl_server.users.broker()
-        ):
-            return None
-        self.session = SaslSession(sasl_server, self.peer)
-        return self.session
 
     def _await_room(self, message: Message) -> None:
         """Stop reading from a producer if the disk or the checks of batches cannot keep up."""
@@ -407,20 +366,8 @@ class ClientConnection(FrameProtocol):
         """Stop reading for this long. Earlier requests still get their responses."""
         if self.transport is None:
             return
-        until = self._loop.time() + seconds
-        if self._muted is not None:
-            if self._muted_until >= until:
-                return
-            self._muted.cancel()
-        else:
-            self._throttled_from = self._now()
-        self._muted, self._muted_until = self._loop.call_at(until, self._unmute), until
+        self._throttle.pause(seconds, self._release)
         self._hold()
-
-    def _unmute(self) -> None:
-        self._muted = None
-        self._throttled_until = self._now()
-        self._release()
 
     def _on_room(self) -> None:
         self._crowded = False
@@ -472,28 +419,13 @@ class ClientConnection(FrameProtocol):
 
     # -- before the log-in
 
-    def _take_raw_token(self, token: bytes) -> None:
-        """After a SASL handshake of version 0, tokens arrive without a request header."""
-        if self._raw_step is not None or self._slots:
-            raise CloseConnectionError("it sent a token without waiting for the answer")
-        self._raw_step = asyncio.create_task(self._answer_raw(token))
+    def _write_raw(self, token: bytes) -> None:
+        self.write([len(token).to_bytes(4, "big") + token])
+        self._admit_if_known()
 
-    async def _answer_raw(self, token: bytes) -> None:
-        assert self.session is not None
-        try:
-            answer = await self.session.take(token)
-        except AuthenticationFailedError:
-            self.abort()  # this version has no error message
-            return
-        finally:
-            self._raw_step = None
-        if answer is not None:
-            self.write([len(answer).to_bytes(4, "big") + answer])
-            self._widen()
-
-    def _widen(self) -> None:
+    def _admit_if_known(self) -> None:
         """After authentication, the client may send requests up to the listener's limit."""
-        if self.session is not None and self.session.user is not None:
+        if self.login.session is not None and self.login.session.user is not None:
             self.max_frame_bytes = self._max_known_frame_bytes
             self._owner.on_known(self)
 
@@ -533,9 +465,9 @@ class ClientConnection(FrameProtocol):
             slot = slots.popleft()
             self._accounting.on_written(len(slots))
             self._accounting.finished(slot, self._now(), self._sender)
-        if self.session is not None and not slots:
-            self._widen()
-            if self.session.failed:
+        if self.login.session is not None and not slots:
+            self._admit_if_known()
+            if self.login.session.failed:
                 self.close()  # the client has been told why
                 return
         if not slots:
@@ -578,7 +510,7 @@ class ClientConnection(FrameProtocol):
             or self._crowded
             or self._starved
             or self._large is not None
-            or self._muted is not None
+            or self._throttle.timer is not None
             or self._retired
         )
         if self._held and not waits and len(self._slots) <= self._resume_at:

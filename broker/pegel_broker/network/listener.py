@@ -308,7 +308,7 @@ class ClientListener:
     def dismiss(self) -> None:
         """Close the connections of users who could not authenticate any more."""
         for connection in list(self._connections):
-            session = connection.session
+            session = connection.login.session
             if session is None or not session.outdated:
                 continue
             if session.is_broker:  # it has reconnected, and only waits for its last responses here
@@ -355,8 +355,8 @@ class ClientListener:
                 connection.abort()
             elif (
                 self.serving
-                and connection.session is not None
-                and connection.session.user is None
+                and connection.login.session is not None
+                and connection.login.session.user is None
                 and now - connection.opened_at > LOGIN_TIMEOUT
             ):
                 _log.warning(

@@ -97,7 +97,7 @@ class LogMaintenance:
         await caught_up.wait()
         for directory in self._logs.directories:
             directory.on_rolled = self._check_soon
-            directory.on_full = self._check_all_soon
+            directory.space.on_full = self._check_all_soon
         while True:
             await self._has_grown.wait()
             await asyncio.sleep(SIZE_CHECK_DELAY)

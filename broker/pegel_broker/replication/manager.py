@@ -183,7 +183,7 @@ class ReplicaManager:
             has_room=lambda: logs.can_replicate,
         )
         for directory in logs.directories:
-            directory.on_exhausted = fetchers.on_no_room
+            directory.space.on_exhausted = fetchers.on_no_room
         self._configs = TopicConfigs(metadata, partitions, fetchers, self.leader_limit)
         self._metadata_applier = MetadataApplier(
             logs=logs,

@@ -12,7 +12,7 @@ from dev.simulation.cluster.workload import common_config
 from dev.support.former_peers import FORMER, former
 from pegel.errors import PegelError
 from pegel.types import TopicPartition
-from pegel_broker.log.directory.log_directory import LOOK_INTERVAL
+from pegel_broker.log.directory.space_watch import LOOK_INTERVAL
 
 TOPIC = "trimmed"
 # Seeds with this remainder by four end with a full follower.

@@ -186,7 +186,7 @@ async def test_followers_and_groups_can_write_when_clients_no_longer_can() -> No
         manager.create(topic, 0, TOPIC_ID) for topic in ("led", "followed", OFFSETS)
     )
     harness.disk.capacity = 105_000
-    manager.directories[0].look()
+    manager.directories[0].space.look()
     await drain()
     await fill(harness, led, harness.disk.capacity)
     followed.append_as_follower(batch(size=30_000))

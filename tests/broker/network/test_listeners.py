@@ -127,7 +127,7 @@ async def test_a_client_certificate_determines_the_principal(rules: str, name: s
             tls = pegel.Tls(ca=AUTHORITY, certificate=certificate)
             async with pegel.AsyncClient(f"{host}:{port}", tls=tls) as client:
                 await client.admin.list_topics()
-                assert {c.principal for c in _connections(node)} == {called}
+                assert {c.login.principal for c in _connections(node)} == {called}
             while _connections(node):
                 await asyncio.sleep(0)
 
@@ -154,7 +154,9 @@ async def test_brokers_are_authenticated_even_if_clients_are_not() -> None:
         tls = pegel.Tls(ca=AUTHORITY, certificate=ALICE)
         async with pegel.AsyncClient(f"{host}:{port}", tls=tls, credentials=own) as client:
             await client.admin.list_topics()
-            known = [c.session.principal for c in _connections(node) if c.session is not None]
+            known = [
+                c.login.session.principal for c in _connections(node) if c.login.session is not None
+            ]
             assert set(known) == {BROKER}
         guessed = type(own)(own.user, "00" * 32)
         async with pegel.AsyncClient(f"{host}:{port}", tls=tls, credentials=guessed) as client:

@@ -28,7 +28,7 @@ from pegel.protocol.messages.fetch import FetchRequest, FetchResponse
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel_broker.log import PartitionLog
-from pegel_broker.log.directory import log_directory
+from pegel_broker.log.directory import log_directory, read_handles
 from pegel_broker.log.read import file_reader
 from pegel_broker.network import large_response
 from pegel_broker.replication import send_memory
@@ -100,7 +100,9 @@ async def _rest(client: RawClient) -> bytes:
 async def _assert_nothing_is_held(node: NodeUnderTest) -> None:
     assert node.node.replicas is not None
     memory, files = node.node.replicas.sending, _log(node).checkpoints.directory
-    await until(lambda: memory.bytes == 0 and not files._sending and not files._to_close)
+    await until(
+        lambda: memory.bytes == 0 and not files.handles._sending and not files.handles._to_close
+    )
 
 
 @pytest.mark.parametrize("run_loop", [asyncio.run, uvloop.run])
@@ -191,7 +193,7 @@ async def test_the_newest_batches_held_by_a_response_are_limited(
 
 async def test_few_files_are_kept_open_for_responses(monkeypatch: pytest.MonkeyPatch) -> None:
     """Beyond the limit responses are shorter, but never empty."""
-    monkeypatch.setattr(log_directory, "MAX_SENDING_FILES", 0)
+    monkeypatch.setattr(read_handles, "MAX_SENDING_FILES", 0)
 
     async with running_node() as node:
         expected = await _fill(node)

@@ -84,7 +84,7 @@ class CompactionPass:
         await self._read_keys()
         reached = [span for span in self._spans if span.base < self._keys.end_offset]
         directory = self._log.checkpoints.directory
-        max_bytes = min(self._log.config.roll_bytes, directory.segment_bytes_max)
+        max_bytes = min(self._log.config.roll_bytes, directory.space.segment_bytes_max)
         for group in decisions.group(reached, max_bytes=max_bytes, max_offsets=MAX_RELATIVE_OFFSET):
             await self._clean(group)
         self._check()

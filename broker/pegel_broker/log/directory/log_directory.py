@@ -18,10 +18,10 @@ from pegel.protocol.mypyc_support import Forwarded
 from pegel.runtime import World
 from pegel.runtime.disk import Disk, DiskResult, File
 from pegel.runtime.disk_retry import RetryingDiskQueue, is_temporary, lacks_room
-from pegel.runtime.log_events import Event
 from pegel.runtime.reserved_space import AUTOMATIC, ReservedSpace
-from pegel_broker.log.config import ROLL_BYTES_MIN
 from pegel_broker.log.directory.disk_reserve import DiskReserve
+from pegel_broker.log.directory.read_handles import ReadHandles
+from pegel_broker.log.directory.space_watch import LOOK_INTERVAL, SpaceWatch
 from pegel_broker.log.errors import CorruptLogError, LogError, NoRoomError
 from pegel_broker.log.open_files import UNLIMITED_FILES, OpenFiles
 from pegel_broker.log.results import Buffer
@@ -57,17 +57,6 @@ AT_ONCE_BYTES, AT_ONCE_TOTAL_BYTES, AT_ONCE_PIECES = 64 << 10, 1 << 20, 128
 # time. A disk that hangs can still block the event loop once. In that case this broker falls
 # silent, and the other nodes notice.
 LONG_WRITE, LONG_WRITE_FOR_LOG, LONG_WRITE_PAUSES = 0.002, 0.0002, 50
-# A file stays open while a response is being sent from it, even if its segment has been removed. At
-# most this many files are kept open for that purpose. Beyond this limit, a response is built in
-# memory, which restricts its size.
-MAX_SENDING_FILES = 256
-# Seconds between checks of the free space. The first interval applies while logs are being written,
-# and the second while the disk is full.
-LOOK_INTERVAL = 1.0
-LOOK_INTERVAL_FULL = 0.5
-# At least this many segments fit on the disk, whatever ``segment.bytes`` is. Only whole segments
-# are removed, so a small disk must not fill up with active ones.
-SEGMENTS_PER_DISK = 128
 
 
 class WriteBatch:
@@ -253,20 +242,12 @@ class LogDirectory:
             RetryingDiskQueue(world.new_disk_queue(name), partial(self._on_shortage, name))
             for name in ("log-write", "log-read", "log-background")
         ]
-        self._files = files
-        self.segment_bytes_max = files.size_max
+        self.handles = ReadHandles(self.reads, files.readers)
         self._writers = Writers(world.disk, files.writers)
         # Whether the directory is offline only because a shutdown stopped waiting for a resource,
         # such as disk space.
         self.lacks = False
-        # The names of the queues that are waiting for disk space, file handles or memory.
-        self._short: set[str] = set()
-        self._was_full = False  # whether the last log message said that the disk is full
-        self._looked_at = 0.0
-        self._look_timer: asyncio.TimerHandle | None = None
         self._on_offline = on_offline
-        self.on_exhausted: Callable[[], None] = lambda: None  # called when the disk rejects a write
-        self.on_full: Callable[[], None] = lambda: None  # called repeatedly while the disk is full
         # Called with the topic and partition of a log that has closed a segment.
         self.on_rolled: Callable[[str, int], None] = lambda _topic, _partition: None
         self._dirty: dict[WritableLog, None] = {}
@@ -283,13 +264,9 @@ class LogDirectory:
         self._scheduled = False
         self._cached: deque[tuple[WritableLog, int, int]] = deque()
         self._cached_bytes = 0
-        self._readers: dict[Segment, None] = {}
-        # ``_sending`` counts the responses that are being sent from each file. The files in
-        # ``_to_close`` are closed once their last response is sent.
-        self._sending: dict[File, int] = {}
-        self._to_close: set[File] = set()
         self._awaiting_room: list[Callable[[], None]] = []
         self._loop = asyncio.get_running_loop()
+        self.space = SpaceWatch(self, files.size_max)
 
     # --- writes ---
 
@@ -326,7 +303,7 @@ class LogDirectory:
             raise LogError(ErrorCode.KAFKA_STORAGE_ERROR, f"{self.path} is offline: {self.offline}")
         room = self.room
         if size > room.spare and not room.admits(size, own=own):
-            self._watch_room()
+            self.space.report()
             raise NoRoomError(
                 f"the disk of {self.path} is full: delete topics or records, shorten their "
                 "retention, or enlarge the disk; writes resume by themselves once there is space"
@@ -391,8 +368,8 @@ class LogDirectory:
         if not batches:
             return
         now = self.clock.monotonic()
-        if now - self._looked_at >= LOOK_INTERVAL and self._look_timer is None:
-            self.look()
+        if now - self.space.looked_at >= LOOK_INTERVAL and self.space.look_timer is None:
+            self.space.look()
         if at_once:
             allowed = LONG_WRITE + len(batches) * LONG_WRITE_FOR_LOG
             try:
@@ -471,65 +448,7 @@ class LogDirectory:
         reading = now - self._reading_since if self._reading else 0.0
         return max(writing, reading)
 
-    # --- room ---
-
-    def look(self) -> None:
-        """Measure the free disk space, which decides whether clients' records are accepted."""
-        self._looked_at = self.clock.monotonic()
-        disk, path, held = self.disk, self.path, self.reserved_space
-        wanted = self.room.exhausted and not self._short
-
-        def look() -> tuple[int, int, bool]:
-            is_held = wanted and held.hold()
-            return *disk.usage(path), is_held
-
-        self.background.run(look, self._on_look, at_once=True)
-
-    def _on_look(self, outcome: DiskResult[tuple[int, int, bool]]) -> None:
-        if self.offline is not None or self._closed:
-            return
-        if outcome.error is None:
-            total, free, is_held = outcome.result()
-            # After a write has failed for lack of space, the disk counts as full until the reserved
-            # space can be allocated again. The reported free space does not prove that there is
-            # room, because it reflects neither quotas nor other processes that write to the disk.
-            if self.room.exhausted and is_held and not self._short:
-                self.room.exhausted = False
-            self.room.look(total, free, self.unwritten_bytes)
-            if total > 0:
-                share = max(total // SEGMENTS_PER_DISK, ROLL_BYTES_MIN)
-                self.segment_bytes_max = min(self._files.size_max, share)
-        if self.room.refuses_clients:
-            self.on_full()
-        self._watch_room()
-
-    def _watch_room(self) -> None:
-        """Log a message if the disk has filled up or has room again. Keep checking a full disk."""
-        room = self.room
-        full = room.refuses_clients
-        if full != self._was_full:
-            self._was_full = full
-            level = logging.ERROR if full else logging.INFO
-            _log.log(
-                level,
-                Event(
-                    "disk_full" if full else "disk_has_room",
-                    dir=self.path,
-                    free_bytes=int(room.free),
-                    reserve_bytes=room.reserve,
-                    advice="writes are refused until you delete topics or records, "
-                    "or enlarge the disk"
-                    if full
-                    else "writes are accepted again",
-                ),
-            )
-        if full and self._look_timer is None and not self._closed:
-            self._look_timer = self._loop.call_later(LOOK_INTERVAL_FULL, self._look_again)
-
-    def _look_again(self) -> None:
-        self._look_timer = None
-        if not self._closed:
-            self.look()
+    # --- shortages ---
 
     def _on_shortage(self, queue: str, error: OSError | None) -> None:
         """Note that ``queue`` is waiting for disk space or another resource.
@@ -537,11 +456,11 @@ class LogDirectory:
         If ``error`` is None, the queue has stopped waiting.
         """
         if error is None:
-            self._short.discard(queue)
+            self.space.waiting_queues.discard(queue)
             return
-        if not self._short:
+        if not self.space.waiting_queues:
             _log.warning("%s: %s; will try again", self.path, error)
-        self._short.add(queue)
+        self.space.waiting_queues.add(queue)
         self.on_shortage(error)
 
     def on_shortage(self, error: BaseException) -> None:
@@ -551,14 +470,9 @@ class LogDirectory:
         open for reading are closed.
         """
         if lacks_room(error):
-            if not self.room.exhausted:
-                self.room.exhausted = True
-                self.background.run(self.reserved_space.give_back, lambda _: None, at_once=True)
-                self.on_exhausted()
-            self._watch_room()
+            self.space.on_no_room()
         else:
-            for segment in list(self._readers)[: (len(self._readers) + 1) // 2]:
-                self.drop_reader(segment)
+            self.handles.drop_older_half()
 
     # --- other file work ---
 
@@ -620,52 +534,9 @@ class LogDirectory:
         if self.offline is None:
             self.offline = reason
             self._dirty.clear()
+            self.handles.on_offline()
             self._on_offline(self, reason)
             self._make_room()
-
-    # --- reading handles ---
-
-    def keep_reader(self, segment: Segment, file: File) -> None:
-        """Keep ``file`` as the segment's reader. If too many files are open, close the oldest."""
-        if segment.reader is not None or self.offline is not None or self._closed:
-            self.close_file(file)
-            return
-        segment.reader = file
-        self._readers[segment] = None
-        if len(self._readers) > self._files.readers:
-            self.drop_reader(next(iter(self._readers)))
-
-    def drop_reader(self, segment: Segment) -> None:
-        """Close the segment's reader after the reads that are already queued."""
-        if self._readers.pop(segment, 0) is None and segment.reader is not None:
-            file, segment.reader = segment.reader, None
-            self.close_file(file)
-
-    @property
-    def can_send_more_files(self) -> bool:
-        """Whether another file may be kept open for sending."""
-        return len(self._sending) < min(MAX_SENDING_FILES, self._files.readers)
-
-    def hold_file(self, file: File) -> None:
-        """Keep ``file`` open until ``let_file_go`` is called, even if its segment is removed."""
-        self._sending[file] = self._sending.get(file, 0) + 1
-
-    def let_file_go(self, file: File) -> None:
-        self._sending[file] -= 1
-        if not self._sending[file]:
-            del self._sending[file]
-            if file in self._to_close:
-                self._to_close.remove(file)
-                self.close_file(file)
-
-    def close_file(self, file: File) -> None:
-        """Close ``file`` after the reads that are already queued."""
-        if file in self._sending:
-            self._to_close.add(file)
-        elif self._closed:  # This read has finished after the queue was closed.
-            file.close()
-        else:
-            self.reads.submit(file.close)
 
     async def stop_retrying(self) -> None:
         """Make operations fail instead of waiting for disk space or file handles.
@@ -684,11 +555,9 @@ class LogDirectory:
 
     def close(self) -> None:
         """Stop the queues after they have finished their work."""
-        for segment in list(self._readers):
-            self.drop_reader(segment)
+        self.handles.close()
+        self.space.close()
         self._closed = True
-        if self._look_timer is not None:
-            self._look_timer.cancel()
         for queue in (self.writes, self.background, self.reads):
             queue.close()
 

@@ -131,7 +131,7 @@ class LogManager:
         self._checkpoints = all_checkpoints
         for checkpoints, opened in zip(all_checkpoints, self._opened, strict=True):
             self._folders[checkpoints] = FolderNames(self._world.disk, opened.path)
-            checkpoints.directory.look()
+            checkpoints.directory.space.look()
             checkpoints.directory.stats.recovery_seconds = self._world.clock.monotonic() - began
             for number, found in enumerate(opened.logs, 1):
                 self._adopt(checkpoints, found)

@@ -153,9 +153,9 @@ class FileReader:
             if opened is not None:
                 is_cut = state.truncation is not None
                 if state.deleted or is_cut or not state.segments.has(segment):
-                    directory.close_file(opened)
+                    directory.handles.close_file(opened)
                 else:
-                    directory.keep_reader(segment, opened)
+                    directory.handles.keep_reader(segment, opened)
             return self._result(segment, found, wanted.end)
 
         return self._reads.run(read, finish)

@@ -47,7 +47,7 @@ class FileSlice:
         self._size = size
         self._end_offset = end_offset
         self._file = segment.reader
-        directory.hold_file(self._file)
+        directory.handles.hold_file(self._file)
         self._closed = False
 
     def __len__(self) -> int:
@@ -57,7 +57,7 @@ class FileSlice:
         """Release the file, because the slice has been sent or will never be sent."""
         if not self._closed:
             self._closed = True
-            self._directory.let_file_go(self._file)
+            self._directory.handles.let_file_go(self._file)
 
     def __del__(self) -> None:
         # The slice is still open at this point if the client disconnected before its response was

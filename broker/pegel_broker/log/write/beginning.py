@@ -32,7 +32,7 @@ def begin_at(
     assert base_offset < state.log_start_offset == state.log_end_offset
     directory = checkpoints.directory
     disk = directory.disk
-    directory.drop_reader(replaced)
+    directory.handles.drop_reader(replaced)
     fresh = Segment(state.folder, base_offset, directory.clock.wall_ms())
     # Remove the producer snapshots, or recovery would assume that they cover the new batch.
     snapshots = state.segments.snapshots

@@ -30,7 +30,7 @@ def remove_directory(
     checkpoints.forget(state)
     segments = list(state.segments.all)
     for segment in segments:
-        directory.drop_reader(segment)
+        directory.handles.drop_reader(segment)
     unique = f"{checkpoints.next_unique():032x}"
     ending = STRAY_DIRECTORY_SUFFIX if keeps_files else DELETED_DIRECTORY_SUFFIX
     name = renamed_directory_name(state.topic, state.partition, unique, ending)

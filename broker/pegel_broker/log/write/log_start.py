@@ -236,7 +236,7 @@ class LogStart:
         self._writer.forget(gone)
         disk = directory.disk
         for segment in gone:
-            directory.drop_reader(segment)
+            directory.handles.drop_reader(segment)
 
         def remove() -> None:
             if state.deleted:

@@ -38,7 +38,7 @@ def replace_segments(
     # Drop the cached copies of the batches that compaction may have changed.
     tail.drop_below(next_base)
     for segment in old:
-        directory.drop_reader(segment)
+        directory.handles.drop_reader(segment)
 
     def replaced(_done: asyncio.Future[None]) -> None:
         state.replacement = None

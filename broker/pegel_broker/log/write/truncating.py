@@ -113,7 +113,7 @@ class LogTruncation:
             checkpoints.mark(LOG_START_FILE)
         for segment in segments.all:
             segment.cut_at = -1 if truncation.fully else truncation.offset
-            self._directory.drop_reader(segment)
+            self._directory.handles.drop_reader(segment)
         checkpoints.when_written(self._close_files)
 
     def _close_files(self) -> None:

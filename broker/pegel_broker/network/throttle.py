@@ -1,0 +1,44 @@
+"""The time for which a connection is not read, because its client is over a quota."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+
+
+class Throttle:
+    """The pauses of one connection.
+
+    Attributes:
+        timer: set during a pause.
+        began_at, ended_at: of the latest pause, by the clock ``now``. Requests that arrived before
+            the pause have waited for it as well.
+    """
+
+    __slots__ = ("_now", "_until", "began_at", "ended_at", "timer")
+
+    def __init__(self, now: Callable[[], float]) -> None:
+        self.timer: asyncio.TimerHandle | None = None
+        self.began_at = self.ended_at = 0.0
+        self._now = now
+        self._until = 0.0  # the timer's deadline, which not every uvloop handle can tell
+
+    def pause(self, seconds: float, on_over: Callable[[], None]) -> None:
+        """Begin a pause, or extend the current one; call ``on_over`` when the pause ends."""
+        loop = asyncio.get_running_loop()
+        until = loop.time() + seconds
+        if self.timer is None:
+            self.began_at = self._now()
+        elif self._until >= until:
+            return
+        else:
+            self.timer.cancel()
+        self.timer, self._until = loop.call_at(until, self._end, on_over), until
+
+    def _end(self, on_over: Callable[[], None]) -> None:
+        self.timer, self.ended_at = None, self._now()
+        on_over()
+
+    def close(self) -> None:
+        if self.timer is not None:
+            self.timer.cancel()
