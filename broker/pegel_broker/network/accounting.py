@@ -194,7 +194,7 @@ class Accounting:
             _log.warning(
                 "closing the connection of %s: %s; client=%r%s",
                 sender.peer,
-                error,
+                str(error),  # a log handler that kept the error would keep the request too
                 client.name,
                 more,
             )
