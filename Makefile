@@ -46,7 +46,7 @@ COMPILED := $(VENV)/compiled
 WITH_COMPILED := PYTHONPATH="$(abspath $(COMPILED))"
 SOURCES := $(shell find client tools controller broker bench deploy -name '*.py')
 $(COMPILED): $(INSTALLED) hatch_build.py $(SOURCES)
-	@echo "compiling, which takes a minute"; rm -rf $@ $@.new; touch $@.began
+	@echo "compiling, which takes one or two minutes"; rm -rf $@ $@.new; touch $@.began
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --target $@.new .
 	@mv $@.new $@ && touch -r $@.began $@ && $(WITH_COMPILED) $(BIN)/python -m pegel --version
 

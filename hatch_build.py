@@ -1,4 +1,4 @@
-"""Compiles the modules that each record passes through, with mypyc.
+"""Compiles the modules that each record or batch passes through, with mypyc.
 
 ``PEGEL_COMPILE=1`` fails if that is not possible, and ``PEGEL_COMPILE=0`` builds a wheel for any
 system. By default, they are compiled if there is a C compiler. An editable installation never gets
@@ -12,7 +12,9 @@ import shlex
 import subprocess
 import sys
 import sysconfig
-from functools import cache
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from functools import cache, partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -20,33 +22,79 @@ from typing import Any
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 _TOOLS = ["mypy[mypyc]>=2.5", "setuptools>=77"]
-# None with classes that users subclass or pickle, and none that checks their arguments: compiled
-# code enforces annotations first. Code that runs once per request gains nothing.
-_MODULES = [
-    "broker/pegel_broker/log/compaction/key_table.py",
-    *(
-        f"client/pegel/{name}.py"
-        for name in (
-            "consumer/cursor",
-            "consumer/subscription",
-            "producer/batch",
-            "producer/headers",
-            "producer/reservations",
-            "producer/sparse_columns",
-            "producer/partitioner",
-            "producer/row",
-            "protocol/record_batch/encode",
-            "protocol/record_batch/fields",
-            "protocol/record_batch/records",
-            "protocol/record_batch/retain",
-            "protocol/record_batch/series",
-            "protocol/record_batch/varint",
-            "protocol/record_batch/walk",
-            "sync/pending_record",
-            "sync/open_rows",
-        )
-    ),
+# docs/contributing/compiling.md says which modules qualify, and how compiled code differs.
+_OF_CLIENT = (
+    "consumer/cursor",
+    "consumer/subscription",
+    "producer/batch",
+    "producer/headers",
+    "producer/partitioner",
+    "producer/reservations",
+    "producer/row",
+    "producer/sparse_columns",
+    "protocol/codec",
+    "protocol/record_batch/batch",
+    "protocol/record_batch/encode",
+    "protocol/record_batch/examine",
+    "protocol/record_batch/fields",
+    "protocol/record_batch/records",
+    "protocol/record_batch/retain",
+    "protocol/record_batch/series",
+    "protocol/record_batch/varint",
+    "protocol/record_batch/walk",
+    "protocol/wire",
+    "sync/open_rows",
+    "sync/pending_record",
+)
+_OF_BROKER = (
+    "handlers/fetch",
+    "handlers/produce",
+    "log/compaction/key_table",
+    "log/directory/log_directory",
+    "log/leader_epochs",
+    "log/manager/refused_log",
+    "log/partition_log",
+    "log/producers/last_stable_offset",
+    "log/producers/producer",
+    "log/producers/producer_state",
+    "log/producers/store",
+    "log/results",
+    "log/segments/index",
+    "log/segments/recent_batches",
+    "log/segments/segment",
+    "log/segments/segment_list",
+    "log/state",
+    "log/validation",
+    "log/write/writing",
+    "network/accounting",
+    "replication/follower/fetcher_session",
+    "replication/leader/appending",
+    "replication/leader/check_budget",
+    "replication/leader/consumer_fetch",
+    "replication/leader/fetch_session",
+    "replication/leader/follower_fetch",
+    "replication/leader/producing",
+    "replication/leader/reading",
+    "replication/leader/retried_batches",
+    "replication/partition/delayed_operations",
+    "replication/partition/fetch_batching",
+    "replication/partition/isr",
+    "replication/partition/lease",
+    "replication/partition/metadata_cache",
+    "replication/partition/pace",
+    "replication/partition/partition",
+    "replication/partition/replica",
+    "replication/partition/replicas",
+    "replication/purgatory",
+    "replication/results",
+    "replication/send_memory",
+)
+MODULES = [
+    *(f"client/pegel/{name}.py" for name in _OF_CLIENT),
+    *(f"broker/pegel_broker/{name}.py" for name in _OF_BROKER),
 ]
+# Each compiler process takes about 200 MB, and a container may see all processors of its host.
+_COMPILERS_MAX = 4
 
 
 class CompileHook(BuildHookInterface[Any]):
@@ -106,19 +154,38 @@ def _compile(folder: Path) -> dict[str, str]:
     if not _has_compiler():
         raise RuntimeError("there is no C compiler, or Python's C headers are not installed")
     from setuptools import Distribution  # before mypyc, which adapts to it
+    from setuptools.command.build_ext import build_ext
     from mypyc.build import mypycify  # isort: skip
+
+    class ParallelBuild(build_ext):  # type: ignore[misc]
+        """Setuptools would compile the files of one extension one after the other."""
+
+        def build_extensions(self) -> None:
+            self.compiler.compile = partial(_in_parallel, self.compiler.compile)
+            super().build_extensions()
 
     sources, built = folder / "sources", folder / "built"
     options = ["--config-file=", "--ignore-missing-imports", "--follow-imports=silent"]
     extensions = mypycify(
-        [*options, f"--cache-dir={folder / 'cache'}", *_MODULES],
+        [*options, f"--cache-dir={folder / 'cache'}", *MODULES],
         target_dir=str(sources),
         group_name="pegel",
+        multi_file=True,
         opt_level="2",
         debug_level="0",
     )
-    command: Any = Distribution({"ext_modules": extensions}).get_command_obj("build_ext")
+    command = ParallelBuild(Distribution({"ext_modules": extensions}))
     command.build_lib, command.build_temp = str(built), str(sources)
+    command.parallel = 2  # each module's small loader is built beside the shared library
     command.ensure_finalized()
     command.run()
     return {str(module): str(module.relative_to(built)) for module in built.rglob("*.so")}
+
+
+def _in_parallel(
+    compile_files: Callable[..., list[str]], sources: list[str], **options: Any
+) -> list[str]:
+    """Compile each source in a process of its own, and return the object files."""
+    with ThreadPoolExecutor(min(os.cpu_count() or 1, _COMPILERS_MAX)) as pool:
+        objects = pool.map(lambda source: compile_files([source], **options), sources)
+        return [path for paths in objects for path in paths]

@@ -8,9 +8,12 @@ import shutil
 import subprocess
 import sys
 import sysconfig
+from functools import partial
 from pathlib import Path
 
 import pytest
+
+from dev.simulation.cluster.idle import has_full_follower
 
 ROOT = Path(__file__).parents[2]
 _COMPILER = shlex.split(sysconfig.get_config_var("CC") or "cc")[0]
@@ -25,10 +28,11 @@ from pegel.producer import batch, reservations
 from pegel.protocol.record_batch import encode, records as decoder, retain, series, walk
 from pegel.sync import open_rows
 from pegel.testing import LocalCluster
+from pegel_broker.log import partition_log
 from pegel_broker.log.compaction import key_table
 
 of_clients = batch, cursor, decoder, encode, open_rows, reservations, series
-for module in (*of_clients, key_table, retain, walk):
+for module in (*of_clients, key_table, partition_log, retain, walk):
     assert not module.__file__.endswith(".py"), module
 values = [b"x" * (i % 300) for i in range(3000)]
 headers = [[("name", b"%d" % i)] if i % 7 == 0 else [] for i in range(3000)]
@@ -51,44 +55,57 @@ assert [record.key for record in records[3000:]] == [value[:9] or None for value
 """
 
 
+# Of these tests, the first tier runs with the compiled modules.
+_CORE = ("broker", "client/protocol", "system/simulation")
+# These handle single records, so their further cases run too.
+_OF_LOGS = ("damaged_batches", "headers", "compaction", "compaction_rules", "timestamp_lookup")
+_OF_CLIENTS = ("protocol/record_batch", "producer", "consumer", "sync", "test_serializers.py")
+_RECORDS = (
+    *(f"broker/log/test_{name}.py" for name in _OF_LOGS),
+    *(f"client/{path}" for path in _OF_CLIENTS),
+)
+
+
+def _python(*arguments, installed=None):
+    done = subprocess.run(
+        [sys.executable, *map(str, arguments)],
+        cwd=ROOT,
+        env=os.environ | ({"PYTHONPATH": str(installed)} if installed else {}),
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert done.returncode == 0, f"{shlex.join(done.args)}\n{done.stdout}\n{done.stderr}"
+    return done.stdout
+
+
 @pytest.mark.long
-@pytest.mark.timeout(1800)
+@pytest.mark.timeout(2700)
 @pytest.mark.skipif(not shutil.which(_COMPILER), reason=f"there is no C compiler {_COMPILER}")
 @pytest.mark.skipif(not _HEADER.exists(), reason="Python's C headers are not installed")
 def test_a_compiled_wheel_reads_and_writes_the_same_records(tmp_path: Path) -> None:
     installed = tmp_path / "installed"
-    python = [sys.executable, "-m"]
-
-    def run(*command: str, **environment: str) -> str:
-        done = subprocess.run(
-            command,
-            cwd=ROOT,
-            env=os.environ | environment,
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-        assert done.returncode == 0, f"{shlex.join(command)}\n{done.stdout}\n{done.stderr}"
-        return done.stdout
-
-    run(
-        *python,
-        "pip",
-        "wheel",
-        "--no-deps",
-        "--wheel-dir",
-        str(tmp_path),
-        str(ROOT),
-    )
+    _python("-m", "pip", "wheel", "--no-deps", "--wheel-dir", tmp_path, ROOT)
     (wheel,) = tmp_path.glob("*.whl")
-    run(*python, "pip", "install", "--quiet", "--no-deps", "--target", str(installed), str(wheel))
-    used = {"PYTHONPATH": str(installed)}
-    assert run(*python, "pegel", "--version", **used).endswith(" (compiled)\n")
-    run(sys.executable, "-c", _READ, **used)
-    tests = ("protocol/record_batch", "producer", "consumer", "sync", "test_serializers.py")
-    # These replace functions that compiled code calls directly.
-    chosen = "not (encodes_a_bounded_number or nobody_foresaw or where_nobody_leads_another)"
-    paths = [str(ROOT / "tests" / "client" / path) for path in tests]
-    of_logs = ("damaged_batches", "headers", "compaction", "compaction_rules", "timestamp_lookup")
-    paths += [str(ROOT / "tests" / "broker" / "log" / f"test_{name}.py") for name in of_logs]
-    run(*python, "pytest", "-q", "-p", "no:cacheprovider", "-n", "2", "-k", chosen, *paths, **used)
+    _python("-m", "pip", "install", "--quiet", "--no-deps", "--target", installed, wheel)
+    compiled = partial(_python, installed=installed)
+    assert compiled("-m", "pegel", "--version").endswith(" (compiled)\n")
+    compiled("-c", _READ)
+
+    # The simulation cannot look inside compiled code, so the history has to equal a checked one.
+    # With a full follower, it imitates earlier releases by replacing functions.
+    seeds = [f"--seed={seed}" for seed in range(6) if not has_full_follower(seed)]
+    digests = ("-m", "dev.simulation.cluster", "--digest", *seeds)
+    assert compiled(*digests) == _python(*digests)
+
+    for paths, left_out in (_CORE, "ci or nightly"), (_RECORDS, "long or java"):
+        options = (
+            "-q",
+            "-p",
+            "no:cacheprovider",
+            "-n",
+            "2",
+            "-m",
+            f"not ({left_out} or interpreted)",
+        )
+        compiled("-m", "pytest", *options, *(ROOT / "tests" / path for path in paths))
