@@ -148,7 +148,7 @@ class Transactions:
         self._wanted: dict[tuple[str, int], None] = {}  # records are waiting for these to join
         self._known = False  # the coordinator has, or may have, a transaction to end
         self._group: str | None = None  # whose offsets are still to be committed
-        self._group_joined = False
+        self._group_joined = self._has_offsets = False
         self._settled = False  # everything that was sent has been answered
         self._needs_epoch = False  # a late batch may still be written, and use up a sequence
 
@@ -170,7 +170,7 @@ class Transactions:
         self.failure = None
         self.partitions.clear()
         self._wanted.clear()
-        self._known = self._group_joined = self._settled = False
+        self._known = self._group_joined = self._has_offsets = self._settled = False
         self._group = None
         self.number += 1
         self._go(Phase.OPEN)
@@ -369,9 +369,9 @@ class Transactions:
         else:
             self._group_joined = True
 
-    def on_offsets_committed(self) -> None:
-        """The offsets are part of the transaction."""
-        self._group = None
+    def on_offsets_committed(self, *, has_offsets: bool = True) -> None:
+        """The offsets are part of the transaction, unless all belonged to deleted topics."""
+        self._group, self._has_offsets = None, has_offsets
 
     def on_ended(self, response: EndTxnResponse) -> None:
         """The response to ``End``."""
@@ -388,6 +388,8 @@ class Transactions:
             self._forget()
         elif aborting and code is ErrorCode.INVALID_TXN_STATE and not self.partitions:
             self._end(self.identity)  # the request that would have begun it never arrived
+        elif code is ErrorCode.INVALID_TXN_STATE and not (self.partitions or self._has_offsets):
+            self._end(self.identity)  # nothing has begun it, so there is nothing to commit
         elif aborting:
             self.give_up(self._error(response.error_code))
         else:

@@ -317,10 +317,9 @@ class Transactor:
                 core.on_group_joined(group_joined.error_code)
             case CommitOffsets():
                 assert self._reads is not None
-                await self._reads.commit(
-                    _TransactionOffsets(self.transactional_id, step).keep, wait
-                )
-                core.on_offsets_committed()
+                offsets = _TransactionOffsets(self.transactional_id, step)
+                await self._reads.commit(offsets.keep, wait)
+                core.on_offsets_committed(has_offsets=offsets.were_stored)
             case End(request=request, newest=newest):
                 ended = await ask(
                     request, EndTxnResponse, _error_of, timeout=wait, newest=newest, every=True
@@ -354,6 +353,7 @@ class _TransactionOffsets:
 
     def __init__(self, transactional_id: str, step: CommitOffsets) -> None:
         self._transactional_id, self._step = transactional_id, step
+        self.were_stored = False
 
     async def keep(
         self,
@@ -407,6 +407,7 @@ class _TransactionOffsets:
                 ) from None
             add_names(response, ids)
             check_commit(coordinator.name, response)
+            self.were_stored = True
 
 
 def _error_to_wait_for(response: TxnOffsetCommitResponse) -> int:

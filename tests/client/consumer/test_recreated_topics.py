@@ -132,3 +132,19 @@ async def test_a_new_consumer_of_a_client_that_knew_the_old_topic_keeps_its_offs
         else:
             assert len(await read(consumer, 5.0)) == 40
     assert len(await read_as_next_owner(site)) == (30 if commits else 40)
+
+
+@simulated
+async def test_a_transaction_with_nothing_but_old_offsets_commits(site):
+    await site.write(b"old" * 100, 0, count=50)
+    async with (
+        site.member(commit="manual", **LAGGING) as consumer,
+        site.client.producer(transactional_id="x") as producer,
+    ):
+        await consumer.next_batch()
+        await recreate(site)
+        async with producer.transaction(consumer):
+            pass
+        async with producer.transaction(consumer):
+            assert (await read(consumer, 5.0))[-100:] == NEW
+    assert await read_as_next_owner(site) == []
