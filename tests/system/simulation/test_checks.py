@@ -163,6 +163,7 @@ def test_changes_by_timers_are_checked_like_changes_by_messages() -> None:
 
 
 @pytest.mark.parametrize("seed", quick_first([0, 7, 13], 1))
+@pytest.mark.interpreted
 def test_every_change_is_marked(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Otherwise, a step could violate a guarantee without being checked."""
     known: dict[tuple[Node, str], list[Any]] = {}
