@@ -31,7 +31,24 @@ _OURS = ("pegel", "grafana")
 _NOT_FOR_HELPERS = ("pegel_broker", "pegel_controller", "pegel_bench.etcd", "grafana")
 _NOT_PRIVATE = {"_asdict", "_exit", "_fields", "_replace"}
 # Tests that expect a result which has been changed on purpose since, each with the reason.
-OUTDATED: dict[str, str] = {}
+OUTDATED: dict[str, str] = {
+    f"tests/{test}": "it compares the wording of an error"
+    for test in (
+        "client/addons/locks/test_state.py::test_mistakes_are_explained",
+        "client/producer/test_what_no_record_holds.py::test_it_fails_alone",
+        "client/suite/test_transactions.py::test_open_transactions_are_listed_and_aborted",
+        "client/test_options.py::test_invalid_durations",
+        "client/test_options.py::test_what_the_consumer_protocol_would_ignore[options0",
+        "client/test_serializers.py::test_an_error_in_a_serializer_is_raised_by_the_call",
+        "client/test_serializers.py::test_mistakes_are_reported_at_once",
+        "client/testing/suite/test_http.py::test_what_makes_no_sense_is_told",
+        "client/testing/suite/test_plugin.py::test_a_wrong_seed_is_told",
+        "system/interop/test_java_settings.py::test_a_setting_is_changed_described_and_reset[top",
+        "system/interop/test_sasl.py::test_librdkafkas_admin_manages_users",
+        "system/process/test_reassignment.py::test_rejected_plans_name_one_that_would_work",
+        "tools/cli/test_configs.py::test_resources_are_named_in_words",
+    )
+}
 
 
 def public_names(release: Interface) -> set[str]:

@@ -88,6 +88,6 @@ async def test_rejected_plans_name_one_that_would_work(cluster: LocalCluster) ->
         (idle,) = await alter({partition: None})
         assert "nothing to cancel" in (idle.error or "").lower()
         (factor,) = await alter({partition: [1, 2, 3]}, allow_replication_change=False)
-        assert "from 2 to 3" in (factor.error or "")
+        assert "at 2, but lists 3" in (factor.error or "")
         (nowhere,) = await alter({TopicPartition("refused", 5): [1, 2]})
         assert "no partition" in (nowhere.error or "")
