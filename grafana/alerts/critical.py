@@ -17,7 +17,7 @@ CRITICAL = (
         name="PegelClusterMissing",
         severity="critical",
         expr='cluster:pegel_targets:count1d unless on (cluster, job) up or absent(up{job="pegel"}) unless on () cluster:pegel_targets:count1d',
-        wait="1m",
+        wait="2m",  # a Prometheus that has just started may take a minute for its first scrape
         held=(),
         summary='Prometheus finds no node of {{ or $labels.cluster "Pegel" }}',
         description="All have left its targets, or their job is not called pegel. No other alert can begin.",

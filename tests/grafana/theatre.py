@@ -126,7 +126,7 @@ def scene(
         watched(directory, cluster, alertmanager=alertmanager) as stack,
     ):
         load.run(10.0)
-        assert not stack.firing() - HOST
+        assert not (firing := stack.firing() - HOST), firing
         yield Scene(cluster, stack, load)
 
 

@@ -10,11 +10,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 
+from pegel.cluster.network.connection import CLIENT_NAME
 from pegel.errors import PegelError
 from pegel.protocol.messages.api_versions import ApiVersionsRequest
 from pegel.protocol.schema import Message
 from pegel.runtime.clock import Clock
 from pegel.runtime.ticks import next_tick
+from pegel.runtime.version import NUMBER
 
 INTERVAL = 1.0
 TIMEOUT = 2.0
@@ -59,8 +61,12 @@ class LinkChecks:
         return turn[:AT_ONCE]
 
     async def _check(self, broker: int) -> None:
+        # Without a name, the request would fail, and count towards the alert about failed requests.
+        request = ApiVersionsRequest(
+            client_software_name=CLIENT_NAME, client_software_version=NUMBER
+        )
         try:
-            await self._ask(broker, ApiVersionsRequest(), TIMEOUT)
+            await self._ask(broker, request, TIMEOUT)
         except PegelError:
             self.unanswered.add(broker)
         else:

@@ -17,7 +17,7 @@ groups:
       - alert: PegelClusterMissing
         expr: |
           cluster:pegel_targets:count1d unless on (cluster, job) up or absent(up{job="pegel"}) unless on () cluster:pegel_targets:count1d
-        for: 1m
+        for: 2m
         labels:
           severity: critical
         annotations:

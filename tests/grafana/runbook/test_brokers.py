@@ -128,7 +128,7 @@ def test_preferred_leaders_are_out_of_sync(trial: Trial, stage: Scene) -> None:
     trial.fires()
     trial.look()
     stage.cluster.restart(victim)
-    trial.clears()
+    trial.clears(240)  # after earlier trials, it may count as crashing, and wait for two minutes
 
 
 @tries(

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import logging
 import struct
+from types import SimpleNamespace
 
 import pytest
 
 from dev.support.node import produce_request, records, running_node
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.api_versions import ApiVersionsResponse
 from pegel.protocol.messages.describe_groups import DescribedGroup, DescribeGroupsResponse
 from pegel.protocol.messages.produce import ProduceResponse
+from pegel_broker.membership.link_checks import LinkChecks
 from pegel_broker.monitoring.metrics import declared as d
 from pegel_broker.monitoring.metrics.top_clients import WINDOW, TopClients
 from pegel_broker.network.client_stats import MAX_DISCONNECTED, MAX_NAME_LENGTH, ClientTable
@@ -77,3 +80,14 @@ def test_asking_for_a_group_with_the_wrong_api_is_no_failure():
     missing = DescribedGroup(error_code=ErrorCode.GROUP_ID_NOT_FOUND)
     assert not count_errors(DescribeGroupsResponse(groups=[missing]), {})
     assert is_failure(ApiKey.OFFSET_COMMIT, ErrorCode.GROUP_ID_NOT_FOUND)
+
+
+async def test_a_broker_that_checks_its_links_causes_no_errors():
+    async with running_node() as node:
+        other, codes = await node.connect(), []
+
+        async def ask(_broker, request, _timeout):
+            codes.append((await other.ask(request, 3, ApiVersionsResponse)).error_code)
+
+        await LinkChecks._check(SimpleNamespace(_ask=ask, unanswered=set()), 1)
+        assert codes == [0]
