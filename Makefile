@@ -263,7 +263,7 @@ compare-clients: $(STAMP) $(COMPILED) ## compare the compiled client with conflu
 bench: $(STAMP) $(COMPILED) ## run `pegel bench` with compiled modules, if there is a C compiler (ARGS="throughput --compare kafka")
 	@$(WITH_COMPILED) exec $(BIN)/python -m pegel bench $(ARGS)
 
-figures: $(STAMP) $(COMPILED) ## measure the published comparison with Apache Kafka, and write its tables (needs Java and Maven; ARGS=--trial)
+figures: $(STAMP) $(COMPILED) ## measure the published comparison with Apache Kafka, and write its tables (needs Java, Maven and Go; ARGS="--trial batches")
 	@$(WITH_COMPILED) exec $(BIN)/python -m dev.measure.figures $(ARGS)
 
 scale: $(STAMP) ## measure the pure controller with 1,000 brokers and 100,000 partitions: CPU and memory

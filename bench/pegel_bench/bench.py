@@ -9,30 +9,37 @@ import shlex
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any
 
 import pegel
-from pegel.config import ClientOptions
-from pegel.errors import PegelError
+from pegel.errors import AuthorizationError, PegelError, TopicNotFoundError
 from pegel_bench import costs
+from pegel_bench.disk_space import DiskSpace, free_bytes
 from pegel_bench.environment import environment
-from pegel_bench.fleet import Interrupt, run_workers
+from pegel_bench.fleet import Interrupt, run_workers, settle
 from pegel_bench.kafka import KafkaCluster
-from pegel_bench.load.access import access
+from pegel_bench.load import budget
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.latencies import curve_ms, merge, percentiles_ms
 from pegel_bench.load.spec import LoadResult, LoadSpec, by_error
+from pegel_bench.processes import signals_held
 from pegel_bench.result import Report, Row
-from pegel_bench.targets import Target
+from pegel_bench.targets import ADMIN_TIMEOUT, Target, administer
+from pegel_bench.warming import STEP_SECONDS, warm_until_steady
 
 TOPIC_PREFIX = "pegel-bench-"
 # As a share of the intended rate in an open loop; in a short run, the last responses are a little
 # late.
 OVERLOADED_BELOW = 0.95
-_ADMIN_TIMEOUT = 30.0
+# Apache Kafka keeps the files of a deleted topic for a minute.
+_SPACE_WAIT_SECONDS = 90
+# A load waits for disk space while it would get less than this share of its usual budget.
+_ENOUGH_SPACE = 0.9
+_GROUPS_AT_ONCE = 50
 # Three JVMs on two slow cores spend a minute compiling: a single record took 6.6 ms after 8 s of
 # load, and 2.1 ms after 75 s. Many small requests are what triggers the compilation.
-_JVM_WARM_UP = 60.0
+_JVM_STEPS_MIN = 6
 # Apache Kafka's controller accepts at most 10,000 changes at once.
 _PARTITIONS_AT_ONCE = 5_000
 # Seconds until a partition has a leader, if it is one of ten thousand on slow cores.
@@ -68,6 +75,8 @@ class Bench:
     costs: bool = False
     # Precedes the case of every row: distinguishes the sections of one run.
     context: dict[str, Any] = field(default_factory=dict)
+    # The most that the user lets one load write.
+    budget_bytes: int | None = None
     report: Report = field(init=False)
 
     def __post_init__(self) -> None:
@@ -94,6 +103,11 @@ class Bench:
             },
         )
         self._rng = random.Random()
+        self.space = {
+            t.name: DiskSpace(partial(free_bytes, t), self.budget_bytes) for t in self.targets
+        }
+        # What the user has to remove by hand.
+        self.leftovers: list[str] = []
 
     def turns(self) -> Iterator[tuple[int, Target]]:
         """A B A B …: (round, target), until interrupted."""
@@ -116,13 +130,19 @@ class Bench:
     ) -> Iterator[str]:
         """Create a topic for one measurement, which is always deleted afterwards.
 
+        So are the groups whose names begin with the name of the topic.
+
         ``led_by_controller``: the active controller must lead every partition.
 
         Raises:
             PegelError: it cannot be created.
         """
         name = f"{TOPIC_PREFIX}{self._rng.getrandbits(48):012x}"
-        config = {"min.insync.replicas": str(self.min_insync), **self.topic_config}
+        config = {
+            "min.insync.replicas": str(self.min_insync),
+            "cleanup.policy": "delete",
+            **self.topic_config,
+        }
 
         async def create(client: pegel.AsyncClient) -> None:
             assignment = None
@@ -141,22 +161,49 @@ class Bench:
                 first = min(partitions, first + _PARTITIONS_AT_ONCE)
                 await client.admin.grow_topic(name, first)
 
-        administer(target, create)
+        is_created = False
         try:
+            # A deletion must not overtake the creation that a signal has interrupted.
+            with signals_held() if target.cluster is None else contextlib.nullcontext():
+                administer(target, create)
+                is_created = True
             asker = BlockingClient(target.bootstrap)
-            asker.leaders(name, partitions, _ADMIN_TIMEOUT + partitions * _FOR_EACH_PARTITION)
+            asker.leaders(name, partitions, ADMIN_TIMEOUT + partitions * _FOR_EACH_PARTITION)
             asker.close()
             yield name
         finally:
             # A cluster that was started here is removed with everything in it.
             if not self.interrupt.asked or target.cluster is None:
-                self._remove(target, name)
+                self._remove(target, name, is_created=is_created)
 
-    def _remove(self, target: Target, topic: str) -> None:
-        try:
-            administer(target, lambda client: client.delete_topic(topic))
-        except PegelError as error:
-            self.watcher.say(f"{target.name}: could not remove topic {topic}: {error}")
+    def _remove(self, target: Target, topic: str, *, is_created: bool) -> None:
+        """``is_created`` is False after a failed creation, which may have taken effect anyway."""
+        with signals_held():
+            try:
+                administer(target, partial(_delete_with_groups, topic))
+            except PegelError as error:
+                if target.cluster is not None:
+                    self.watcher.say(f"{target.name}: could not remove topic {topic}: {error}")
+                elif is_created or not isinstance(error, AuthorizationError):
+                    self.leftovers.append(
+                        f"the topic {topic} could not be deleted ({error}): run "
+                        f"`pegel topics delete {topic} -b {target.bootstrap}`"
+                    )
+
+    def fit(self, target: Target, spec: LoadSpec) -> LoadSpec:
+        """Limit a load to the target's budget. Raises PegelError: the load does not fit."""
+        if spec.kind in {"consume", "queue"}:
+            return spec
+        space = self.space[target.name]
+        enough = _ENOUGH_SPACE * space.usual(self.replication)
+        for waited in range(_SPACE_WAIT_SECONDS):
+            allowed = space.now(self.replication)
+            if allowed >= enough or self.interrupt.asked:
+                break
+            if not waited:
+                self.watcher.say(f"{target.name}: waiting for deleted topics to leave the disks")
+            settle(1.0, self.interrupt)
+        return budget.fitted(spec, allowed, self.processes)
 
     def load(
         self, target: Target, spec: LoadSpec, text: str, *, measured: bool = True
@@ -169,8 +216,12 @@ class Bench:
             shown = phase if counted or phase != "measure" else "warm-up"
             self.watcher.update(f"{target.name}, {text}", shown, figures)
 
-        with self.watched([spec]):
-            return run_workers(spec, self.processes, self.interrupt, watch)
+        limited = self.fit(target, spec)
+        with self.watched([limited]):
+            result = run_workers(limited, self.processes, self.interrupt, watch)
+        if limited.seconds < spec.seconds:
+            result.notes.append(budget.NOTE)
+        return result
 
     @contextlib.contextmanager
     def watched(self, specs: list[LoadSpec]) -> Iterator[None]:
@@ -191,10 +242,20 @@ class Bench:
         with self.topic(target, spec.partitions) as name:
             spec = replace(spec, topic=name, verify=False, warm_up=0.0, rate=0.0)
             if isinstance(target.cluster, KafkaCluster):
-                small = replace(spec, batch_records=1, in_flight=16, seconds=_JVM_WARM_UP)
-                self.load(target, small, "warm-up of the JVMs")
+                self._warm_jvms(target, spec)
             spec.seconds = self.setup["first_warm_up"]
             self.load(target, spec, "first warm-up")
+
+    def _warm_jvms(self, target: Target, spec: LoadSpec) -> None:
+        small = replace(spec, batch_records=1, in_flight=16, seconds=STEP_SECONDS)
+
+        def step() -> float:
+            if self.interrupt.asked:
+                return 0.0
+            result = self.load(target, small, "warm-up of the JVMs")
+            return result.requests / (result.seconds or STEP_SECONDS)
+
+        target.is_steady = warm_until_steady(step, _JVM_STEPS_MIN)
 
     def measure(
         self, target: Target, spec: LoadSpec, case: dict[str, Any], workload: str, number: int
@@ -249,6 +310,8 @@ def to_row(
         figures["replicated_mb_per_s"] = (
             result.bytes / (result.seconds + result.replication_seconds) / 1e6
         )
+    if result.unread:
+        figures["unread"] = result.unread
     if result.joined_seconds:
         figures["joined_s"] = result.joined_seconds
     figures |= result.figures
@@ -261,7 +324,7 @@ def to_row(
         curve=curve_ms(histogram),
         notes=result.notes,
         errors=result.errors,
-        ok=not result.lost and not result.doubled,
+        ok=not (result.lost or result.doubled or result.unread),
         verified=result.verified,
         interrupted=result.interrupted,
     )
@@ -288,20 +351,23 @@ def to_row(
             f"{target.name} answered only {answered:,.0f} of {result.sent_rate:,.0f} requests a "
             "second: it falls behind, and the latencies grow with the length of the measurement"
         )
+    if not target.is_steady:
+        row.notes.append("the brokers were still getting faster when their warm-up ended")
     if result.errors:
         row.notes.append(f"failed requests: {by_error(result.errors)}")
     return row
 
 
-def administer(target: Target, call: Callable[[pegel.AsyncClient], Any]) -> None:
-    """Call this with a client of the target. Raises PegelError."""
-
-    async def work() -> None:
-        options = ClientOptions(client_id="pegel-bench", request_timeout=_ADMIN_TIMEOUT)
-        async with pegel.AsyncClient(target.bootstrap, options=options, **access()) as client:
-            await call(client)
-
-    asyncio.run(work())
+async def _delete_with_groups(topic: str, client: pegel.AsyncClient) -> None:
+    with contextlib.suppress(TopicNotFoundError):
+        await client.delete_topic(topic)
+    # A group that cannot be deleted has no offsets any more, so the brokers expire it.
+    with contextlib.suppress(PegelError):
+        listed = await client.admin.list_groups()
+        groups = [one.group for one in listed if one.group.startswith(topic)]
+        for first in range(0, len(groups), _GROUPS_AT_ONCE):
+            some = groups[first : first + _GROUPS_AT_ONCE]
+            await asyncio.gather(*map(client.admin.delete_group, some), return_exceptions=True)
 
 
 async def _controller_first(client: pegel.AsyncClient, replication: int) -> list[int]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import json
+import math
 import selectors
 import signal
 import subprocess
@@ -15,14 +16,14 @@ from typing import IO, Any
 
 from pegel.errors import PegelError
 from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.processes import ending_signals
 
 _STOP_WAIT = 10.0
-_ENDINGS = (signal.SIGINT, signal.SIGTERM)
 Watch = Callable[[str, list[dict[str, Any]]], None]
 
 
 class Interrupt:
-    """Handles Ctrl-C and SIGTERM: the first asks for partial results, the second aborts.
+    """Handles Ctrl-C and similar signals: the first asks for partial results, the second aborts.
 
     Either way, everything that was started is stopped: clusters must not outlive their benchmark.
     So signals are ignored once the run is already ending.
@@ -33,7 +34,7 @@ class Interrupt:
         self._at_once = self._ending = False
 
     def __enter__(self) -> Interrupt:
-        self._before = {n: signal.signal(n, self._on_signal) for n in _ENDINGS}
+        self._before = {n: signal.signal(n, self._on_signal) for n in ending_signals()}
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -78,7 +79,13 @@ def run_workers(spec: LoadSpec, processes: int, interrupt: Interrupt, watch: Wat
         PegelError: a worker failed; with its own message.
     """
     specs = [
-        dataclasses.replace(spec, worker=n, workers=processes, rate=spec.rate / processes)
+        dataclasses.replace(
+            spec,
+            worker=n,
+            workers=processes,
+            rate=spec.rate / processes,
+            max_bytes=math.ceil(spec.max_bytes / processes),
+        )
         for n in range(processes)
     ]
     return add_up(run_together(specs, interrupt, watch))
@@ -202,6 +209,7 @@ def add_up(results: Sequence[LoadResult]) -> LoadResult:
         "failed",
         "lost",
         "doubled",
+        "unread",
         "sent_rate",
         "cpu_seconds",
     ):

@@ -9,6 +9,9 @@ import threading
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
+# Signals that end a process by default, and that do not report a fault of its own.
+_OTHER_ENDINGS = ("HUP", "QUIT", "USR1", "USR2", "ALRM", "VTALRM", "PROF", "XCPU", "PWR")
+
 
 def resident_mb(pid: int) -> float:
     """Resident memory; nan if the system does not provide it."""
@@ -39,9 +42,16 @@ def total_cpu_seconds(pids: Iterable[int]) -> float:
     return sum(map(cpu_seconds, pids))
 
 
+def ending_signals() -> list[signal.Signals]:
+    """The signals that end a run. Those that are ignored, as under nohup, stay ignored."""
+    others = [s for s in signal.Signals if s.name.removeprefix("SIG") in _OTHER_ENDINGS]
+    heeded = [number for number in others if signal.getsignal(number) not in (signal.SIG_IGN, None)]
+    return [signal.SIGINT, signal.SIGTERM, *heeded]
+
+
 @contextlib.contextmanager
 def signals_held() -> Iterator[None]:
-    """Defer SIGINT and SIGTERM until the end of the block.
+    """Defer the ``ending_signals`` until the end of the block.
 
     Otherwise a handler's exception could come when a process is running but not yet recorded, and
     the process would outlive us. Masking signals in the thread is not an option: the child would
@@ -51,7 +61,7 @@ def signals_held() -> Iterator[None]:
         yield
         return
     came: list[int] = []
-    numbers = (signal.SIGINT, signal.SIGTERM)
+    numbers = ending_signals()
     before = {n: signal.signal(n, lambda number, _: came.append(number)) for n in numbers}
     try:
         yield

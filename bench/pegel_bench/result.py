@@ -54,6 +54,11 @@ class Row:
         return ", ".join(f"{key} {value}" for key, value in self.case.items())
 
     @property
+    def has_losses(self) -> bool:
+        """Whether the log lacks acknowledged records, or has some twice."""
+        return bool(self.figures.get("lost") or self.figures.get("doubled"))
+
+    @property
     def key(self) -> tuple[str, str]:
         return self.workload, self.label
 
@@ -81,6 +86,11 @@ class Report:
                 found.append(
                     f"{row.target}, {row.label}: {row.unacknowledged:,} records were never "
                     f"acknowledged: {', '.join(row.errors)}"
+                )
+            if unread := row.figures.get("unread"):
+                found.append(
+                    f"{row.target}, {row.label}: {unread:,.0f} records did not reach a consumer "
+                    "in time: reduce the load, or check the cluster's health"
                 )
             lost, doubled = row.figures.get("lost", 0), row.figures.get("doubled", 0)
             if lost or doubled:

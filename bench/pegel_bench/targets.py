@@ -2,26 +2,33 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import platform
 import subprocess
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import TypeVar
 
-from pegel.config import parse_bootstrap
+import pegel
+from pegel.config import ClientOptions, parse_bootstrap
 from pegel.errors import PegelError
 from pegel.protocol.record_batch.fields import BUILD
 from pegel.runtime.version import current_version
 from pegel.testing import ClusterError, LocalCluster
 from pegel_bench.kafka import VERSION as KAFKA_VERSION
 from pegel_bench.kafka import KafkaCluster
+from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.encryption import authority, encrypt_all
 
 Say = Callable[[str], None]
 C = TypeVar("C", LocalCluster, KafkaCluster)
+T = TypeVar("T")
 _ASK_TIMEOUT = 2.0
+DEFAULT_TIMEOUT = 10.0
+# Changes get at least this long, because the load may have left the brokers busy.
+ADMIN_TIMEOUT = 30.0
 
 
 @dataclass(slots=True)
@@ -37,6 +44,9 @@ class Target:
     # Creates another one like ``cluster``, not started yet; None if the bench did not start this
     # one.
     another: Callable[[], LocalCluster | KafkaCluster] | None = None
+    timeout: float = DEFAULT_TIMEOUT
+    # False if it was still getting faster when its warm-up ended.
+    is_steady: bool = True
 
     @property
     def brokers(self) -> int:
@@ -50,6 +60,18 @@ class Target:
     def pids(self) -> dict[int, int]:
         """The process id of each node; empty if the bench did not start them."""
         return {} if self.cluster is None else {n: x.pid for n, x in self.cluster.nodes.items()}
+
+
+def administer(target: Target, call: Callable[[pegel.AsyncClient], Awaitable[T]]) -> T:
+    """Call this with a client of the target. Raises PegelError."""
+
+    async def work() -> T:
+        timeout = max(ADMIN_TIMEOUT, target.timeout)
+        options = ClientOptions(client_id="pegel-bench", request_timeout=timeout)
+        async with pegel.AsyncClient(target.bootstrap, options=options, **access()) as client:
+            return await call(client)
+
+    return asyncio.run(work())
 
 
 def check_own(targets: Iterable[Target], why: str) -> None:
@@ -74,6 +96,7 @@ class Plan:
     tls: bool = False  # brokers started here use TLS for clients
     # Only one broker is a controller, and two more nodes are controllers alone.
     separate_roles: bool = False
+    timeout: float = DEFAULT_TIMEOUT
 
     @property
     def nodes(self) -> tuple[int, int, int]:
@@ -120,7 +143,7 @@ def kill_own(found: Iterable[Target], say: Say) -> None:
 
 def _first(plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
     if plan.bootstrap is not None:
-        return _given("target", plan.bootstrap)
+        return _given("target", plan.bootstrap, plan.timeout)
     say(f"starting {plan.brokers} Pegel brokers ({BUILD})")
 
     def make() -> LocalCluster:
@@ -182,10 +205,10 @@ def _compared(text: str, plan: Plan, stack: contextlib.ExitStack, say: Say) -> T
         parse_bootstrap(bootstrap)
     except ValueError as error:
         raise ClusterError(f"--compare: {error}") from None
-    return _given(name, bootstrap)
+    return _given(name, bootstrap, plan.timeout)
 
 
-def _given(name: str, bootstrap: str) -> Target:
+def _given(name: str, bootstrap: str, timeout: float) -> Target:
     """An existing cluster; if it does not respond, the measurement will report that."""
     asker = BlockingClient(bootstrap, _ASK_TIMEOUT)
     try:
@@ -194,4 +217,4 @@ def _given(name: str, bootstrap: str) -> Target:
         software = "unknown"
     finally:
         asker.close()
-    return Target(name, bootstrap, f"{software} at {bootstrap}")
+    return Target(name, bootstrap, f"{software} at {bootstrap}", timeout=timeout)

@@ -37,7 +37,7 @@ def test_a_single_crowd_can_be_selected(
         assert about == f"to measure: {first_line}"
         work(None)
 
-    monkeypatch.setattr(cli, "run", run)
+    monkeypatch.setattr(cli.scale, "run", run)
     for name in ALL:
         monkeypatch.setattr(
             crowd, name, lambda _, spec, counts, name=name: found.update({name: counts})

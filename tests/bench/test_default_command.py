@@ -19,3 +19,9 @@ def test_a_mistyped_option_gets_the_usual_suggestion():
     result = CliRunner().invoke(bench, ["--detials"])
     assert result.exit_code == 2
     assert "--details" in result.output
+
+
+def test_the_help_lists_the_everyday_commands_first():
+    everyday, special = CliRunner().invoke(bench, ["--help"]).output.split("Special measurements:")
+    assert "\n  end-to-end " in everyday
+    assert "\n  baseline " in special

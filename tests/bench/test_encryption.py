@@ -50,7 +50,8 @@ def _play(address: tuple[str, int]) -> None:
 async def test_frames_of_any_size_are_received_when_they_arrive(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setenv(encryption._VARIABLE, AUTHORITY)
+    monkeypatch.setenv(encryption._VARIABLE, "")  # restores the environment afterwards
+    encryption.encrypt_all(AUTHORITY)
     network = EncryptedNetwork(RealNetwork(), to_accept=_context)
     listener = await network.listen(_Echo, "127.0.0.1", 0)
     await asyncio.to_thread(_play, listener.address)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from pegel_bench.load.ledger import Checker, Ledger
+from types import SimpleNamespace
+
+from pegel_bench.load.ledger import Checker, Ledger, LedgerVerdict, verify
 
 
 def entries(*batches: tuple[int, int, int]) -> list[tuple[int, int, int]]:
@@ -46,3 +48,13 @@ def test_without_checksums_only_offsets_are_compared() -> None:
 
 def test_an_offset_acknowledged_twice() -> None:
     assert Checker(entries((0, 4, 1), (2, 4, 2))).verdict.doubled == 2
+
+
+def test_records_that_only_the_leader_has_are_not_lost() -> None:
+    ledger = Ledger()
+    ledger.add(0, 0, 4, 1)
+    ledger.add(0, 4, 3, 2)
+    leader = SimpleNamespace(
+        fetch=lambda *_: b"", end_offset=lambda *_: 0, log_end_offset=lambda *_: 4
+    )
+    assert verify(leader, "t", ledger, lambda _: None) == LedgerVerdict(7, lost=3, unreplicated=4)

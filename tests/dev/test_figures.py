@@ -9,35 +9,43 @@ from xml.etree import ElementTree
 import pytest
 
 from dev.measure.figures import publish, tables
+from dev.measure.figures.applications import figures_in
 from dev.measure.figures.catalogue import FIGURES, TABLES
 from dev.measure.figures.kafka_tools import consumer_rate, producer_rate
 from dev.measure.figures.machine import OtherLoad
-from dev.measure.figures.result import SYSTEMS, IncompleteError, Result, values_of
+from dev.measure.figures.measuring import PARTS
+from dev.measure.figures.result import IncompleteError, Result, Run, values_of
+from pegel.errors import PegelError
 from pegel_bench.load.values import json_values
 from pegel_bench.result import Row
+from pegel_bench.warming import STEPS_MAX, warm_until_steady
 
 BY_KEY = {figure.key: figure for figure in FIGURES}
 
 
 def result_with(**figures):
     """All other figures are equal."""
-    equal = {key: {"pegel": [1.0], "kafka": [1.0]} for key in BY_KEY}
-    given = {
-        key.replace("_", "-"): dict(zip(SYSTEMS, pair, strict=True))
-        for key, pair in figures.items()
-    }
+    values = {f.key: {system: [1.0] for system in f.systems} for f in FIGURES}
+    for name, rounds in figures.items():
+        key = name.replace("_", "-")
+        values[key] = dict(zip(values[key], rounds, strict=True))
     machine = dict.fromkeys(("cpu", "cores", "system", "file_system"), "")
-    systems = dict.fromkeys(SYSTEMS, "")
-    return Result("2026-01-01", "0123abcd", machine, systems, 1, 3.0, 0.0, 0.0, 0.0, equal | given)
+    return Result((Run("2026-01-01", "0123abcd", machine, {}, 1, 3.0, 0.0, 0.0, 0.0, "", values),))
 
 
 def rows_of_one_round():
-    cases = {(f.workload, tuple(f.case.items())) for f in FIGURES}
+    cases = {(f.workload, tuple(f.case.items()), tuple(f.systems)) for f in FIGURES}
     names = {name for figure in FIGURES for name in figure.names}
     return [
-        Row(target=system, workload=workload, case=dict(case), figures=dict.fromkeys(names, 50.0))
-        for workload, case in sorted(cases)
-        for system in SYSTEMS
+        Row(
+            target=system,
+            client=system,
+            workload=workload,
+            case=dict(case),
+            figures=dict.fromkeys(names, 50.0),
+        )
+        for workload, case, systems in sorted(cases)
+        for system in systems
     ]
 
 
@@ -53,22 +61,80 @@ def test_the_pages_include_every_table():
     ElementTree.parse(publish.PLOT)
 
 
-def test_the_result_file_has_five_rounds_of_everything_from_a_quiet_machine():
+def test_the_result_file_has_five_rounds_of_whole_tables_from_a_quiet_machine():
     result = Result.read()
-    assert result.figures.keys() == BY_KEY.keys()
-    assert result.rounds >= 5
-    lengths = {len(values) for rounds in result.figures.values() for values in rounds.values()}
-    assert lengths == {result.rounds}
-    assert not OtherLoad(
-        result.other_programs, result.stolen, result.other_programs_peak
-    ).objection()
+    assert result.figures.keys() <= BY_KEY.keys()
+    for run in result.runs:
+        assert all(len({f.key in run.figures for f in table}) == 1 for table in TABLES.values())
+        assert run.rounds >= 5
+        lengths = {len(values) for rounds in run.figures.values() for values in rounds.values()}
+        assert lengths == {run.rounds}
+        assert not OtherLoad(run.other_programs, run.stolen, run.other_programs_peak).objection()
+
+
+def test_each_table_is_measured_by_one_part():
+    assert sorted(name for part in PARTS.values() for name in part.tables) == sorted(TABLES)
+
+
+def test_a_part_replaces_only_its_own_figures_and_names_its_own_commit(tmp_path):
+    (old,) = result_with().runs
+    values = {f.key: {"pegel": [2.0], "kafka": [4.0]} for f in TABLES["footprint"]}
+    new = replace(old, commit="4567cdef", figures=values)
+    Result((old,)).with_run(new).with_run(new).write(tmp_path / "result")
+    result = Result.read(tmp_path / "result")
+    assert result.figures == old.figures | values
+    page = tables.fill("<!-- figures: run -->\n<!-- end -->", result)
+    assert page.lower().count("footprint") == 1
+    assert "**Footprint:** measured on 2026-01-01 at commit `4567cdef`" in page
+
+
+def test_the_summary_leads_with_the_ack_modes_and_the_applications():
+    keys = [figure.key for figure in tables.summary(result_with(read=([1.0], [2.0])))]
+    assert keys[:3] == [f"write-16kb-acks-{acks}" for acks in ("0", "1", "all")]
+    assert keys[3:7] == ["quiet-p50", "services-p50", "stream-p50", "fan-out-p50"]
+
+
+@pytest.mark.parametrize(
+    ("ours", "verdict"),
+    [
+        ([3.0, 3.0, 167.0], "faster in every round"),
+        ([3.0, 3.0, 450.0], "undecided"),
+        ([3.0, 900.0, 900.0], "**slower**"),
+    ],
+)
+def test_rounds_that_differ_widely_give_no_ratio(ours, verdict):
+    text = tables.table([BY_KEY["start"]], result_with(start=(ours, [400.0, 410.0, 420.0])))
+    assert f"| {verdict};" in text
+    assert "×" not in text
+
+
+def test_our_client_is_compared_with_the_better_of_the_others():
+    result = result_with(client_send=([2.0], [1.0], [4.0]))
+    page = tables.fill("<!-- figures: summary -->\n<!-- end -->", result)
+    assert "| Pegel's client | confluent-kafka | aiokafka |" in page
+    assert "**2.0 × slower**" in page
+
+
+def test_a_warm_up_outlasts_a_plateau_but_does_not_go_on_for_ever():
+    rates = iter([10, 20, 20, 19, 30, 31, 29, 30, 99])
+    assert warm_until_steady(rates.__next__)
+    assert list(rates) == [99]
+    assert not warm_until_steady((2**step for step in range(STEPS_MAX)).__next__)
+
+
+@pytest.mark.parametrize(
+    "output", ["", '{"failed": 1, "missing": 0}', '{"failed": 0, "missing": 1}']
+)
+def test_an_application_that_misses_records_gives_no_figure(output):
+    with pytest.raises(PegelError, match="kafka: "):
+        figures_in(output, "kafka")
 
 
 def test_a_table_that_was_edited_by_hand_is_written_again():
     page = "before\n<!-- figures: footprint -->\n| edited | 1 |\n<!-- end -->\nafter\n"
-    filled = tables.fill(page, result_with(start=([0.9, 1.04, 1.3], [9.96, 10.5, 1234.0])))
+    filled = tables.fill(page, result_with(start=([0.9, 1.04, 1.3], [9.96, 10.5, 12.34])))
     assert "edited" not in filled
-    assert "in s | 1.0 (0.90 to 1.3) | 10 (10 to 1,234) | 10 × faster |" in filled
+    assert "in s | 1.0 (0.90 to 1.3) | 10 (10 to 12) | 10 × faster |" in filled
     assert filled.startswith("before\n")
     assert filled.endswith("<!-- end -->\nafter\n")
 

@@ -17,7 +17,8 @@ from pegel.protocol.codec import decode_response, encode_request
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.schema import Message
 from pegel.security.credentials import Credentials, OAuthBearer, PasswordCredentials
-from pegel_bench.load.encryption import authority, encrypted
+from pegel.security.tls import Tls
+from pegel_bench.load.encryption import encrypted, tls_settings
 from pegel_tools.cli.login import credentials_of
 
 # The chosen options as JSON, inherited by the processes of a run.
@@ -29,7 +30,7 @@ _TOKEN_SECONDS = 300.0
 class Access(TypedDict):
     """Arguments for Pegel's client."""
 
-    tls: str | None
+    tls: Tls | None
     credentials: Credentials | None
 
 
@@ -45,16 +46,22 @@ def credentials() -> Credentials | None:
 
 
 def access() -> Access:
-    return {"tls": authority(), "credentials": credentials()}
+    return {"tls": tls_settings(), "credentials": credentials()}
 
 
 def of_librdkafka() -> dict[str, Any]:
     """The settings for librdkafka."""
-    trusted, who = authority(), credentials()
-    protocol = ("SASL_" if who else "") + ("SSL" if trusted else "PLAINTEXT")
+    tls, who = tls_settings(), credentials()
+    protocol = ("SASL_" if who else "") + ("SSL" if tls else "PLAINTEXT")
     settings: dict[str, Any] = {"security.protocol": protocol}
-    if trusted:
-        settings["ssl.ca.location"] = trusted
+    if tls is not None:
+        given = {
+            "ssl.ca.location": tls.ca,
+            "ssl.certificate.location": tls.certificate,
+            "ssl.key.location": tls.key or tls.certificate,
+            "ssl.key.password": tls.key_password,
+        }
+        settings |= {name: value for name, value in given.items() if value}
     if who is not None:
         settings["sasl.mechanism"] = who.mechanism
     if isinstance(who, PasswordCredentials):

@@ -45,7 +45,9 @@ _METADATA_VERSION = 9
 _API_VERSIONS_VERSION = 3
 _LIST_OFFSETS_VERSION = 6
 _FIND_COORDINATOR_VERSION = 4
-_LATEST = -1
+_LATEST, _EARLIEST = -1, -2
+# Replica ids. A debugging client also sees what is not committed yet.
+_CONSUMER, _DEBUGGING = -1, -2
 _TIMEOUT = 10.0
 _PAUSE = 0.1
 
@@ -167,12 +169,23 @@ class BlockingClient:
 
     def end_offset(self, topic: str, partition: int) -> int:
         """The high watermark. Raises OSError, PegelError."""
+        return self._offset(topic, partition, _LATEST)
+
+    def log_end_offset(self, topic: str, partition: int) -> int:
+        """The end of the leader's log, replicated or not. Raises OSError, PegelError."""
+        return self._offset(topic, partition, _LATEST, _DEBUGGING)
+
+    def start_offset(self, topic: str, partition: int) -> int:
+        """The first offset that has not been deleted. Raises OSError, PegelError."""
+        return self._offset(topic, partition, _EARLIEST)
+
+    def _offset(self, topic: str, partition: int, which: int, replica: int = _CONSUMER) -> int:
         request = ListOffsetsRequest(
-            replica_id=-1,
+            replica_id=replica,
             topics=[
                 ListOffsetsTopic(
                     name=topic,
-                    partitions=[ListOffsetsPartition(partition_index=partition, timestamp=_LATEST)],
+                    partitions=[ListOffsetsPartition(partition_index=partition, timestamp=which)],
                 )
             ],
         )

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gc
-import uuid
 from dataclasses import replace
 
 from pegel_bench.load.blocking_client import BlockingClient
@@ -36,7 +35,7 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
     meter = Meter(spec)
     control.wait_for_go()
     if spec.doing.endswith(_IN_GROUP):
-        spec = replace(spec, doing=spec.doing.removesuffix(_IN_GROUP), group=uuid.uuid4().hex)
+        spec = replace(spec, doing=spec.doing.removesuffix(_IN_GROUP), group=spec.topic)
     _CLIENTS[spec.driver][spec.doing](spec, meter)
     result = meter.result
     result.sent = result.requests = result.acknowledged

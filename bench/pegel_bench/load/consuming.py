@@ -6,6 +6,7 @@ import asyncio
 import selectors
 import time
 from collections.abc import Callable, Sequence
+from contextlib import closing
 
 import pegel
 from pegel.errors import PegelError, error_name
@@ -26,12 +27,21 @@ _LIBRDKAFKA_AT_ONCE = 10_000
 
 def run(spec: LoadSpec, control: Control) -> LoadResult:
     """Read with the driver that ``spec`` names. Raises OSError, PegelError."""
-    asker = BlockingClient(spec.bootstrap)
-    try:
-        leaders = asker.leaders(spec.topic, spec.partitions)
-        ends = {p: asker.end_offset(spec.topic, p) for p in spec.own_partitions}
-    finally:
-        asker.close()
+    with closing(BlockingClient(spec.bootstrap)) as asker:
+        try:
+            return _consume(spec, control, asker)
+        finally:
+            # Readers report deleted records as errors or gaps, so name the real cause instead.
+            if any(asker.start_offset(spec.topic, p) for p in spec.own_partitions):
+                raise PegelError(
+                    "retention has deleted a part of the topic that is to be read: add "
+                    "--topic-config retention.bytes=-1 --topic-config retention.ms=-1"
+                )
+
+
+def _consume(spec: LoadSpec, control: Control, asker: BlockingClient) -> LoadResult:
+    leaders = asker.leaders(spec.topic, spec.partitions)
+    ends = {p: asker.end_offset(spec.topic, p) for p in spec.own_partitions}
     if not any(ends.values()):
         raise PegelError(f"topic {spec.topic} is empty: there is nothing to consume")
     meter = Meter(spec, control, ends)

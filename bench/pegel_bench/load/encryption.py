@@ -6,51 +6,64 @@ a selector knows nothing, and do not accept lists of buffers.
 
 from __future__ import annotations
 
+import json
 import os
 import socket
 import ssl
 from collections.abc import Iterable
 from contextlib import suppress
+from dataclasses import asdict
 
-# The file with the CA certificate of the brokers, inherited by the processes of a run.
-_VARIABLE = "PEGEL_BENCH_AUTHORITY"
+from pegel.security.tls import Tls, client_contexts
+
+# The TLS settings as JSON, inherited by the processes of a run.
+_VARIABLE = "PEGEL_BENCH_TLS"
 _READ_BYTES = 4 * 1024
 # OpenSSL buffers up to one incomplete record, invisibly to a selector.
 _RECORD_BYTES = 17 * 1024
 
 
-def encrypt_all(authority: str) -> None:
-    """Use TLS in this process and its children from now on."""
-    os.environ[_VARIABLE] = authority
+def encrypt_all(authority: str | Tls) -> None:
+    """Use TLS in this process and its children from now on; a string names the file of the CA."""
+    tls = Tls(ca=authority) if isinstance(authority, str) else authority
+    os.environ[_VARIABLE] = json.dumps(asdict(tls))
+
+
+def tls_settings() -> Tls | None:
+    """For ``tls=`` of Pegel's client; None without encryption."""
+    chosen = os.environ.get(_VARIABLE)
+    return None if chosen is None else Tls(**json.loads(chosen))
 
 
 def authority() -> str | None:
-    """For ``tls=`` of Pegel's client; None without encryption."""
-    return os.environ.get(_VARIABLE)
+    """The file of the trusted CA, if there is one."""
+    tls = tls_settings()
+    return None if tls is None else tls.ca
 
 
 def encrypted(link: socket.socket, host: str) -> socket.socket:
     """The same connection, with TLS if the run uses it. Raises OSError."""
-    trusted = authority()
-    if trusted is None:
+    tls = tls_settings()
+    if tls is None:
         return link
-    return EncryptedSocket(link, host, trusted)  # type: ignore[return-value]
+    return EncryptedSocket(link, host, tls)  # type: ignore[return-value]
 
 
 class EncryptedSocket:
     """The socket methods that load generators need. Sends return once the kernel has the data."""
 
-    def __init__(self, link: socket.socket, host: str, authority: str) -> None:
+    def __init__(self, link: socket.socket, host: str, tls: Tls) -> None:
         self._socket = link
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
-        context = ssl.create_default_context(cafile=authority)
+        context = client_contexts(tls)()
         self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=host)
         while True:
             with suppress(ssl.SSLWantReadError):
                 self._tls.do_handshake()
                 break
             self._flush()
-            self._receive(_READ_BYTES)
+            if not self._receive(_READ_BYTES):
+                raise ConnectionResetError("the broker closed the connection in the TLS handshake")
         self._flush()
         self.fileno, self.close = link.fileno, link.close
         self.setblocking, self.setsockopt = link.setblocking, link.setsockopt

@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import selectors
 import time
 
-import pegel
-from pegel.config import Acks
 from pegel.errors import PegelError, error_name
 from pegel.protocol.codec import decode_response
 from pegel.protocol.messages.fetch import FetchResponse
 from pegel.protocol.record_batch.batch import iter_batches
-from pegel_bench.load.access import access
+from pegel_bench.load import application
 from pegel_bench.load.blocking_client import Address, records_of
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
@@ -33,7 +30,7 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
         OSError, PegelError.
     """
     if spec.driver == "pegel":
-        return _OwnEndToEnd(spec, control).run()
+        return application.run(spec, control)
     return _RawEndToEnd(spec, control).run()
 
 
@@ -176,10 +173,8 @@ class _RawEndToEnd(RawProduce):
         deadline = time.perf_counter() + self.spec.drain
         while self._acknowledged and time.perf_counter() < deadline:
             self._poll(0.05, None)
-        missing = len(self._acknowledged)
-        if missing and not self.control.stopped:
-            self.result.lost += missing * self.spec.batch_records
-            self.result.notes.append(f"{missing} acknowledged batches never reached the consumer")
+        if not self.control.stopped:
+            self.result.unread = len(self._acknowledged) * self.spec.batch_records
 
     def _finish(self) -> None:
         for fetcher in self._fetchers.values():
@@ -187,129 +182,5 @@ class _RawEndToEnd(RawProduce):
             fetcher.socket.close()
         self._consumed.close(time.perf_counter())
         super()._finish()
+        self.result.unread = max(0, self.result.unread - self.result.lost)
         self.result.second_histogram = self._consumed.encode()
-
-
-class _OwnEndToEnd:
-    """Pegel's producer and consumer in one event loop; values contain their number."""
-
-    def __init__(self, spec: LoadSpec, control: Control) -> None:
-        self._spec, self._control = spec, control
-        self._acknowledged, self._consumed = Latencies(), Latencies()
-        self._behind = Latencies()
-        self._result = LoadResult()
-        self._due: dict[int, float] = {}
-        self._warm_count = int(spec.warm_up * spec.rate)
-        self._count = self._warm_count + max(1, int(spec.seconds * spec.rate))
-        self._seen = 0
-
-    def run(self) -> LoadResult:
-        result = self._result
-        factory = lambda: asyncio.SelectorEventLoop(selectors.SelectSelector())  # noqa: E731
-        with asyncio.Runner(loop_factory=factory) as runner:
-            runner.run(self._work())
-        result.behind_ms = self._behind.histogram.at(99) / 1000
-        result.interrupted = self._control.stopped
-        if not result.interrupted:
-            consumed = self._consumed.histogram.count
-            result.lost = max(0, result.acknowledged - consumed)
-            result.verified = True
-        now = time.perf_counter()
-        result.shortest_unacknowledged_ms = self._acknowledged.close(now)
-        self._consumed.close(now)
-        result.histogram = self._acknowledged.encode()
-        result.second_histogram = self._consumed.encode()
-        return result
-
-    async def _work(self) -> None:
-        spec, result = self._spec, self._result
-        acks: Acks = {0: 0, 1: 1, -1: "all"}[spec.acks]  # type: ignore[assignment]
-        async with (
-            pegel.AsyncClient(spec.bootstrap, **access()) as client,
-            client.producer(acks=acks) as producer,
-            client.consumer(spec.topic, offset_reset="earliest") as consumer,
-        ):
-            self._control.wait_for_go()
-            reading = asyncio.create_task(self._read(consumer))
-            own = spec.own_partitions
-            padding = b"." * max(0, spec.record_bytes - 12)
-            start = time.perf_counter() + 0.005
-            tasks: set[asyncio.Task[None]] = set()
-            for number in range(self._count):
-                due = start + number / spec.rate
-                await asyncio.sleep(max(0.0, due - time.perf_counter()))
-                self._due[number] = due
-                self._behind.add(max(0.0, time.perf_counter() - due))
-                value = b"%012d" % number + padding
-                task = asyncio.create_task(
-                    self._send(producer, value, own[number % len(own)], due, number)
-                )
-                tasks.add(task)
-                task.add_done_callback(tasks.discard)
-                if self._control.due(due):
-                    self._tell()
-                if self._control.stopped:
-                    self._count = number + 1  # the consumer will receive no more than these
-                    break
-            sent_in = time.perf_counter() - (start + self._warm_count / spec.rate)
-            result.sent_rate = max(0, self._count - self._warm_count) / max(sent_in, 1 / spec.rate)
-            if result.sent_rate < 0.97 * spec.rate and not self._control.stopped:
-                result.notes.append(
-                    f"this machine sent only {result.sent_rate:,.0f} of {spec.rate:,.0f} records "
-                    "a second: latencies include the wait for the load generator itself"
-                )
-            if tasks:
-                await asyncio.wait(tasks, timeout=spec.drain)
-            result.seconds = time.perf_counter() - (start + self._warm_count / spec.rate)
-            try:
-                await asyncio.wait_for(
-                    reading, timeout=5.0 if self._control.stopped else spec.drain
-                )
-            except TimeoutError:
-                result.notes.append("the consumer did not get everything in time")
-            self._tell()
-
-    def _tell(self) -> None:
-        self._control.progress(
-            "measure" if self._result.sent else "warm-up",
-            sent=self._result.sent,
-            acknowledged=self._result.acknowledged,
-            buckets=self._acknowledged.buckets,
-            latency_sum=self._acknowledged.total,
-            end_to_end_buckets=self._consumed.buckets,
-            end_to_end_sum=self._consumed.total,
-        )
-
-    async def _send(
-        self, producer: pegel.AsyncProducer, value: bytes, partition: int, due: float, number: int
-    ) -> None:
-        measured = number >= self._warm_count
-        self._result.sent += measured
-        self._result.requests += measured
-        try:
-            await producer.send(self._spec.topic, value, partition=partition)
-        except PegelError as error:
-            name = type(error).__name__
-            self._result.errors[name] = self._result.errors.get(name, 0) + 1
-            if measured:
-                self._result.failed += 1
-                self._acknowledged.give_up(due)
-                self._consumed.give_up(due)
-            return
-        if measured:
-            self._result.acknowledged += 1
-            self._result.bytes += len(value)
-            self._acknowledged.add(time.perf_counter() - due)
-
-    async def _read(self, consumer: pegel.AsyncConsumer) -> None:
-        while self._seen < self._count:
-            batch = await consumer.next_batch(timeout=1.0)
-            now = time.perf_counter()
-            for value in batch.values if batch is not None else ():
-                number = int((value or b"")[:12])
-                self._seen += 1
-                due = self._due.pop(number, None)
-                if due is None:
-                    self._result.doubled += 1
-                elif number >= self._warm_count:
-                    self._consumed.add(now - due)

@@ -6,10 +6,11 @@ from array import array
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from pegel.errors import PegelError
+from pegel.errors import OffsetOutOfRangeError, PegelError
 from pegel.protocol.record_batch.batch import check_batch, iter_batches
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel_bench.load.blocking_client import BlockingClient
+from pegel_bench.load.wire import records_checksum
 
 _FETCH_BYTES = 8 * 1024 * 1024
 _EMPTY_FETCHES = 20
@@ -56,11 +57,16 @@ class Ledger:
 
 @dataclass(slots=True)
 class LedgerVerdict:
-    """Acknowledged records that are missing, and offsets that were acknowledged twice."""
+    """Acknowledged records that are missing, and offsets that were acknowledged twice.
+
+    Records that retention has ``deleted``, or that are still ``unreplicated``, cannot be read.
+    """
 
     checked: int = 0
     lost: int = 0
     doubled: int = 0
+    deleted: int = 0
+    unreplicated: int = 0
 
 
 class Checker:
@@ -105,6 +111,22 @@ class Checker:
             self._at += 1
         self._next = max(self._next, end)
 
+    def skip_to(self, end: int) -> int:
+        """Leave the offsets below ``end`` unchecked; returns how many records that concerns."""
+        skipped = 0
+        while not self.done:
+            start, count, _ = self._entries[self._at]
+            covered = max(0, min(start + count, end) - max(start, self._next))
+            skipped += covered
+            self._left += covered
+            if start + count > end:
+                break
+            self.verdict.lost += max(0, count - self._left)
+            self._left = 0
+            self._at += 1
+        self._next = max(self._next, end)
+        return skipped
+
     def finish(self) -> LedgerVerdict:
         """At the end of the log: everything that was not seen is lost."""
         while not self.done:
@@ -127,21 +149,31 @@ def verify(
         checker = Checker(ledger.entries(partition))
         empty = 0
         while not checker.done and empty < _EMPTY_FETCHES:
-            records = asker.fetch(topic, partition, checker.next_offset, _FETCH_BYTES)
             before = checker.next_offset
-            for position, header in iter_batches(records):
-                try:
-                    check_batch(records, position, header)
-                except CorruptBatchError as error:
-                    raise PegelError(
-                        f"{topic}-{partition} at offset {header.base_offset}: {error}"
-                    ) from error
-                checker.take(header.base_offset, header.next_offset, header.crc)
+            try:
+                _check_next(asker, topic, partition, checker)
+            except OffsetOutOfRangeError:
+                total.deleted += checker.skip_to(asker.start_offset(topic, partition))
             empty = 0 if checker.next_offset > before else empty + 1
             tick(total.checked)
+        if not checker.done and checker.next_offset >= asker.end_offset(topic, partition):
+            total.unreplicated += checker.skip_to(asker.log_end_offset(topic, partition))
         verdict = checker.finish()
         total.checked += verdict.checked
         total.lost += verdict.lost
         total.doubled += verdict.doubled
         tick(total.checked)
     return total
+
+
+def _check_next(asker: BlockingClient, topic: str, partition: int, checker: Checker) -> None:
+    records = asker.fetch(topic, partition, checker.next_offset, _FETCH_BYTES)
+    for position, header in iter_batches(records):
+        try:
+            check_batch(records, position, header)
+            checksum = records_checksum(records, position, header)
+        except CorruptBatchError as error:
+            raise PegelError(
+                f"{topic}-{partition} at offset {header.base_offset}: {error}"
+            ) from error
+        checker.take(header.base_offset, header.next_offset, checksum)

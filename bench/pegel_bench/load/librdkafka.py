@@ -10,11 +10,12 @@ from typing import Any
 from pegel.errors import PegelError
 from pegel_bench.load.access import of_librdkafka
 from pegel_bench.load.blocking_client import BlockingClient
+from pegel_bench.load.budget import Allowance
 from pegel_bench.load.control import Control
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.spec import LoadResult, LoadSpec
-from pegel_bench.load.values import values_of
+from pegel_bench.load.values import endless_calls
 from pegel_bench.load.verification import check
 
 _CHUNK = 2_000
@@ -57,7 +58,10 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
         }
         | spec.client_settings
     )
-    values = values_of(random.Random(spec.seed), _CHUNK, spec.record_bytes)
+    # A small budget must have room for several chunks.
+    chunk = min(_CHUNK, spec.allowed_records // 4) or _CHUNK
+    calls = endless_calls(random.Random(spec.seed), chunk, spec.record_bytes)
+    allowance = Allowance(spec)
     own = spec.own_partitions
     control.wait_for_go()
     cpu = time.process_time()
@@ -66,19 +70,26 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
     started = 0.0
     number = warm = queued = 0
     while now < end and not control.stopped:
-        if not started and now >= warm_end and queued * spec.record_bytes >= spec.warm_up_bytes:
+        is_warm = now >= warm_end and queued * spec.record_bytes >= spec.warm_up_bytes
+        if not started and (is_warm or allowance.is_spent):
+            allowance.end_warm_up()
             producer.flush(_CLOSE_WAIT)
             started = time.perf_counter()
             end, warm = started + spec.seconds, queued
-        messages = [{"value": v} for v in values]
+        if not allowance.take(chunk):
+            if started:
+                break
+            continue
+        messages = [{"value": v} for v in next(calls)]
         partition = own[number % len(own)]
         taken = producer.produce_batch(
             spec.topic, messages, partition=partition, on_delivery=on_failed
         )
+        allowance.give_back(chunk - taken)
         written[partition] += taken
         number += 1
         queued += taken
-        producer.poll(0.005 if taken < _CHUNK else 0)
+        producer.poll(0.005 if taken < chunk else 0)
         now = time.perf_counter()
         if control.due(now):
             measured = queued - warm if started else 0
@@ -91,6 +102,7 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
             )
         if spec.max_bytes and started and (queued - warm) * spec.record_bytes >= spec.max_bytes:
             break
+    result.notes += allowance.notes
     if left := producer.flush(_CLOSE_WAIT):
         result.notes.append(f"{left} records were still not delivered after {_CLOSE_WAIT:g} s")
         producer.purge()  # so that ``on_failed`` reports which

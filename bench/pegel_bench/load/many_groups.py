@@ -149,7 +149,7 @@ class _Grouping:
     def run(self) -> LoadResult:
         spec, result, control = self._spec, self._result, self._control
         run = uuid.uuid4().hex[:12]
-        groups = [f"{run}-{n}" for n in range(spec.connections)]
+        groups = [f"{spec.topic}-{run}-{n}" for n in range(spec.connections)]
         coordinators = self._asker.coordinators(groups, _JOINED_WITHIN)
         control.wait_for_go()
         began = time.perf_counter()

@@ -9,22 +9,21 @@ import time
 from collections import Counter
 
 import pegel
-from pegel.config import Acks, Compression
+from pegel.config import Compression
 from pegel.errors import PegelError
 from pegel.producer.checks import record_sizes
 from pegel.producer.producer import Producer
 from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
+from pegel_bench.load.budget import Allowance
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.spec import LoadResult, LoadSpec
-from pegel_bench.load.values import values_of
+from pegel_bench.load.values import endless_calls
 from pegel_bench.load.verification import check
 from pegel_bench.processes import total_cpu_seconds
-
-_ACKS: dict[int, Acks] = {0: 0, 1: 1, -1: "all"}
 
 
 def run(spec: LoadSpec, control: Control) -> LoadResult:
@@ -40,11 +39,12 @@ class _OwnProduce:
         self._latencies, self._behind = Latencies(), Latencies()
         self._ledger = Ledger()
         self._errors: dict[str, int] = {}
-        self._values = values_of(random.Random(spec.seed), spec.batch_records, spec.record_bytes)
-        self._size = sum(map(len, self._values))
+        self._allowance = Allowance(spec)
+        self._calls = endless_calls(random.Random(spec.seed), spec.batch_records, spec.record_bytes)
+        self._size = spec.batch_records * spec.record_bytes
         # A batch contains exactly one call, without part of the next: brokers accept no larger
         # ones.
-        self._call_bytes = sum(record_sizes(self._values, None, None))
+        self._call_bytes = sum(record_sizes(next(self._calls), None, None))
         self._measuring = False
         self._broker_cpu = 0.0
         self._started = self._last_answer = 0.0
@@ -86,7 +86,7 @@ class _OwnProduce:
         async with (
             pegel.AsyncClient(spec.bootstrap, **access()) as client,
             client.producer(
-                acks=_ACKS[spec.acks],
+                acks=spec.client_acks,
                 compression=compression,
                 batch_bytes=max(16 * 1024, self._call_bytes),
                 delivery_timeout=spec.drain,
@@ -110,12 +110,14 @@ class _OwnProduce:
             for _ in range(spec.in_flight * spec.connections)
         ]
         await asyncio.gather(*writers)
+        self._result.notes += self._allowance.notes
 
     async def _write(self, producer: Producer, partition: int) -> None:
         """Make one call after another."""
         spec = self._spec
         while not self._over():
-            await self._send(producer, partition, time.perf_counter(), self._measuring)
+            if self._allowance.take(spec.batch_records):
+                await self._send(producer, partition, time.perf_counter(), self._measuring)
             if not spec.acks:
                 await asyncio.sleep(0)
 
@@ -123,12 +125,12 @@ class _OwnProduce:
         now = time.perf_counter()
         spec = self._spec
         warm = now >= self._warm_end and self._written * spec.record_bytes >= spec.warm_up_bytes
-        if warm and not self._measuring:
+        if (warm or self._allowance.is_spent) and not self._measuring:
             self._begin(now)
             self._end = now + spec.seconds
         self._tick(now)
         enough = spec.max_bytes and self._result.bytes >= spec.max_bytes
-        return bool(now >= self._end or enough or self._control.stopped)
+        return bool(now >= self._end or enough or self._allowance.is_spent or self._control.stopped)
 
     async def _open_loop(self, producer: Producer) -> None:
         spec = self._spec
@@ -168,17 +170,17 @@ class _OwnProduce:
 
     async def _send(self, producer: Producer, partition: int, due: float, measured: bool) -> None:
         spec, result = self._spec, self._result
-        count = spec.batch_records
+        count, values = spec.batch_records, next(self._calls)
         self._written += count
         if measured:
             result.requests += 1
             result.sent += count
         try:
             if count == 1:
-                where = await producer.send(spec.topic, self._values[0], partition=partition)
+                where = await producer.send(spec.topic, values[0], partition=partition)
                 offsets = [(where.offset, 1)]
             else:
-                done = await producer.send_many(spec.topic, self._values, partition=partition)
+                done = await producer.send_many(spec.topic, values, partition=partition)
                 offsets = [(r.first_offset, r.count) for r in done.ranges]
         except PegelError as error:
             name = type(error).__name__
@@ -204,6 +206,7 @@ class _OwnProduce:
 
     def _begin(self, now: float) -> None:
         self._measuring = True
+        self._allowance.end_warm_up()
         self._broker_cpu = total_cpu_seconds(self._spec.pids)
         self._started = self._last_answer = now
 

@@ -21,6 +21,7 @@ from itertools import chain
 
 from pegel.errors import PegelError, error_name
 from pegel_bench.load.blocking_client import Address, BlockingClient
+from pegel_bench.load.budget import Allowance
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
@@ -57,6 +58,7 @@ class RawProduce:
         self.latencies = Latencies()
         self.behind = Latencies()
         self.ledger = Ledger()
+        self._allowance = Allowance(spec)
         self._asker = BlockingClient(spec.bootstrap)
         # Only an open loop needs exact timing; otherwise the default selector is enough.
         self._selector = exact_selector() if spec.rate > 0 else selectors.DefaultSelector()
@@ -162,8 +164,10 @@ class RawProduce:
         while True:
             self._poll(_IDLE_WAIT, refill)
             now = time.perf_counter()
-            if not self._measuring and now >= warm_end and self._sent_bytes >= spec.warm_up_bytes:
-                if spec.acks >= 0:  # work left over from the warm-up must not be measured
+            is_warm = now >= warm_end and self._sent_bytes >= spec.warm_up_bytes
+            if not self._measuring and (is_warm or self._allowance.is_spent):
+                # Work that is left over from the warm-up must not be measured.
+                if spec.acks >= 0 or self._allowance.is_spent:
                     self._drain()
                     now = time.perf_counter()
                 self._begin(now)
@@ -172,20 +176,23 @@ class RawProduce:
                     refill(link)
             if now >= end or (spec.max_bytes and self.result.bytes >= spec.max_bytes):
                 break
-            if self._tick(now):
+            if self._tick(now) or self._allowance.is_spent:
                 break
+        self.result.notes += self._allowance.notes
         self._drain()
 
     def _fill(self, link: Link) -> None:
         now = time.perf_counter()
         # A rejected request is unanswered too: start nothing new before it has succeeded.
         while len(link.waiting) < self.spec.in_flight and not self._refused:
+            if not self._allowance.take(self.spec.batch_records):
+                return
             self._send(link, now)
 
     def _fill_unacknowledged(self, link: Link) -> None:
         """Without responses, only the socket limits sending: keep it full, and the loop alive."""
         for _ in range(_UNACKNOWLEDGED_AT_ONCE):
-            if link.wants_write:
+            if link.wants_write or not self._allowance.take(self.spec.batch_records):
                 return
             self._send(link, 0.0)
         self._want_write(link)
@@ -219,6 +226,7 @@ class RawProduce:
         """End the warm-up."""
         self._broker_cpu = total_cpu_seconds(self.spec.pids)
         self._measuring = True
+        self._allowance.end_warm_up()
         self._started = self._last_answer = now
 
     def _tick(self, now: float) -> bool:

@@ -22,10 +22,9 @@ from pegel.types import TopicPartition
 from pegel_bench.load.access import access
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import SETTLED_WITHIN, LoadResult, LoadSpec
 from pegel_bench.processes import total_cpu_seconds
 
-_SETTLED_WITHIN = 180.0
 # Seconds without any change, until a group with a fair assignment counts as stable.
 _CALM = 2.0
 _LOOK = 0.05
@@ -140,8 +139,8 @@ class _Rebalancing:
                 owned = [*self._owners.values()]
                 if all(owned.count(member) >= least for member in range(members)):
                     break
-            if now > began + _SETTLED_WITHIN:
-                raise PegelError(f"the group is not stable after {_SETTLED_WITHIN:g} s")
+            if now > began + SETTLED_WITHIN:
+                raise PegelError(f"the group is not stable after {SETTLED_WITHIN:g} s")
             await self._pause(_LOOK)
         return self._changed_at
 
@@ -197,10 +196,10 @@ class _Rebalancing:
                 calm = max(calm, took)
         result.histogram = stayed.encode()
         result.sent = result.requests = len(self._due)
-        result.lost = len(self._unread)
-        result.acknowledged = result.sent - result.lost
+        result.unread = 0 if self._control.stopped else len(self._unread)
+        result.acknowledged = result.sent - len(self._unread)
         result.interrupted = self._control.stopped
-        result.verified = not result.interrupted
+        result.verified = not result.interrupted and not result.unread
         result.figures = {
             "moved": len(moved),
             "needed": spec.partitions // (spec.connections + 1),

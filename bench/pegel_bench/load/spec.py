@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
-from typing import Any
+from typing import Any, Literal
 
 # Latencies are counted in microseconds up to two minutes, with three significant digits.
 HIGHEST_LATENCY_US = 120_000_000
+# Seconds that a consumer group gets to become stable.
+SETTLED_WITHIN = 180.0
 
 
 @dataclass(slots=True, kw_only=True)
@@ -37,6 +39,14 @@ class LoadSpec:
         lines: for "client": records are lines of the standard library, with their files as keys.
         json_values: for "raw": values are JSON events of varying length, like most real traffic.
         max_bytes: end the measurement early after this many record bytes; 0 means never.
+        allowed_records: the most that each worker of a closed loop may send; 0 means no limit.
+
+    These are for "end-to-end" with "pegel", which has ``connections`` producers, and ends after
+    ``records`` instead of ``seconds`` unless that is 0:
+        groups, members: consumer groups, and the members of each; 0: a consumer without a group.
+        keys: the number of different keys; 0: records have none.
+        payload_file: its lines are the values.
+        is_compacted: whether the topic may drop records whose key is written again.
     """
 
     kind: str = "produce"
@@ -71,6 +81,20 @@ class LoadSpec:
     records: int = 0
     lines: bool = False
     json_values: bool = False
+    allowed_records: int = 0
+    groups: int = 0
+    members: int = 1
+    keys: int = 0
+    linger_ms: float = 0.0
+    payload_file: str = ""
+    is_compacted: bool = False
+
+    @property
+    def client_acks(self) -> Literal[0, 1, "all"]:
+        """``acks`` as Pegel's client takes it."""
+        if self.acks < 0:
+            return "all"
+        return 1 if self.acks else 0
 
     @property
     def own_partitions(self) -> list[int]:
@@ -88,6 +112,7 @@ class LoadResult:
     Attributes:
         seconds: from the first measured send to the last measured response.
         sent, acknowledged, failed, lost, doubled: records.
+        unread: records that did not reach a consumer in time; the log may well have them.
         shortest_unacknowledged_ms: percentiles from there on are lower bounds, because something
             was never acknowledged; 0 if everything was.
         behind_ms: how late the generator itself sent, at the 99th percentile.
@@ -110,6 +135,7 @@ class LoadResult:
     failed: int = 0
     lost: int = 0
     doubled: int = 0
+    unread: int = 0
     verified: bool = False
     shortest_unacknowledged_ms: float = 0.0
     behind_ms: float = 0.0

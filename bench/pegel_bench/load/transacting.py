@@ -13,6 +13,7 @@ import pegel
 from pegel.errors import PegelError
 from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
+from pegel_bench.load.budget import Allowance
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
@@ -38,6 +39,7 @@ class _Transacting:
         self._values = values_of(random.Random(spec.seed), spec.batch_records, spec.record_bytes)
         self._size = sum(map(len, self._values))
         self._begins = self._ends = float("inf")
+        self._allowance = Allowance(spec)
         self._last_commit = 0.0
         self._broker_cpu = 0.0
 
@@ -51,6 +53,7 @@ class _Transacting:
         result.shortest_unacknowledged_ms = self._latencies.close(time.perf_counter())
         result.histogram = self._latencies.encode()
         result.interrupted = self._control.stopped
+        result.notes += self._allowance.notes
         asker = BlockingClient(spec.bootstrap)
         check(asker, spec, self._control, self._ledger, result)
         asker.close()
@@ -88,6 +91,11 @@ class _Transacting:
             if spec.max_bytes and result.bytes >= spec.max_bytes:
                 return
             measured = started >= self._begins
+            if measured:
+                self._allowance.end_warm_up()
+            if not self._allowance.take(spec.batch_records):
+                self._end_phase(started)
+                continue
             result.requests += measured
             result.sent += measured * spec.batch_records
             try:
@@ -112,6 +120,14 @@ class _Transacting:
                 result.acknowledged += spec.batch_records
                 result.bytes += self._size
                 self._latencies.add(self._last_commit - started)
+
+    def _end_phase(self, now: float) -> None:
+        """End the warm-up or the measurement early."""
+        if now < self._begins:
+            self._begins, self._ends = now, now + self._spec.seconds
+            self._broker_cpu = total_cpu_seconds(self._spec.pids)
+        else:
+            self._ends = now
 
     async def _watch(self) -> None:
         """Report progress, and read the brokers' CPU time when the measurement starts."""

@@ -4,22 +4,40 @@ from __future__ import annotations
 
 import json
 import random
+from collections.abc import Iterator
+from itertools import cycle, islice
+from pathlib import Path
 
 _KINDS = ("view", "click", "add to cart", "purchase")
 _PATH = "/shop/garden/tools/offers"
+# Values repeat only after more bytes than a usual batch has, or compression would remove them.
+_UNIQUE_BYTES = 4_000_000
+_UNIQUE_RECORDS_MAX = 100_000
 
 
 def values_of(rng: random.Random, records: int, record_bytes: int) -> list[bytes]:
     """Random values: half noise, half text, so that they compress like typical logs."""
-    noise = rng.randbytes(max(1, record_bytes // 2) * min(records, 1024))
-    text = b"level=info service=checkout region=eu-central-1 status=200 path=/orders "
-    values = []
+    line = b"level=info service=checkout region=eu-central-1 status=200 path=/orders "
     half = record_bytes // 2
-    for i in range(records):
-        at = (i * half) % max(1, len(noise) - half)
-        value = noise[at : at + half] + text * (1 + (record_bytes - half) // len(text))
-        values.append(value[:record_bytes])
-    return values
+    text = (line * (1 + record_bytes // len(line)))[: record_bytes - half]
+    return [rng.randbytes(half) + text for _ in range(records)]
+
+
+def endless_values(rng: random.Random, record_bytes: int, at_least: int = 1) -> Iterator[bytes]:
+    """Values for a client that forms its own batches, with ``at_least`` different ones."""
+    unique = min(_UNIQUE_BYTES // record_bytes, _UNIQUE_RECORDS_MAX)
+    return cycle(values_of(rng, max(unique, at_least), record_bytes))
+
+
+def endless_calls(rng: random.Random, records: int, record_bytes: int) -> Iterator[list[bytes]]:
+    """Like ``endless_values``, with ``records`` values at a time."""
+    values = endless_values(rng, record_bytes, records)
+    return iter(lambda: list(islice(values, records)), None)
+
+
+def payloads_in(path: str) -> list[bytes]:
+    """The lines of a file, except for empty ones. Raises OSError."""
+    return [line for line in Path(path).read_bytes().splitlines() if line]
 
 
 def json_values(rng: random.Random, records: int, record_bytes: int) -> list[bytes]:

@@ -26,4 +26,10 @@ def check(
     verdict = verify(asker, spec.topic, ledger, tick)
     result.lost += verdict.lost
     result.doubled += verdict.doubled
-    result.verified = True
+    result.unread = max(result.unread, verdict.unreplicated)
+    result.verified = not verdict.deleted and not verdict.unreplicated
+    if verdict.deleted:
+        result.notes.append(
+            f"retention deleted {verdict.deleted:,} of {total:,} records, so only the others "
+            "were checked"
+        )

@@ -14,12 +14,15 @@ import struct
 import time
 from dataclasses import dataclass
 
+import crc32c
+
 from pegel.errors import to_error_code
 from pegel.protocol.codec import encode_request
 from pegel.protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from pegel.protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from pegel.protocol.record_batch import Codec
-from pegel.protocol.record_batch.batch import read_header
+from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
+from pegel.protocol.record_batch.compression import decompress
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_bench.load.access import entered
 from pegel_bench.load.values import json_values, values_of
@@ -33,6 +36,7 @@ VARIANTS = 4
 
 # Received at once; see ``encryption``.
 _LEAST_SPACE_BYTES = 32 * 1024
+_RECORDS_BYTES_MAX = 2**31
 _INT32 = struct.Struct(">i")
 _ERROR_AND_OFFSET = struct.Struct(">hq")
 _CORRELATION_AT = 8  # in a request: after size, API key and version
@@ -95,10 +99,24 @@ def prepare(
                 whole[at:],
                 records,
                 sum(map(len, values)),
-                read_header(batch).crc,
+                records_checksum(memoryview(batch), 0, read_header(batch)),
             )
         )
     return made
+
+
+def records_checksum(buffer: memoryview, position: int, header: BatchHeader) -> int:
+    """The checksum of a batch's records, without its header and before compression.
+
+    The batch's own checksum changes if the broker sets the timestamp or chooses another codec.
+
+    Raises:
+        CorruptBatchError.
+    """
+    records = buffer[position + HEADER_SIZE : position + header.size]
+    if header.codec is Codec.NONE:
+        return crc32c.crc32c(records)
+    return crc32c.crc32c(decompress(header.codec, records, _RECORDS_BYTES_MAX))
 
 
 def answer_offset(topic: str) -> int:

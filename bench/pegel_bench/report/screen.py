@@ -86,7 +86,9 @@ class Screen:
             parts.append("interrupted")
         if row.unacknowledged:
             parts.append(f"[bold red]{row.unacknowledged:,} records were never acknowledged[/]")
-        elif not row.ok:
+        elif row.has_losses:
             parts.append("[bold red]acknowledged records are missing[/]")
+        elif not row.ok:
+            parts.append("[bold red]records did not reach a consumer in time[/]")
         text = f"  round {row.round}: {row.target}, {row.label}: {', '.join(parts)}"
         self.console.print(text, highlight=False, soft_wrap=True)

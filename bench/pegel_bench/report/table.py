@@ -47,6 +47,7 @@ COLUMNS: dict[str, tuple[Column, ...]] = {
         ("consumed_max_ms", "max", "ms", True),
         ("p50_ms", "acknowledged p50 ms", "ms", True),
         ("p99_ms", "p99", "ms", True),
+        ("records_per_s", "records/s", "count", False),
     ),
     "failover": (
         ("gap_ms", "longest gap ms", "ms", True),
@@ -211,7 +212,7 @@ def _cell(group: Sequence[Row], column: Column) -> str:
 
 def _checked(group: Sequence[Row]) -> str:
     if any(not row.ok for row in group):
-        return "FAILED" if all(row.unacknowledged or row.ok for row in group) else "LOST"
+        return "LOST" if any(row.has_losses for row in group) else "FAILED"
     if any(row.interrupted for row in group):
         return "interrupted"
     return "all there" if all(row.verified for row in group) else "-"

@@ -46,6 +46,7 @@ def clients(
         bootstrap=target.bootstrap,
         partitions=_PARTITIONS,
         batch_records=records_in(stored_bytes, spec.record_bytes),
+        warm_up_bytes=CALL * spec.record_bytes,
     )
     try:
         for doing in doings:
@@ -57,7 +58,7 @@ def clients(
                     with bench.topic(target, _PARTITIONS) as topic:
                         one = replace(spec, topic=topic, driver=driver, doing=doing, records=count)
                         if doing not in WRITING and spec.lines:
-                            _fill_with_lines(one, stored_bytes)
+                            _fill_with_lines(bench.fit(target, one), stored_bytes)
                         elif doing not in WRITING:
                             fill(bench, target, one, topic, count * spec.record_bytes / 1e6)
                         case: dict[str, object] = {"doing": doing, "client": driver}

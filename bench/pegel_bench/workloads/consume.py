@@ -49,6 +49,8 @@ def fill(bench: Bench, target: Target, spec: LoadSpec, topic: str, megabytes: fl
         topic=topic,
         acks=-1,
         warm_up=0.0,
+        warm_up_bytes=0,
+        records=0,
         seconds=120.0,
         max_bytes=int(megabytes * 1e6),
         rate=0.0,

@@ -13,10 +13,12 @@ from pegel_bench.workloads.throughput import ACKS
 def end_to_end(bench: Bench, spec: LoadSpec, acks: Sequence[str], drivers: Sequence[str]) -> None:
     """A row for each driver and acknowledgement mode. Raises PegelError."""
     for target in bench.targets:
-        bench.warm(target, replace(spec, kind="produce", driver="raw", bootstrap=target.bootstrap))
+        first = replace(spec, kind="produce", driver="raw", bootstrap=target.bootstrap, records=0)
+        bench.warm(target, first)
+    rate = f"{spec.rate:,.0f}/s" if spec.rate else "unlimited"
     for driver in drivers:
         for mode in acks:
-            case: dict[str, object] = {"acks": mode, "rate": f"{spec.rate:,.0f}/s"}
+            case: dict[str, object] = {"acks": mode, "rate": rate}
             if len(drivers) > 1:
                 case["client"] = driver
             for number, target in bench.turns():
@@ -28,5 +30,6 @@ def end_to_end(bench: Bench, spec: LoadSpec, acks: Sequence[str], drivers: Seque
                         topic=topic,
                         acks=ACKS[mode],
                         driver=driver,
+                        is_compacted="compact" in bench.topic_config.get("cleanup.policy", ""),
                     )
                     bench.add(bench.measure(target, one, dict(case), "end-to-end", number))

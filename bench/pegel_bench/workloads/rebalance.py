@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import Sequence
 from dataclasses import replace
-from functools import partial
 
-import pegel
-from pegel.errors import PegelError
-from pegel_bench.bench import Bench, administer
+from pegel_bench.bench import Bench
 from pegel_bench.load.spec import LoadSpec
 from pegel_bench.workloads.consume import check_filled
 
@@ -48,9 +44,3 @@ def rebalance(bench: Bench, spec: LoadSpec, protocols: Sequence[str]) -> None:
                     target, bench.load(target, first, "a record to each partition", measured=False)
                 )
                 bench.add(bench.measure(target, one, dict(case), "rebalance", number))
-                with contextlib.suppress(PegelError):  # the last members may still be leaving
-                    administer(target, partial(_forget, topic))
-
-
-async def _forget(group: str, client: pegel.AsyncClient) -> None:
-    await client.admin.delete_group(group)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -11,11 +12,11 @@ from pathlib import Path
 import click
 from rich.console import Console
 
-from dev.measure.figures.catalogue import FIGURES
+from dev.measure.figures.catalogue import TABLES
 from dev.measure.figures.machine import IN_MEMORY, LoadMeter, OtherLoad, file_system_of
-from dev.measure.figures.measuring import Effort, measure
+from dev.measure.figures.measuring import PARTS, Effort, Part, measure
 from dev.measure.figures.publish import publish
-from dev.measure.figures.result import ROOT, IncompleteError, Result, values_of
+from dev.measure.figures.result import ROOT, IncompleteError, Result, Run, values_of
 from dev.measure.figures.tables import table
 from dev.support.command import INTERRUPTED
 from pegel.errors import PegelError
@@ -36,16 +37,26 @@ _FIRST_LOOK = 3.0  # seconds for which the machine is watched before anything st
 
 @click.command()
 @click.option("--trial", is_flag=True, help="One short round without warm-up; publishes nothing.")
-def figures(trial: bool) -> None:
-    """Measure Pegel and Apache Kafka in turns, which takes about half an hour.
+@click.argument("parts", nargs=-1, type=click.Choice(list(PARTS)))
+def figures(trial: bool, parts: tuple[str, ...]) -> None:
+    """Measure Pegel and Apache Kafka in turns: the named parts, or all in about an hour.
 
-    Writes docs/reference/performance.json, and from it the tables of the README and of the
-    performance page. Nothing is written if the machine is busy, or if a record is lost.
+    After each part, this writes docs/reference/performance.json, and from it the tables of the
+    README and of the performance page. A part is not written if the machine was busy, or if a
+    record is lost.
     """
+    parts = parts or tuple(PARTS)
     if missing := missing_tools():
         raise click.ClickException(f"Apache Kafka needs {' and '.join(missing)}: install that")
-    if not trial and (objection := _first_objection()):
-        raise click.ClickException(objection)
+    if "applications" in parts and not shutil.which("go"):
+        raise click.ClickException("the part applications needs Go: install that")
+    for name in parts:
+        if not trial and (objection := _first_objection()):
+            raise click.ClickException(objection)
+        _measure_and_publish(PARTS[name], trial=trial)
+
+
+def _measure_and_publish(part: Part, *, trial: bool) -> None:
     effort, commit, meter = TRIAL if trial else FULL, _commit(), LoadMeter()
     try:
         with Interrupt() as interrupt, Screen(Console()) as screen:
@@ -54,21 +65,23 @@ def figures(trial: bool) -> None:
                 screen.done(row)
                 meter.look()
 
-            report = measure(effort, Watcher(screen.say, screen.update, done), interrupt)
+            report = measure(part, effort, Watcher(screen.say, screen.update, done), interrupt)
         other_load = meter.read()
-        result = _result(report, effort, commit, other_load)
+        run = _run(part, report, effort, commit, other_load)
     except (PegelError, ClusterError, OSError, IncompleteError) as error:
-        raise click.ClickException(f"nothing was published: {error}") from None
+        raise click.ClickException(f"this part was not published: {error}") from None
     except KeyboardInterrupt:
-        click.echo("interrupted: nothing was published", err=True)
+        click.echo("interrupted: this part was not published", err=True)
         sys.exit(INTERRUPTED)
-    click.echo(table(FIGURES, result))
+    for name in part.tables:
+        click.echo(table(TABLES[name], Result((run,))))
     if trial:
         return
     if objection := other_load.objection():
-        raise click.ClickException(f"nothing was published, because {objection}")
-    result.write()
-    picture.write(report, str(_FAILOVER_PICTURE))
+        raise click.ClickException(f"this part was not published, because {objection}")
+    Result.read().with_run(run).write()
+    if "failures" in part.tables:
+        picture.write(report, str(_FAILOVER_PICTURE))
     publish()
 
 
@@ -85,10 +98,11 @@ def _first_objection() -> str:
     return meter.read().objection()
 
 
-def _result(report: Report, effort: Effort, commit: str, other_load: OtherLoad) -> Result:
+def _run(part: Part, report: Report, effort: Effort, commit: str, other_load: OtherLoad) -> Run:
     environment = report.environment
     machine = {name: str(environment[name]) for name in ("cpu", "cores", "memory_gib", "system")}
-    return Result(
+    wanted = [figure for name in part.tables for figure in TABLES[name]]
+    return Run(
         date=environment["at"][:10],
         commit=commit,
         machine=machine | {"file_system": _file_system()},
@@ -98,7 +112,8 @@ def _result(report: Report, effort: Effort, commit: str, other_load: OtherLoad) 
         other_programs=other_load.programs,
         other_programs_peak=other_load.peak,
         stolen=other_load.stolen,
-        figures=values_of(report.rows, effort.rounds),
+        conditions=part.conditions,
+        figures=values_of(report.rows, effort.rounds, wanted),
     )
 
 

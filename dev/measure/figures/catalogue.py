@@ -4,9 +4,56 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import partial
 
 ACKS = ("0", "1", "all")
 BATCH_BYTES = {"16 KB": 16_384, "1 MB": 1_000_000}
+# Who is compared: the names in the bench, and in the tables. Ours comes first.
+BROKERS = {"pegel": "Pegel", "kafka": "Apache Kafka"}
+CLIENTS = {"pegel": "Pegel's client", "librdkafka": "confluent-kafka", "aiokafka": "aiokafka"}
+DOINGS = {
+    "send_soon": "writing without waiting",
+    "send": "writing and waiting for each record",
+    "batches_in_group": "reading batches in a group",
+    "records_in_group": "reading single records in a group",
+}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Application:
+    """Producers that write ``rate`` keyed records a second, and groups that read and commit."""
+
+    rate: int
+    partitions: int
+    producers: int
+    groups: int
+    members: int
+    record_bytes: int = 300
+    linger_ms: int = 5
+
+    @property
+    def title(self) -> str:
+        groups = "1 group" if self.groups == 1 else f"{self.groups} groups"
+        return (
+            f"{self.rate:,} records/s of {self.record_bytes:,} B, {self.producers} producers, "
+            f"{self.partitions} partitions, {groups}"
+        )
+
+
+APPLICATIONS = {
+    "quiet": Application(rate=200, partitions=12, producers=4, groups=2, members=2),
+    "services": Application(rate=2000, partitions=48, producers=20, groups=3, members=4),
+    "stream": Application(
+        rate=10_000,
+        partitions=100,
+        producers=4,
+        groups=1,
+        members=4,
+        record_bytes=1000,
+        linger_ms=1,
+    ),
+    "fan-out": Application(rate=500, partitions=6, producers=2, groups=30, members=1),
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +81,10 @@ class Figure:
     worse: str = "slower"
     is_headline: bool = False
 
+    @property
+    def systems(self) -> Mapping[str, str]:
+        return CLIENTS if self.workload == "clients" else BROKERS
+
 
 def write_key(size: str, acks: str) -> str:
     return f"write-{size.replace(' ', '').lower()}-acks-{acks}"
@@ -48,7 +99,7 @@ def _write(size: str, acks: str) -> Figure:
         ("replicated_mb_per_s", "mb_per_s"),
         "MB/s",
         more_is_better=True,
-        is_headline=acks == "all",
+        is_headline=size == "16 KB",
     )
 
 
@@ -70,6 +121,38 @@ def _impaired(fault: str, statistic: str, title: str) -> Figure:
     )
 
 
+def _application(name: str) -> tuple[Figure, ...]:
+    title = APPLICATIONS[name].title
+    figure = partial(Figure, workload="application", case={"load": name}, unit="ms")
+    return (
+        figure(
+            f"{name}-p50", f"{title}: median delivery", names=("consumed_p50_ms",), is_headline=True
+        ),
+        figure(f"{name}-p99", f"{title}: 99th percentile", names=("consumed_p99_ms",)),
+        figure(
+            f"{name}-cpu",
+            f"{title}: the brokers' processor time",
+            names=("cores",),
+            unit="cores",
+            better="less",
+            worse="more",
+        ),
+    )
+
+
+def _client(doing: str) -> Figure:
+    return Figure(
+        f"client-{doing}",
+        DOINGS[doing],
+        "clients",
+        {"doing": doing},
+        ("records_per_s",),
+        "thousand records/s",
+        scale=0.001,
+        more_is_better=True,
+    )
+
+
 # By the name that a page uses to include the table.
 TABLES: dict[str, tuple[Figure, ...]] = {
     "batches": (
@@ -84,6 +167,7 @@ TABLES: dict[str, tuple[Figure, ...]] = {
             more_is_better=True,
         ),
     ),
+    "applications": tuple(figure for name in APPLICATIONS for figure in _application(name)),
     "single": tuple(
         _single(acks, percentile, words)
         for acks in ("1", "all")
@@ -160,5 +244,6 @@ TABLES: dict[str, tuple[Figure, ...]] = {
             is_headline=True,
         ),
     ),
+    "clients": tuple(map(_client, DOINGS)),
 }
 FIGURES = tuple(figure for figures in TABLES.values() for figure in figures)

@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
+from importlib.metadata import version
 
-from dev.measure.figures.catalogue import ACKS, BATCH_BYTES
+from dev.measure.figures.applications import applications
+from dev.measure.figures.catalogue import ACKS, BATCH_BYTES, CLIENTS, DOINGS
 from dev.measure.figures.kafka_tools import kafka_tools
+from dev.measure.figures.memory import level_memory
+from pegel.errors import PegelError
 from pegel_bench.baseline import TOPIC_CONFIG
 from pegel_bench.bench import Bench, Watcher
 from pegel_bench.fleet import Interrupt
 from pegel_bench.kafka import DEFAULT_HEAP
 from pegel_bench.load.spec import LoadSpec, records_in
 from pegel_bench.result import Report
-from pegel_bench.targets import Plan, kill_own, targets
+from pegel_bench.targets import Plan, Target, kill_own, targets
+from pegel_bench.workloads.clients import clients
 from pegel_bench.workloads.consume import consume
 from pegel_bench.workloads.failover import failover
 from pegel_bench.workloads.footprint import footprint
@@ -27,20 +32,105 @@ _PARTITIONS = 3
 _READ_MEGABYTES = 300.0
 # Kafka's load tools get this many records for each second of a round.
 _TOOL_RECORDS = 700_000
+_CLIENT_RECORDS = 100_000  # likewise
 _FAULT_RATE = 100.0  # writes per second beside a fault
 _FAILOVER_SECONDS = 20.0  # Kafka needs that long, and the picture shows both for the same time
 
 
 @dataclass(frozen=True, slots=True)
 class Effort:
-    """``first_warm_up``: seconds of load on each new cluster; if not 0, JVMs get a minute more."""
+    """``first_warm_up``: seconds of load on each new cluster; if not 0, JVMs get more."""
 
     rounds: int
     seconds: float
     first_warm_up: float
 
 
-def measure(effort: Effort, watcher: Watcher, interrupt: Interrupt) -> Report:
+@dataclass(frozen=True, slots=True)
+class Part:
+    """What can be measured and published by itself.
+
+    Attributes:
+        stages: the plan of each set of clusters, and the work to do on them.
+        writes_much: its loads fill the page cache, so they depend on the state of the memory.
+    """
+
+    tables: tuple[str, ...]
+    stages: tuple[tuple[Plan, Callable[[Bench, LoadSpec], None]], ...]
+    conditions: str
+    writes_much: bool = False
+
+
+def _batches(bench: Bench, spec: LoadSpec) -> None:
+    for size, batch_bytes in BATCH_BYTES.items():
+        bench.context = {"batches": size}
+        throughput(bench, _in_batches(spec, batch_bytes), ACKS, [_PARTITIONS], ["raw"])
+    bench.context = {}
+    consume(bench, _in_batches(spec, BATCH_BYTES["16 KB"]), ["raw"], _READ_MEGABYTES)
+
+
+def _in_batches(spec: LoadSpec, batch_bytes: int) -> LoadSpec:
+    return replace(spec, batch_records=records_in(batch_bytes, spec.record_bytes))
+
+
+def _requests(bench: Bench, spec: LoadSpec) -> None:
+    latency(bench, spec, ["one"], ["1", "all"], ["raw"])
+    kafka_tools(bench, int(_TOOL_RECORDS * spec.seconds), _RECORD_BYTES)
+
+
+def _clients(bench: Bench, spec: LoadSpec) -> None:
+    spec = replace(spec, lines=True, client_settings={"fetch.queue.backoff.ms": "10"})
+    clients(bench, spec, list(DOINGS), int(_CLIENT_RECORDS * spec.seconds), list(CLIENTS))
+    for package in ("confluent-kafka", "aiokafka"):
+        bench.report.targets[package] = {"version": f"{package} {version(package)}"}
+
+
+def _impaired(bench: Bench, spec: LoadSpec) -> None:
+    impaired(bench, replace(spec, rate=_FAULT_RATE), [NO_MAJORITY, SLOW_BROKER])
+
+
+def _failover(bench: Bench, spec: LoadSpec) -> None:
+    for target in bench.targets:
+        bench.warm(target, replace(spec, bootstrap=target.bootstrap))
+    probing = replace(spec, partitions=1, rate=_FAULT_RATE, seconds=_FAILOVER_SECONDS)
+    failover(bench, probing, ["kill"], ["raw"])
+
+
+def _footprint(bench: Bench, spec: LoadSpec) -> None:
+    footprint(bench, replace(spec, seconds=1.0), [], [])
+
+
+# Like Pegel, Kafka then frees the pages of a deleted topic before the next measurement.
+_BOTH = Plan(None, ("kafka",), 3, {}, {"log.segment.delete.delay.ms": "1000"}, DEFAULT_HEAP)
+_WARM = "Kafka was warmed up until its rate stopped rising."
+_LEVEL = f"{_WARM} Each measurement began with a synced page cache and freshly freed memory."
+PARTS = {
+    "applications": Part(("applications",), ((_BOTH, applications),), _WARM),
+    "clients": Part(
+        ("clients",), ((replace(_BOTH, compare=()), _clients),), "The clients took turns."
+    ),
+    "batches": Part(("batches",), ((_BOTH, _batches),), _LEVEL, writes_much=True),
+    "requests": Part(("single", "kafka-tools"), ((_BOTH, _requests),), _LEVEL, writes_much=True),
+    "failures": Part(
+        ("failures",), ((replace(_BOTH, separate_roles=True), _impaired), (_BOTH, _failover)), _WARM
+    ),
+    "footprint": Part(("footprint",), ((_BOTH, _footprint),), "Both clusters were new."),
+}
+
+
+class _LevelBench(Bench):
+    """Levels the memory whenever a measurement gets its topic."""
+
+    @contextlib.contextmanager
+    def topic(
+        self, target: Target, partitions: int, *, led_by_controller: bool = False
+    ) -> Iterator[str]:
+        with super().topic(target, partitions, led_by_controller=led_by_controller) as name:
+            level_memory()
+            yield name
+
+
+def measure(part: Part, effort: Effort, watcher: Watcher, interrupt: Interrupt) -> Report:
     """Raises PegelError, ClusterError, OSError, KeyboardInterrupt."""
     spec = LoadSpec(
         bootstrap="",
@@ -50,45 +140,30 @@ def measure(effort: Effort, watcher: Watcher, interrupt: Interrupt) -> Report:
         json_values=True,
         seconds=effort.seconds,
     )
-    with _bench(effort, watcher, interrupt, separate_roles=True) as bench:
-        impaired(bench, replace(spec, rate=_FAULT_RATE), [NO_MAJORITY, SLOW_BROKER])
-    impaired_rows = bench.report.rows
-    with _bench(effort, watcher, interrupt, separate_roles=False) as bench:
-        footprint(bench, replace(spec, seconds=1.0), [], [])
-        for size, batch_bytes in BATCH_BYTES.items():
-            bench.context = {"batches": size}
-            throughput(bench, _in_batches(spec, batch_bytes), ACKS, [_PARTITIONS], ["raw"])
-        bench.context = {}
-        consume(bench, _in_batches(spec, BATCH_BYTES["16 KB"]), ["raw"], _READ_MEGABYTES)
-        kafka_tools(bench, int(_TOOL_RECORDS * effort.seconds), _RECORD_BYTES)
-        latency(bench, spec, ["one"], ["1", "all"], ["raw"])
-        # This comes last, because a JVM that was killed returns cold.
-        probing = replace(spec, partitions=1, rate=_FAULT_RATE, seconds=_FAILOVER_SECONDS)
-        failover(bench, probing, ["kill"], ["raw"])
-    bench.report.rows += impaired_rows
-    return bench.report
-
-
-def _in_batches(spec: LoadSpec, batch_bytes: int) -> LoadSpec:
-    return replace(spec, batch_records=records_in(batch_bytes, spec.record_bytes))
+    reports = []
+    for plan, work in part.stages:
+        with _clusters(plan, watcher, interrupt) as found:
+            bench = (_LevelBench if part.writes_much else Bench)(
+                found,
+                watcher,
+                interrupt,
+                {"first_warm_up": effort.first_warm_up},
+                rounds=effort.rounds,
+                topic_config=dict(TOPIC_CONFIG),
+            )
+            work(bench, spec)
+        if not all(target.is_steady for target in found):
+            raise PegelError("Kafka was still getting faster when its warm-up ended: try again")
+        reports.append(bench.report)
+    return replace(reports[-1], rows=[row for report in reports for row in report.rows])
 
 
 @contextlib.contextmanager
-def _bench(
-    effort: Effort, watcher: Watcher, interrupt: Interrupt, *, separate_roles: bool
-) -> Iterator[Bench]:
-    plan = Plan(None, ("kafka",), 3, {}, {}, DEFAULT_HEAP, separate_roles=separate_roles)
+def _clusters(plan: Plan, watcher: Watcher, interrupt: Interrupt) -> Iterator[list[Target]]:
     with contextlib.ExitStack() as stack:
         with interrupt.at_once():
             found = stack.enter_context(targets(plan, watcher.say))
-        yield Bench(
-            found,
-            watcher,
-            interrupt,
-            {"first_warm_up": effort.first_warm_up},
-            rounds=effort.rounds,
-            topic_config=dict(TOPIC_CONFIG),
-        )
+        yield found
         if interrupt.asked:
             kill_own(found, watcher.say)
             raise KeyboardInterrupt

@@ -7,25 +7,43 @@ import re
 from collections.abc import Sequence
 from statistics import median
 
-from dev.measure.figures.catalogue import FIGURES, TABLES, Figure
-from dev.measure.figures.result import KAFKA, PEGEL, Result
+from dev.measure.figures.catalogue import BROKERS, FIGURES, TABLES, Figure
+from dev.measure.figures.result import PEGEL, Result, Run
 from pegel_bench.result import summarize
 
 # Medians that differ by less than this factor count as equal.
 EQUAL_BELOW = 1.1
+# If the rounds of one system differ by this factor, a ratio would say nothing.
+UNSTEADY_FROM = 5.0
 _INCLUDED = re.compile(r"(<!-- figures: ([\w-]+) -->\n).*?(<!-- end -->)", re.S)
 
 
 def fill(page: str, result: Result) -> str:
     """Replace what stands between ``<!-- figures: NAME -->`` and ``<!-- end -->``."""
     parts = {name: table(figures, result) for name, figures in TABLES.items()}
-    parts |= {"summary": table(summary(result), result), "run": _run(result)}
+    overview = [table(summary(result), result)]
+    if _measured(TABLES["clients"], result):
+        overview.append(parts["clients"])
+    parts |= {"summary": "\n\n".join(overview), "run": _runs(result)}
     return _INCLUDED.sub(lambda found: f"{found[1]}\n{parts[found[2]]}\n\n{found[3]}", page)
 
 
 def summary(result: Result) -> list[Figure]:
-    """The headline figures, and every figure in which Pegel loses."""
-    return [f for f in FIGURES if f.is_headline or _loses(f, result)]
+    """The brokers' headline figures, and then every other one in which Pegel loses."""
+    figures = [f for f in _measured(FIGURES, result) if f.systems is BROKERS]
+    losses = [f for f in figures if not f.is_headline and _loses(f, result)]
+    return [f for f in figures if f.is_headline] + losses
+
+
+def _measured(figures: Sequence[Figure], result: Result) -> list[Figure]:
+    return [figure for figure in figures if figure.key in result.figures]
+
+
+def _compared(figure: Figure, result: Result) -> tuple[list[float], list[float]]:
+    """The rounds of Pegel, and those of the best other system."""
+    rounds = result.figures[figure.key]
+    others = sorted((values for name, values in rounds.items() if name != PEGEL), key=median)
+    return rounds[PEGEL], others[-1 if figure.more_is_better else 0]
 
 
 def _loses(figure: Figure, result: Result) -> bool:
@@ -35,22 +53,27 @@ def _loses(figure: Figure, result: Result) -> bool:
 
 
 def _overlap(figure: Figure, result: Result) -> bool:
-    ours, theirs = (result.figures[figure.key][system] for system in (PEGEL, KAFKA))
+    ours, theirs = _compared(figure, result)
     return min(ours) <= max(theirs) and min(theirs) <= max(ours)
 
 
 def advantage(figure: Figure, result: Result) -> float:
     """The ratio of the medians; above 1 if Pegel's is better."""
-    rounds = result.figures[figure.key]
-    ratio = median(rounds[PEGEL]) / median(rounds[KAFKA])
+    ours, theirs = _compared(figure, result)
+    ratio = median(ours) / median(theirs)
     return ratio if figure.more_is_better else 1 / ratio
 
 
 def table(figures: Sequence[Figure], result: Result) -> str:
-    lines = ["| | Pegel | Apache Kafka | Pegel is |", "|---|---|---|---|"]
+    """The figures must compare the same systems."""
+    if not (figures := _measured(figures, result)):
+        return "No figures are published for this yet; `make figures` measures them."
+    systems = figures[0].systems
+    verdict = "Pegel is" if systems is BROKERS else "beside the better one, Pegel's is"
+    lines = [f"| | {' | '.join(systems.values())} | {verdict} |", "|---" * (len(systems) + 2) + "|"]
     for figure in figures:
         rounds = result.figures[figure.key]
-        cells = _cell(rounds[PEGEL]), _cell(rounds[KAFKA]), _verdict(figure, result)
+        cells = [*(_cell(rounds[system]) for system in systems), _verdict(figure, result)]
         lines.append(f"| {figure.title}, in {figure.unit} | {' | '.join(cells)} |")
     return "\n".join(lines)
 
@@ -62,6 +85,11 @@ def _cell(values: Sequence[float]) -> str:
 
 def _verdict(figure: Figure, result: Result) -> str:
     ratio = advantage(figure, result)
+    if any(max(rounds) >= UNSTEADY_FROM * min(rounds) for rounds in _compared(figure, result)):
+        if _loses(figure, result):
+            return f"**{figure.worse}**; the rounds vary too much for a ratio"
+        verdict = "undecided" if _overlap(figure, result) else f"{figure.better} in every round"
+        return f"{verdict}; the rounds vary too much for a ratio"
     if ratio >= EQUAL_BELOW:
         doubt = ", but the ranges overlap" if _overlap(figure, result) else ""
         return f"{_number(ratio)} × {figure.better}{doubt}"
@@ -77,14 +105,18 @@ def _number(value: float) -> str:
     return f"{value:,.{decimals}f}"
 
 
-def _run(result: Result) -> str:
-    machine = result.machine
+def _runs(result: Result) -> str:
+    return "\n".join(map(_run, result.runs))
+
+
+def _run(run: Run) -> str:
+    machine = run.machine
+    tables = [name for name, figures in TABLES.items() if figures[0].key in run.figures]
     return (
-        f"Measured on {result.date} at commit `{result.commit}`, in {result.rounds} rounds of at "
-        f"least {result.seconds:g} s.\n\n"
-        f"- Systems: {result.systems[PEGEL]}; {result.systems[KAFKA]}.\n"
-        f"- Machine: {machine['cpu']}, with {machine['cores']} cores that brokers and load share; "
-        f"{machine['system']}; data on {machine['file_system']}.\n"
-        f"- Other programs took {result.other_programs:.1%} of the processor time, and other "
-        f"virtual machines {result.stolen:.1%}."
+        f"- **{', '.join(tables).capitalize()}:** measured on {run.date} at commit `{run.commit}`, "
+        f"in {run.rounds} rounds. {'; '.join(run.systems.values())}. {run.conditions}\n"
+        f"  {machine['cpu']}, with {machine['cores']} cores that brokers and load share; "
+        f"{machine['system']}; data on {machine['file_system']}. "
+        f"Other programs took {run.other_programs:.1%} of the processor time, and other "
+        f"virtual machines {run.stolen:.1%}."
     )

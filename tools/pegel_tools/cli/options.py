@@ -55,7 +55,7 @@ def cluster_options(function: F, login: str = "--user") -> F:
     """
     if iscoroutinefunction(function):
         function = cast(F, _with_loop(function))
-    function = _tls_options(login_options(function, login))
+    function = tls_options(login_options(function, login))
     function = click.option(
         "--timeout",
         type=SECONDS,
@@ -83,7 +83,8 @@ def _with_loop(work: Callable[..., Coroutine[None, None, None]]) -> Callable[...
     return command
 
 
-def _tls_options(function: F) -> F:
+def tls_options(function: F) -> F:
+    """``--tls`` and the options for its files; see ``chosen_tls``."""
     file = click.Path(exists=True, dir_okay=False)
     return with_options(
         function,

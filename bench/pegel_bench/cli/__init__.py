@@ -1,0 +1,81 @@
+"""``pegel bench``: throughput, latency and failover of a cluster, alone or compared to another."""
+
+from __future__ import annotations
+
+import sys
+
+import click
+
+from pegel_bench.cli import application, faults, features, records, scale, tuning
+from pegel_tools.cli.group import Group
+
+_COMMANDS = [
+    records.ack_modes,
+    records.throughput,
+    records.latency,
+    records.consume,
+    application.end_to_end,
+    features.transactions,
+    features.rebalance,
+    features.queue,
+    features.clients,
+    faults.failover,
+    faults.pressure,
+    faults.impaired,
+    scale.footprint,
+    scale.crowd,
+    scale.sweep,
+    tuning.baseline,
+    tuning.profile,
+]
+_EVERYDAY = ("acks", "end-to-end", "throughput", "latency", "consume", "failover")
+
+
+class _BenchGroup(Group):
+    """Runs ``acks`` if no command is named."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        if not args or (args[0].startswith("-") and args[0] not in ctx.help_option_names):
+            args = ["acks", *args]
+            self._refuse_options_of_others(ctx, args)
+        return super().parse_args(ctx, args)
+
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        others = [name for name in self.list_commands(ctx) if name not in _EVERYDAY]
+        for title, names in (("Commands", _EVERYDAY), ("Special measurements", others)):
+            rows = [(name, self.commands[name].get_short_help_str(sys.maxsize)) for name in names]
+            with formatter.section(title):
+                formatter.write_dl(rows)
+
+    def _refuse_options_of_others(self, ctx: click.Context, args: list[str]) -> None:
+        """Name the commands that have an option which ``acks`` lacks."""
+        for option in (word.partition("=")[0] for word in args if word.startswith("--")):
+            names = [
+                name
+                for name, command in sorted(self.commands.items())
+                if any(option in parameter.opts for parameter in command.params)
+            ]
+            if names and "acks" not in names:
+                commands = "".join(f"\n  pegel bench {name}" for name in names)
+                raise click.UsageError(
+                    "`pegel bench` alone compares all ack modes with one load.\n"
+                    f"These commands have the option {option}:{commands}",
+                    ctx,
+                )
+
+
+@click.group(cls=_BenchGroup, commands=_COMMANDS)
+def bench() -> None:
+    """Measure a Kafka-compatible cluster.
+
+    \b
+    pegel bench                              compares the ack modes
+    pegel bench end-to-end --groups 2        a load like your application's
+    pegel bench throughput --compare kafka   takes turns with Apache Kafka
+    pegel bench latency -b host:9092         measures an existing cluster
+
+    The command starts a cluster of its own, unless --bootstrap or PEGEL_BOOTSTRAP names one.
+
+    Latencies are measured from the time at which a request was scheduled. After each run, the
+    command checks that all acknowledged records are in the log, and fails if one is missing.
+    """

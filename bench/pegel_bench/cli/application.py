@@ -1,0 +1,165 @@
+"""``pegel bench end-to-end``: a load like that of the user's application."""
+
+from __future__ import annotations
+
+import math
+import os
+from typing import Any
+
+import click
+
+from pegel_bench.cli.arguments import (
+    ACKS,
+    TIMED_DRIVERS,
+    client_option,
+    load_spec,
+    split_options,
+)
+from pegel_bench.cli.running import run
+from pegel_bench.options import (
+    choices,
+    common,
+    given,
+    load_options,
+)
+from pegel_tools.cli.value_types import Number
+
+_NOT_RAW = ("records", "producers", "keys", "groups", "linger_ms", "payload_file")
+
+
+@click.command("end-to-end")
+@click.option("--acks", default="1,all", show_default=True, help="Any of 0, 1 and all.")
+@click.option(
+    "--rate",
+    type=Number(min=0.1),
+    default=500.0,
+    show_default=True,
+    help="Records per second, of all producers together.",
+)
+@click.option(
+    "--records",
+    type=click.IntRange(min=1),
+    help="End after this many records, instead of --seconds. Without --rate, they are sent as "
+    "fast as possible.",
+)
+@click.option("--partitions", type=click.IntRange(min=1), default=3, show_default=True)
+@click.option(
+    "--producers",
+    type=click.IntRange(1, 1000),
+    default=1,
+    show_default=True,
+    help="Producers, each with its own connections.",
+)
+@click.option(
+    "--keys",
+    type=click.IntRange(0, 10**18),
+    default=0,
+    metavar="INTEGER",
+    help="Different keys, chosen at random.  [default: none]",
+)
+@click.option(
+    "--groups",
+    type=click.IntRange(0, 1000),
+    default=0,
+    help="Consumer groups, which all read and commit every record.  "
+    "[default: one consumer without a group]",
+)
+@click.option(
+    "--members",
+    type=click.IntRange(1, 1000),
+    default=1,
+    show_default=True,
+    help="Consumers in each group.",
+)
+@click.option(
+    "--linger-ms",
+    type=Number(0, 10_000),
+    default=0.0,
+    show_default=True,
+    help="How long a producer waits to fill a batch.",
+)
+@click.option(
+    "--payload-file",
+    type=click.Path(exists=True, dir_okay=False),
+    help="Each value is a random line of this file.",
+)
+@client_option(*TIMED_DRIVERS)
+@load_options(record_bytes=100, seconds=5.0)
+@common
+def end_to_end(**options: Any) -> None:
+    """Measure your own load, from the producers to the consumers.
+
+    \b
+    pegel bench end-to-end --acks 0,1,all --rate 1000 --partitions 12
+    pegel bench end-to-end --producers 4 --keys 10000 --groups 2 --members 3
+    pegel bench end-to-end --records 100000 --payload-file orders.jsonl
+
+    A latency is the time from when a record should be sent until a consumer has it. The raw client
+    is one producer and one consumer; every other load, and acks=0, uses Pegel's client.
+    """
+    shared, setup = split_options(options)
+    acks = choices(setup["acks"], ACKS, "--acks")
+    drivers = _drivers(setup, acks)
+    _check_load(setup)
+    if setup["records"] and not given("rate"):
+        setup["rate"] = 0.0
+    if setup["payload_file"]:
+        setup["record_bytes"] = _mean_line_bytes(setup["payload_file"])
+    spec = load_spec(
+        setup,
+        shared["seed"],
+        rate=setup["rate"],
+        records=setup["records"] or 0,
+        partitions=setup["partitions"],
+        connections=setup["producers"],
+        keys=setup["keys"],
+        groups=setup["groups"],
+        members=setup["members"],
+        linger_ms=setup["linger_ms"],
+        payload_file=setup["payload_file"] or "",
+    )
+
+    from pegel_bench.workloads.end_to_end import end_to_end
+
+    run(shared, setup, lambda bench: end_to_end(bench, spec, acks, drivers))
+
+
+def _drivers(setup: dict[str, Any], acks: list[str]) -> list[str]:
+    """Choose Pegel's client if the raw one cannot make this load. Raises click.UsageError."""
+    beyond_raw = [f"--{name.replace('_', '-')}" for name in _NOT_RAW if given(name)]
+    if "0" in acks:
+        beyond_raw.append("--acks 0")
+    if beyond_raw and not given("drivers"):
+        setup["drivers"] = "pegel"
+    drivers = choices(setup["drivers"], TIMED_DRIVERS, "--client")
+    if beyond_raw and "raw" in drivers:
+        raise click.UsageError(f"{beyond_raw[0]} needs --client pegel")
+    return drivers
+
+
+def _check_load(setup: dict[str, Any]) -> None:
+    """Raises click.UsageError: options contradict each other."""
+    if setup["processes"] > 1:
+        raise click.BadParameter("this load needs a single process", param_hint="--processes")
+    if given("records") and given("seconds"):
+        raise click.UsageError("give either --records or --seconds")
+    if given("payload_file") and given("record_bytes"):
+        raise click.UsageError("give either --payload-file or --record-bytes")
+    if given("members") and not setup["groups"]:
+        raise click.UsageError("--members needs --groups")
+    if setup["members"] > setup["partitions"]:
+        raise click.BadParameter("each member needs a partition", param_hint="--partitions")
+
+
+def _mean_line_bytes(path: str) -> int:
+    """Raises click.BadParameter: the file has no values."""
+    from pegel_bench.load.values import payloads_in
+
+    # Each measurement reads the file again, which a pipe does not allow.
+    lines = payloads_in(path) if os.path.isfile(path) else []
+    if not lines:
+        raise click.BadParameter(
+            f"{path} must be a regular file with one value in each line",
+            param_hint="--payload-file",
+        )
+    return math.ceil(sum(map(len, lines)) / len(lines))

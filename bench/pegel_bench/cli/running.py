@@ -1,0 +1,246 @@
+"""Runs a command: starts its clusters, reports the results, and chooses the exit code."""
+
+from __future__ import annotations
+
+import contextlib
+import sys
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from pegel_bench.options import (
+    INTERRUPTED,
+    METRICS_PORT,
+    bootstrap_source,
+    check_shared,
+    typed,
+    write_results,
+)
+from pegel_tools.cli.login import chosen_login
+from pegel_tools.cli.options import chosen_tls, fail, parse_settings
+
+if TYPE_CHECKING:
+    from rich.console import Console
+
+    from pegel_bench.bench import Bench
+
+# For tables written to a file or a pipe.
+PLAIN_WIDTH = 160
+
+
+def run(
+    shared: dict[str, Any], setup: dict[str, Any], work: Callable[[Any], None], about: str = ""
+) -> None:
+    """Start the targets, run ``work`` with a ``Bench``, and report; errors become one line.
+
+    ``about`` is printed first, to announce what will be measured.
+
+    Exit codes: 0 done, 1 failed or records lost, 130 interrupted (after the partial results).
+    """
+    from rich.console import Console
+
+    from pegel.errors import PegelError
+    from pegel.testing import ClusterError
+    from pegel_bench import costs
+    from pegel_bench.bench import Bench, Watcher
+    from pegel_bench.fleet import Interrupt
+    from pegel_bench.report.metrics import Metrics
+    from pegel_bench.report.screen import Screen
+    from pegel_bench.targets import Target, kill_own, targets
+
+    as_json = shared["as_json"]
+    check_shared(shared)
+    console = Console(stderr=as_json)
+    if not console.is_terminal:
+        console = Console(stderr=as_json, width=PLAIN_WIDTH)
+    plan = _plan(shared)
+    bench: Bench | None = None
+    found: list[Target] = []
+    problem = ""
+    if about:
+        console.print(about, highlight=False, soft_wrap=True)
+    with contextlib.ExitStack() as stack:
+        interrupt = stack.enter_context(Interrupt())
+        screen = stack.enter_context(Screen(console))
+        metrics = Metrics()
+        try:
+            if shared["prometheus"] is not None:
+                port = stack.enter_context(metrics.serving(shared["prometheus"]))
+                console.print(f"metrics on http://127.0.0.1:{port}/metrics", highlight=False)
+            else:
+                try:
+                    stack.enter_context(metrics.serving(METRICS_PORT))
+                except PegelError as error:  # another benchmark may have the port
+                    if console.is_terminal:
+                        console.print(f"{error}; Grafana will not show this run", highlight=False)
+            with interrupt.at_once():
+                found = stack.enter_context(targets(plan, screen.say))
+            replication, min_insync = _replication(shared, found)
+            if setup.get("first_warm_up") is None:
+                setup["first_warm_up"] = 8.0 if len(found) > 1 else 0.0
+
+            def update(text: str, phase: str, figures: list[dict[str, Any]]) -> None:
+                screen.update(text, phase, figures)
+                metrics.update(text, phase, figures)
+
+            def done(row: Any) -> None:
+                screen.done(row)
+                metrics.done(row)
+
+            bench = Bench(
+                found,
+                Watcher(screen.say, update, done, metrics.begin),
+                interrupt,
+                setup,
+                rounds=shared["rounds"] or (3 if len(found) > 1 else 1),
+                processes=setup.get("processes", 1),
+                replication=replication,
+                min_insync=min_insync,
+                seed=shared["seed"],
+                topic_config=parse_settings(shared["topic_config"], "--topic-config"),
+                budget_bytes=int(shared["budget"] * 1e6) if shared["budget"] else None,
+            )
+            _announce(console, bench)
+            if shared["costs"]:
+                costs.check()
+                bench.costs = True
+            work(bench)
+        except (PegelError, ClusterError, OSError) as error:
+            problem = _explain(error)
+        except KeyboardInterrupt:
+            interrupt.asked = True
+        interrupt.end()
+        if interrupt.asked:
+            kill_own(found, screen.say)
+    leftovers = [] if bench is None else bench.leftovers
+    for leftover in leftovers:
+        click.echo(f"pegel: {leftover}", err=True)
+    told = True
+    if bench is not None and (bench.report.rows or not problem):
+        told = _report(shared, console, bench)
+    if problem:
+        fail(problem)
+    if interrupt.asked:
+        measured = bench is not None and bench.report.rows
+        left = "the results above are partial" if measured else "nothing was measured"
+        click.echo(f"pegel: interrupted: {left}", err=True)
+        sys.exit(INTERRUPTED)
+    sys.exit(0 if told and not leftovers and bench is not None and bench.report.ok else 1)
+
+
+def _announce(console: Console, bench: Bench) -> None:
+    """Name each cluster that was not started here, before anything is written to it."""
+    for target in bench.targets:
+        if target.cluster is not None:
+            continue
+        source = bootstrap_source() if target is bench.targets[0] else "--compare"
+        space = bench.space[target.name]
+        free = "unknown" if space.at_first is None else f"{space.at_first / 1e6:,.0f} MB"
+        console.print(
+            f"measuring an existing cluster, from {source}: {target.version}\n"
+            f"each measurement writes at most {space.usual(bench.replication) / 1e6:,.1f} MB to a "
+            f"topic of its own (free space: {free}); other clients may slow down",
+            highlight=False,
+            markup=False,
+            soft_wrap=True,
+        )
+
+
+def _plan(shared: dict[str, Any]) -> Any:
+    from pegel.config import parse_bootstrap
+    from pegel_bench.load.access import log_in_all
+    from pegel_bench.load.encryption import encrypt_all
+    from pegel_bench.targets import Plan
+
+    if shared["bootstrap"] is not None:
+        if tls := chosen_tls():
+            if "kafka" in shared["compare"]:
+                raise click.UsageError(
+                    "--compare kafka starts brokers without your certificates: name an existing "
+                    "cluster with the same CA (--compare NAME=HOST:PORT)"
+                )
+            encrypt_all(tls)
+        if chosen := chosen_login():
+            if "kafka" in shared["compare"]:
+                raise click.UsageError(
+                    "--compare kafka starts brokers without authentication: name an existing "
+                    "cluster with the same user (--compare NAME=HOST:PORT)"
+                )
+            log_in_all(chosen)
+        try:
+            parse_bootstrap(shared["bootstrap"])
+        except ValueError as error:
+            raise click.BadParameter(str(error), param_hint="--bootstrap") from None
+    return Plan(
+        bootstrap=shared["bootstrap"],
+        compare=shared["compare"],
+        brokers=shared["brokers"],
+        settings=parse_settings(shared["settings"], "--set"),
+        kafka_settings=parse_settings(shared["kafka_settings"], "--kafka-set"),
+        kafka_heap=shared["kafka_heap"],
+        tls=typed("tls") and shared["bootstrap"] is None,
+        timeout=shared["timeout"],
+        separate_roles=shared.get("separate_roles", False),
+    )
+
+
+def _replication(shared: dict[str, Any], found: list[Any]) -> tuple[int, int]:
+    """As requested, or what every target supports. Raises PegelError: unreachable."""
+    from pegel_bench.load.blocking_client import BlockingClient
+
+    brokers = []
+    for target in found:
+        asker = BlockingClient(target.bootstrap, timeout=target.timeout)
+        brokers.append(asker.broker_count())
+        asker.close()
+    replication = shared["replication"] or min(3, *brokers)
+    if replication > min(brokers):
+        raise click.BadParameter(
+            f"{replication} replicas need {replication} brokers; there are {min(brokers)}",
+            param_hint="--replication",
+        )
+    min_insync = shared["min_insync"] or min(2, replication)
+    if min_insync > replication:
+        raise click.BadParameter(
+            f"{min_insync} is more than the {replication} replicas", param_hint="--min-insync"
+        )
+    return replication, min_insync
+
+
+def _explain(error: Exception) -> str:
+    from pegel.errors import ConnectionFailedError, RequestTimeoutError
+
+    text = " ".join(str(error).split()) or type(error).__name__
+    if isinstance(error, ConnectionFailedError | RequestTimeoutError):
+        text += "; give a running cluster with --bootstrap, or leave that out to start one"
+    return text
+
+
+def _report(shared: dict[str, Any], console: Any, bench: Any) -> bool:
+    """Write all reports; returns False if a file could not be written."""
+    from pegel_bench.report import costs, files, glance, goals, markdown, page, picture, table
+    from pegel_tools.cli.output import print_json
+
+    report = bench.report
+    if shared["as_json"]:
+        print_json(files.document(report))
+    else:
+        at_a_glance = shared.get("at_a_glance") and report.rows
+        (glance if at_a_glance else table).show(console, report)
+        costs.show(console, report)
+        goals.show(console, report)
+    told = True
+    for name, write in (
+        ("csv_file", files.write_csv),
+        ("markdown_file", markdown.write),
+        ("html_file", page.write),
+        ("picture_file", picture.write),
+    ):
+        if path := shared.get(name):
+            if write_results(path, partial(write, report)):
+                console.print(f"wrote {path}", highlight=False)
+            else:
+                told = False
+    return told

@@ -1,0 +1,176 @@
+"""The commands for work on Pegel's own speed."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import click
+
+from pegel_bench.cli.arguments import (
+    ACKS,
+    load_spec,
+    split_options,
+)
+from pegel_bench.cli.running import run
+from pegel_bench.options import (
+    OutputFile,
+    allow,
+    check_drivers,
+    choices,
+    common,
+    write_results,
+)
+from pegel_tools.cli.value_types import Number
+
+
+@click.command()
+@click.option("--rows", metavar="NAME,…", help="Measure only these rows; --list shows their names.")
+@click.option("--list", "listed", is_flag=True, help="List the measurements and their goals.")
+@click.option(
+    "--seconds",
+    type=Number(min=0.5),
+    default=3.0,
+    show_default=True,
+    help="Length of each measurement.",
+)
+@click.option(
+    "--warm-up",
+    type=Number(min=0.0),
+    default=1.0,
+    show_default=True,
+    help="Seconds of load before each measurement, not counted.",
+)
+@click.option(
+    "--first-warm-up",
+    type=Number(min=0.0),
+    default=None,
+    help="Seconds of load before the first measurement of each cluster (Apache "
+    "Kafka's JVMs go on until their rate stops rising).  [default: 0; 8 with --compare]",
+)
+@click.option(
+    "--markdown",
+    "markdown_file",
+    type=OutputFile(),
+    metavar="FILE",
+    help="Write the goals and all tables as Markdown.",
+)
+@common
+def baseline(**options: Any) -> None:
+    """Measure all of Pegel's performance goals in one run, with a verdict for each.
+
+    \b
+    pegel bench baseline --list
+    pegel bench baseline --compare kafka    five rounds of all rows: an hour
+    pegel bench baseline --compare kafka --rows fetch,open-600
+
+    Most goals are relative to the cluster given with --compare; without it, only absolute goals are
+    checked. Deleted topics leave the disk after a second, so that it does not fill up. The command
+    fails if a record is lost, but not if a goal is missed.
+    """
+    from pegel_bench import baseline as all_rows
+    from pegel_bench.report import goals as report_goals
+
+    shared, setup = split_options(options)
+    names = tuple(section.name for section in all_rows.SECTIONS)
+    wanted = choices(setup.pop("rows") or ",".join(names), names, "--rows")
+    sections = [section for section in all_rows.SECTIONS if section.name in wanted]
+    for section in sections:
+        allow(shared, section.settings)
+    if setup.pop("listed"):
+        for section in sections:
+            click.echo(f"{section.name}: {section.about}")
+            for goal in section.goals:
+                click.echo(f"    {report_goals.text(goal)}")
+        return
+    check_drivers([client for section in sections for client in section.clients])
+    shared["rounds"] = shared["rounds"] or all_rows.ROUNDS
+    shared["topic_config"] = (
+        *(f"{k}={v}" for k, v in all_rows.TOPIC_CONFIG.items()),
+        *shared["topic_config"],
+    )
+    spec = load_spec(setup, shared["seed"])
+    shared["markdown_file"] = setup.pop("markdown_file")
+
+    run(shared, setup, lambda bench: all_rows.measure(bench, spec, sections))
+
+
+@click.command()
+@click.option("--acks", default="1,all", show_default=True, help="Values of acks to measure.")
+@click.option(
+    "--in-flight",
+    type=click.IntRange(1, 1000),
+    default=1,
+    show_default=True,
+    help="Requests in flight.",
+)
+@click.option(
+    "--record-bytes",
+    type=click.IntRange(min=1),
+    default=100,
+    show_default=True,
+    help="Size of each record.",
+)
+@click.option(
+    "--batch-bytes",
+    type=click.IntRange(min=1),
+    default=1,
+    show_default="one record",
+    help="Size of each request, in whole records.",
+)
+@click.option(
+    "--seconds",
+    type=Number(min=0.5),
+    default=5.0,
+    show_default=True,
+    help="Length of each measurement.",
+)
+@click.option(
+    "--svg",
+    "svg_file",
+    type=OutputFile(),
+    metavar="FILE",
+    help="Draw a flame graph, in which the width of a function is its time.",
+)
+def profile(
+    acks: str,
+    in_flight: int,
+    record_bytes: int,
+    batch_bytes: int,
+    seconds: float,
+    svg_file: str | None,
+) -> None:
+    """Show what brokers spend on one request, in microseconds of CPU time.
+
+    \b
+    pegel bench profile
+    pegel bench profile --acks all --in-flight 16 --svg flames.svg
+    pegel bench profile --batch-bytes 1000000 --in-flight 5
+
+    The command starts three brokers and samples their stacks while they work. "The bytes alone" is
+    the CPU time of three processes that only move the same bytes from a socket to a file and to
+    each other: no broker can need less.
+    """
+    modes = choices(acks, ACKS, "--acks")
+    from pegel.errors import PegelError
+    from pegel.testing import ClusterError
+    from pegel_bench.load.spec import LoadSpec, records_in
+    from pegel_bench.report.profile import write_flames, write_table
+    from pegel_bench.workloads.profile import profile
+
+    load = LoadSpec(
+        bootstrap="",
+        topic="",
+        record_bytes=record_bytes,
+        seconds=seconds,
+        in_flight=in_flight,
+        batch_records=records_in(batch_bytes, record_bytes),
+    )
+    try:
+        found = profile(modes, load, lambda text: click.echo(text, err=True))
+    except (PegelError, ClusterError, OSError) as error:
+        raise click.ClickException(str(error)) from error
+    except KeyboardInterrupt:
+        raise SystemExit(130) from None
+    write_table(found)
+    if svg_file is not None and not write_results(svg_file, lambda p: write_flames(found, p)):
+        raise SystemExit(1)

@@ -1,0 +1,63 @@
+"""The bytes that a load may write, and how a load keeps to them."""
+
+from dataclasses import replace
+
+import pytest
+
+from pegel.errors import PegelError
+from pegel_bench import bench as module
+from pegel_bench.bench import Bench, Watcher
+from pegel_bench.disk_space import BLIND_BUDGET, DiskSpace
+from pegel_bench.fleet import Interrupt
+from pegel_bench.load.budget import Allowance, fitted
+from pegel_bench.load.spec import LoadSpec
+from pegel_bench.targets import Target
+
+MB = 1_000_000
+SPEC = LoadSpec(bootstrap="", topic="", record_bytes=1000)
+
+
+def test_half_of_the_free_space_stays_free_even_if_all_replicas_share_a_disk():
+    space = DiskSpace(iter([1200, 1200, 750, 500, None]).__next__, None)
+    assert [space.now(3) for _ in range(4)] == [100, 50, 0, 0]
+    assert DiskSpace(lambda: 1200, 10).now(3) == 10
+    assert DiskSpace(lambda: 1200, 5000).now(3) == 200
+
+
+def test_a_cluster_that_hides_its_free_space_has_a_budget_too():
+    assert DiskSpace(lambda: None, None).now(3) == BLIND_BUDGET
+    assert DiskSpace(lambda: None, 10).now(3) == 10
+
+
+def test_a_load_waits_until_deleted_topics_have_left_the_disks(monkeypatch):
+    free = iter([120 * MB, 60 * MB, 61 * MB, 120 * MB])
+    monkeypatch.setattr(module, "free_bytes", lambda _: next(free))
+    monkeypatch.setattr(module, "settle", lambda *_: None)
+    target, said = Target("target", "", ""), []
+    bench = Bench([target], Watcher(said.append, print), Interrupt(), {})
+    assert bench.fit(target, SPEC) == fitted(SPEC, 10 * MB)
+    assert said == ["target: waiting for deleted topics to leave the disks"]
+
+
+def test_an_open_loop_is_shortened_and_keeps_its_rate():
+    spec = replace(SPEC, rate=100.0, warm_up=60.0, seconds=60.0)
+    short = fitted(spec, MB)
+    assert 900 < short.rate * (short.warm_up + short.seconds) < 1000
+    assert short.rate == spec.rate
+    assert short.seconds > short.warm_up
+    assert fitted(spec, 100 * MB) == spec
+
+
+@pytest.mark.parametrize("size", ["records", "max_bytes", "batch_records"])
+def test_a_load_of_a_fixed_size_is_refused(size):
+    with pytest.raises(PegelError, match=r"its budget is 1\.0 MB: .*--budget"):
+        fitted(replace(SPEC, **{size: MB}), MB)
+
+
+def test_the_warm_up_cannot_spend_the_budget_of_the_measurement():
+    allowance = Allowance(replace(SPEC, allowed_records=100))
+    assert sum(allowance.take(10) for _ in range(20)) == 2
+    allowance.end_warm_up()
+    assert not allowance.notes
+    assert sum(allowance.take(10) for _ in range(20)) == 8
+    assert allowance.notes
