@@ -19,6 +19,8 @@ from pegel_broker.node.storage_part import BOOT_ID_PATH
 
 SECTOR = 512
 
+HANGS = 1e9  # as ``SimDisk.slow``
+
 
 class KilledError(BaseException):
     """The process died during a disk call; ``except Exception`` must not catch this."""
@@ -29,6 +31,7 @@ class SimDisk(MemoryDisk):
 
     Attributes:
         slow: maximum extra seconds per queued job.
+        slow_until: when the last of the jobs ends that were slowed down, and do not hang.
         failing: whether every sync fails (EIO).
         crash_in: number of calls until ``on_crash`` is called during one, None for never.
         torn: whether a power loss may leave the last sector of a file partly written.
@@ -39,7 +42,7 @@ class SimDisk(MemoryDisk):
     def __init__(self, random: Random) -> None:
         super().__init__()
         self.random = random
-        self.slow = 0.0
+        self.slow = self.slow_until = 0.0
         self.failing = False
         self.torn = False
         self.crash_in: int | None = None
@@ -197,6 +200,8 @@ class SimDiskQueue:
         took = disk.work
         if disk.slow:
             took += disk.slow * disk.random.random()
+            if disk.slow < HANGS:
+                disk.slow_until = max(disk.slow_until, self._scheduler.now + took)
         self._scheduler.after(took, self._done, (done, outcome))
 
     def _done(self, what: tuple[Callable[[DiskResult[Any]], None], DiskResult[Any]]) -> None:

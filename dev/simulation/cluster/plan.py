@@ -9,6 +9,7 @@ from random import Random
 import dev.simulation.cluster.controller_faults
 import dev.simulation.cluster.device_faults  # noqa: F401 (registers them)
 from dev.simulation.cluster.cluster import Cluster, Shape
+from dev.simulation.cluster.disk import HANGS
 from dev.simulation.cluster.faults import FAULTS, Fault, later
 from dev.simulation.cluster.impairments import NoMajority, SlowBroker
 from dev.simulation.cluster.site_faults import LostMajority, RackFailure
@@ -173,7 +174,7 @@ def break_for_ever(cluster: Cluster, n: int, way: str) -> None:
     elif way == "hung":
         machine.pause()
     elif way == "disk hangs":
-        machine.disk.slow = 1e9
+        machine.disk.slow = HANGS
     elif way == "crashes again and again":
         crash(None)
     for other in others:

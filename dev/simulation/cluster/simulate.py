@@ -218,7 +218,8 @@ class _Run:
             if cluster.now > healed_at + HEALTHY_WITHIN:
                 return  # the check for a healthy cluster will report the problem
             self.advance(cluster.now + 0.05)
-        repaired_at = max(cluster.now, cluster.half_open_at + SILENCE)
+        slow_until = max(machine.disk.slow_until for machine in cluster.nodes.values())
+        repaired_at = max(cluster.now, cluster.half_open_at + SILENCE, slow_until)
         loop, client, _ = cluster.client("writer")
         writes = [loop.start(write_one(cluster, client, number)) for number in range(PARTITIONS)]
         while not all(write.done() for write in writes):
