@@ -10,6 +10,7 @@ import pytest
 import pegel
 from dev.support.node import running_node
 from dev.support.waiting import until
+from pegel_broker.monitoring.metrics import group_lag
 from pegel_broker.monitoring.metrics.group_lag import GroupLag
 from pegel_tools.exporter.collect import ClusterWatch
 
@@ -97,3 +98,17 @@ async def test_a_program_that_chooses_its_partitions_has_no_lag_in_the_others():
         await client.send("orders", b"x", partition=1)
         await views.commit(0)
         assert await views.lag() == 0
+
+
+async def test_a_subscriber_to_many_topics_displaces_no_group_with_offsets(monkeypatch):
+    monkeypatch.setattr(group_lag, "MAX_SERIES", 2)
+    async with watched() as (client, views):
+        await client.create_topic("refunds", partitions=1)
+        await views.commit(0)
+        async with client.consumer(
+            "orders", "refunds", group="audit", commit="manual", offset_reset="earliest"
+        ) as member:
+            await member.wait_for_assignment(60)
+            await views.broker.look()
+        assert set(views.broker.lags) == {KEY, ("audit", "orders")}
+        assert views.broker.dropped == 1

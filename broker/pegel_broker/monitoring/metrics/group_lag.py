@@ -131,6 +131,7 @@ class GroupLag:
         self.read_rates: dict[Key, float] = {}  # likewise, in records per second
         self.members: dict[str, int] = {}  # likewise, by group
         self.dropped = 0
+        self._dropping = 0  # so far in this pass
         self._world = world
         self._replicas = replicas
         self._coordinators = coordinators
@@ -182,10 +183,16 @@ class GroupLag:
             await self.close()
             self._secret, self._questions = secret, None
         committed = await self._committed()
-        self._cost = _OFFSET_COST * sum(map(len, committed.values()))
+        self._cost = 0.0
         in_order = set(committed)
         for source in self._further:
             await self._add_progress(source, committed)
+        # These come last, so that a subscriber to many topics displaces no lag that can alert.
+        subscribed = await self._only_subscribed(MAX_SERIES - len(committed))
+        committed = subscribed | committed
+        in_order.update(subscribed)
+        self.dropped = self._dropping
+        self._cost += _OFFSET_COST * sum(len(committed[key]) for key in in_order)
         lowest: dict[TopicPartition, int] = {}  # over all groups
         for (_, topic), partitions in committed.items():
             for number, offset in partitions.items():
@@ -266,30 +273,48 @@ class GroupLag:
 
     async def _committed(self) -> dict[Key, dict[int, int]]:
         """Committed offsets or ``_NO_COMMIT`` by partition, for the included groups and topics."""
-        first: list[Group] = []  # by name, but those without offsets last
+        first: list[Group] = []  # by name
         others = 0  # topics of the other groups
         for number, group in enumerate(self.groups(), 1):
-            if len(group.offsets) or (group.members and reads_whole_topics(group.protocol_type)):
-                insort(first, group, key=lambda one: (not len(one.offsets), one.group_id))
+            if len(group.offsets):
+                insort(first, group, key=lambda one: one.group_id)
             if len(first) > MAX_SERIES:
-                others += len(first.pop().offsets.topics) or 1
+                others += len(first.pop().offsets.topics)
             if number % _SLICE == 0:
                 await asyncio.sleep(0)
         found: dict[Key, dict[int, int]] = {}
         for group in first:
             if len(found) >= MAX_SERIES:
-                others += len(group.offsets.topics) or 1
+                others += len(group.offsets.topics)
                 continue
-            for name in _whole_topics(group):
-                if known := self._replicas.image.topics_by_name.get(name):
-                    numbers = range(len(known.partitions))
-                    found[group.group_id, name] = dict.fromkeys(numbers, _NO_COMMIT)
+            if reads_whole_topics(group.protocol_type):
+                for name in group.offsets.topics:
+                    if partitions := self._without_commits(name):
+                        found[group.group_id, name] = partitions
             for topic, partition, offset in group.offsets:
                 found.setdefault((group.group_id, topic), {})[partition] = offset.offset
-            await self._give_way(len(group.offsets) + len(group.members))
+            await self._give_way(len(group.offsets))
         shown = sorted(found)[:MAX_SERIES]
-        self.dropped = others + len(found) - len(shown)
+        self._dropping = others + len(found) - len(shown)
         return {key: found[key] for key in shown}
+
+    async def _only_subscribed(self, limit: int) -> dict[Key, dict[int, int]]:
+        """The first ``limit`` groups and topics that have a subscription, but no offsets."""
+        first: list[Key] = []
+        for group in self.groups():
+            names = _subscribed_topics(group)
+            for name in names:
+                if name not in group.offsets.topics and name in self._replicas.image.topics_by_name:
+                    insort(first, (group.group_id, name))
+            self._dropping += len(first[limit:])
+            del first[limit:]
+            await self._give_way(1 + len(names) + len(group.members))
+        return {key: self._without_commits(key[1]) for key in first}
+
+    def _without_commits(self, topic: str) -> dict[int, int]:
+        """``_NO_COMMIT`` for each partition; empty if the topic does not exist."""
+        known = self._replicas.image.topics_by_name.get(topic)
+        return dict.fromkeys(range(len(known.partitions)), _NO_COMMIT) if known else {}
 
     async def _add_progress(
         self, source: GroupProgress, committed: dict[Key, dict[int, int]]
@@ -302,7 +327,7 @@ class GroupLag:
                 if topic_id in self._replicas.image.topics_by_id:  # its name may be in use again
                     asked[group.group_id, name] = topic_id, sorted(numbers)
         shown = sorted(asked)[: MAX_SERIES - len(committed)]
-        self.dropped += len(asked) - len(shown)
+        self._dropping += len(asked) - len(shown)
         for key in shown:
             found = await self._offsets_from(source, key[0], *asked[key])
             if found:
@@ -424,15 +449,12 @@ class GroupLag:
         return self._world.clock.wall_ms() / 1000
 
 
-def _whole_topics(group: Group) -> list[str]:
-    """Return the topics in which the group has to read all partitions."""
+def _subscribed_topics(group: Group) -> Collection[str]:
     if not reads_whole_topics(group.protocol_type):
         return []
     if isinstance(group, ClassicGroup):
-        subscribed: Collection[str] = group.roster.subscription(group.protocol_name) or ()
-    else:
-        subscribed = group.topic_names
-    return sorted({*subscribed, *group.offsets.topics})
+        return group.roster.subscription(group.protocol_name) or ()
+    return group.topic_names
 
 
 def _positions(key: Key, offsets: Mapping[int, int]) -> list[RecordAt]:

@@ -247,7 +247,7 @@ async def test_offsets_of_groups_that_are_not_shown_are_not_read(
             groups["c"] = SimpleNamespace(group_id="c", offsets=table)
             with counting_calls() as counted:
                 committed = await lag._committed()
-            assert (list(committed), lag.dropped) == ([("a", TOPIC), ("b", TOPIC)], 1)
+            assert (list(committed), lag._dropping) == ([("a", TOPIC), ("b", TOPIC)], 1)
             return counted.calls
 
     async with Replicas(1) as replicas:
