@@ -129,7 +129,13 @@ def test_an_event_loop_is_blocked(stage: Scene) -> None:
             time.sleep(0.35)
             stage.cluster.resume(victim)
             time.sleep(0.15)
-    assert not stage.stack.firing() - HOST - {"PegelRequestErrors"}
+    # Each pause exceeds replica.slow.threshold.ms. After six, the broker may have left the ISRs.
+    slow = {"PegelSlowBroker", "PegelUnderReplicated"} | IMBALANCE
+    firing = stage.stack.firing() - HOST - {"PegelRequestErrors"}
+    assert firing <= slow
+    if firing:
+        named = stage.stack.query("max_over_time(pegel_slow_broker_held_up_seconds[30s])")
+        assert str(victim) in {one["metric"]["slow_broker"] for one in named}
     wait_until(
         lambda: "PegelEventLoopSaturated" not in stage.stack.firing(),
         "the loop is free",

@@ -120,15 +120,17 @@ def test_a_fenced_broker_will_not_return(trial: Trial, tmp_path: Path) -> None:
     "PegelPreferredLeaderImbalance",
     look={"pegel topics describe TOPIC": r"^ +\d+ +(?!{N} )\d +\d+ +{N},\d,\d +(?!.*{N}.* )\d,\d "},
 )
-def test_preferred_leaders_are_out_of_sync(trial: Trial, stage: Scene) -> None:
-    trial.on(stage)
-    victim = stage.another()
-    trial.names(victim, TOPIC=TOPIC)
-    stage.cluster.kill(victim)
-    trial.fires()
-    trial.look()
-    stage.cluster.restart(victim)
-    trial.clears(240)  # after earlier trials, it may count as crashing, and wait for two minutes
+def test_preferred_leaders_are_out_of_sync(trial: Trial, tmp_path: Path) -> None:
+    """Uses a new cluster: after the kills of earlier trials, one more would be a crash loop."""
+    with scene(tmp_path, alertmanager=False) as staged:
+        trial.on(staged)
+        victim = staged.another()
+        trial.names(victim, TOPIC=TOPIC)
+        staged.cluster.kill(victim)
+        trial.fires()
+        trial.look()
+        staged.cluster.restart(victim)
+        trial.clears()
 
 
 @tries(
