@@ -72,6 +72,36 @@ def test_a_lag_alert_outlasts_its_coordinator_but_not_its_group(tmp_path):
     check(tmp_path, given, *((minute, alert, 1) for minute in range(19, 30)), (35, alert, None))
 
 
+def test_a_busy_group_recovers_although_another_topic_is_offline(tmp_path):
+    given = node("1x16") | {series("pegel_controller_partitions"): "2x16"}
+    for group in "recovered", "partly-known":
+        given[series("pegel_group_waiting_seconds", group=group, topic="t")] = "60+60x10 2x5"
+    given[series("pegel_group_catch_up_seconds", group="recovered", topic="t")] = "_x12 5 stale"
+    alert = firing("StalledConsumer")
+    check(tmp_path, given, (10, alert, 2), (15, alert, 1), (15, 'ALERTS{group="recovered"}', None))
+
+
+@pytest.mark.parametrize(("offline", "held"), [(0, None), (1, 1)])
+def test_a_healthy_broker_that_is_no_target_holds_no_alert(tmp_path, offline, held):
+    given = node("1x15") | {
+        series("pegel_controller_partitions"): "2x15",
+        series("pegel_controller_offline_partitions"): f"{offline}x15",
+        series("pegel_under_replicated_partitions"): "1x10 0x4",
+        series("pegel_group_waiting_seconds", group="deleted", topic="t"): "60+60x10 stale",
+    }
+    alerts = firing("UnderReplicated"), firing("StalledConsumer")
+    check(tmp_path, given, *((at, one, n) for one in alerts for at, n in ((10, 1), (15, held))))
+
+
+def test_the_alerts_of_a_dead_pod_last_until_its_broker_is_back_or_removed(tmp_path):
+    given = node("1x10") | {
+        series("up", "b"): "1x2 0 stale",
+        series("pegel_log_dir_full", "b"): "1x2 stale",
+        series("pegel_controller_brokers", state="fenced"): "0x2 1x4 0x2",
+    }
+    check(tmp_path, given, (7, firing("DiskFull"), 1), (9, "ALERTS", None))
+
+
 def test_records_that_a_group_may_have_passed_keep_an_alert_but_raise_none(tmp_path):
     given = node("1x30")
     for group, waiting in ("passed", "0x30"), ("stuck", "60+60x15 0x14"):

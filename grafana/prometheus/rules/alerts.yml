@@ -60,7 +60,7 @@ groups:
       - alert: PegelUnderMinIsr
         expr: |
           sum by (cluster, job) (pegel_under_min_isr_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) > 0
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelUnderMinIsr",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) sum by (cluster, job) (pegel_leader_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) >= max by (cluster, job) (pegel_controller_partitions and on (cluster, job, instance) pegel_controller_active == 1))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelUnderMinIsr",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) sum by (cluster, job) (pegel_leader_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) >= max by (cluster, job) (pegel_controller_partitions and on (cluster, job, instance) pegel_controller_active == 1) unless on (cluster, job) (max_over_time(cluster:pegel_partitions_reported:bool[10m]) == 0 and on (cluster, job) min by (cluster, job) (min_over_time(up[10m])) == 1 and on (cluster, job) (max_over_time(pegel_controller_offline_partitions[10m]) == 0 and on (cluster, job, instance) pegel_controller_active == 1)))
         for: 30s
         labels:
           severity: critical
@@ -93,7 +93,7 @@ groups:
         expr: |
           last_over_time(pegel_log_dir_offline[1h]) == 1
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLogDirectoryOffline",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLogDirectoryOffline",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLogDirectoryOffline",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, instance) up unless on (cluster, job) (pegel_controller_brokers{state="fenced"} == 0 and on (cluster, job, instance) pegel_controller_active == 1))
         for: 0s
         labels:
           severity: critical
@@ -105,7 +105,7 @@ groups:
         expr: |
           pegel_log_corrupt_batches_total > 0
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLogCorruption",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLogCorruption",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLogCorruption",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, instance) up unless on (cluster, job) (pegel_controller_brokers{state="fenced"} == 0 and on (cluster, job, instance) pegel_controller_active == 1))
         for: 0s
         labels:
           severity: critical
@@ -127,7 +127,7 @@ groups:
         expr: |
           pegel_log_dir_free_bytes / pegel_log_dir_total_bytes < 0.05
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskNearlyFull",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskNearlyFull",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskNearlyFull",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, instance) up unless on (cluster, job) (pegel_controller_brokers{state="fenced"} == 0 and on (cluster, job, instance) pegel_controller_active == 1))
         for: 1m
         labels:
           severity: critical
@@ -139,7 +139,7 @@ groups:
         expr: |
           pegel_log_dir_full == 1
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskFull",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskFull",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskFull",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, instance) up unless on (cluster, job) (pegel_controller_brokers{state="fenced"} == 0 and on (cluster, job, instance) pegel_controller_active == 1))
         for: 0s
         labels:
           severity: critical
@@ -153,7 +153,7 @@ groups:
         expr: |
           predict_linear(pegel_log_dir_free_bytes[1h], 4 * 3600) < 0 and pegel_log_dir_free_bytes / pegel_log_dir_total_bytes < 0.5
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskFillsIn4Hours",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskFillsIn4Hours",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDiskFillsIn4Hours",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, instance) up unless on (cluster, job) (pegel_controller_brokers{state="fenced"} == 0 and on (cluster, job, instance) pegel_controller_active == 1))
         for: 10m
         labels:
           severity: warning
@@ -164,7 +164,7 @@ groups:
       - alert: PegelUnderReplicated
         expr: |
           sum by (cluster, job) (pegel_under_replicated_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) > 0
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelUnderReplicated",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) sum by (cluster, job) (pegel_leader_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) >= max by (cluster, job) (pegel_controller_partitions and on (cluster, job, instance) pegel_controller_active == 1))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelUnderReplicated",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) sum by (cluster, job) (pegel_leader_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) >= max by (cluster, job) (pegel_controller_partitions and on (cluster, job, instance) pegel_controller_active == 1) unless on (cluster, job) (max_over_time(cluster:pegel_partitions_reported:bool[10m]) == 0 and on (cluster, job) min by (cluster, job) (min_over_time(up[10m])) == 1 and on (cluster, job) (max_over_time(pegel_controller_offline_partitions[10m]) == 0 and on (cluster, job, instance) pegel_controller_active == 1)))
         for: 1m
         labels:
           severity: warning
@@ -175,7 +175,7 @@ groups:
       - alert: PegelSlowBroker
         expr: |
           max by (cluster, job, slow_broker) (pegel_slow_broker_held_up_seconds)
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSlowBroker",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) sum by (cluster, job) (pegel_leader_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) >= max by (cluster, job) (pegel_controller_partitions and on (cluster, job, instance) pegel_controller_active == 1))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSlowBroker",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) sum by (cluster, job) (pegel_leader_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) >= max by (cluster, job) (pegel_controller_partitions and on (cluster, job, instance) pegel_controller_active == 1) unless on (cluster, job) (max_over_time(cluster:pegel_partitions_reported:bool[10m]) == 0 and on (cluster, job) min by (cluster, job) (min_over_time(up[10m])) == 1 and on (cluster, job) (max_over_time(pegel_controller_offline_partitions[10m]) == 0 and on (cluster, job, instance) pegel_controller_active == 1)))
         for: 30s
         labels:
           severity: warning
@@ -240,7 +240,7 @@ groups:
         expr: |
           instance:pegel_log_flush_duration_seconds:p99_5m > 0.5
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSlowFsync",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSlowFsync",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSlowFsync",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, instance) up unless on (cluster, job) (pegel_controller_brokers{state="fenced"} == 0 and on (cluster, job, instance) pegel_controller_active == 1))
         for: 5m
         labels:
           severity: warning
@@ -252,7 +252,7 @@ groups:
         expr: |
           sum by (cluster, job, instance) (rate(pegel_slow_requests_total[5m])) > 0.1
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSlowRequests",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSlowRequests",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelSlowRequests",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, instance) up unless on (cluster, job) (pegel_controller_brokers{state="fenced"} == 0 and on (cluster, job, instance) pegel_controller_active == 1))
         for: 2m
         labels:
           severity: warning
@@ -275,7 +275,7 @@ groups:
         expr: |
           instance:pegel_event_loop_lag_seconds:p99_5m > 0.25 or instance:pegel_event_loop_busy:ratio_rate5m > 0.9
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelEventLoopSaturated",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelEventLoopSaturated",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelEventLoopSaturated",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, instance) up unless on (cluster, job) (pegel_controller_brokers{state="fenced"} == 0 and on (cluster, job, instance) pegel_controller_active == 1))
         for: 2m
         labels:
           severity: warning
@@ -296,7 +296,7 @@ groups:
       - alert: PegelLagGrowing
         expr: |
           last_over_time(group:pegel_waiting_seconds:max[2m]) > 60 and deriv(group:pegel_waiting_seconds:max[10m]) > 0
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLagGrowing",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, group, topic) group:pegel_waiting_seconds:max == 0 unless on (cluster, job) (min_over_time(cluster:pegel_partitions_reported:bool[5m]) == 1 unless on (cluster, job) changes(up[5m]) > 0))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLagGrowing",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, group, topic) (group:pegel_waiting_seconds:max == 0 or pegel_group_catch_up_seconds) unless on (cluster, job) (min_over_time(cluster:pegel_partitions_reported:bool[5m]) == 1 unless on (cluster, job) changes(up[5m]) > 0) unless on (cluster, job) (max_over_time(cluster:pegel_partitions_reported:bool[10m]) == 0 and on (cluster, job) min by (cluster, job) (min_over_time(up[10m])) == 1 and on (cluster, job) (max_over_time(pegel_controller_offline_partitions[10m]) == 0 and on (cluster, job, instance) pegel_controller_active == 1)))
         for: 5m
         labels:
           severity: warning
@@ -307,7 +307,7 @@ groups:
       - alert: PegelStalledConsumer
         expr: |
           last_over_time(group:pegel_waiting_seconds:max[2m]) and min_over_time(group:pegel_waiting_seconds:max[10m]) > 0 and deriv(group:pegel_waiting_seconds:max[10m]) > 0.9
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelStalledConsumer",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, group, topic) group:pegel_waiting_seconds:max == 0 unless on (cluster, job) (min_over_time(cluster:pegel_partitions_reported:bool[5m]) == 1 unless on (cluster, job) changes(up[5m]) > 0))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelStalledConsumer",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, group, topic) (group:pegel_waiting_seconds:max == 0 or pegel_group_catch_up_seconds) unless on (cluster, job) (min_over_time(cluster:pegel_partitions_reported:bool[5m]) == 1 unless on (cluster, job) changes(up[5m]) > 0) unless on (cluster, job) (max_over_time(cluster:pegel_partitions_reported:bool[10m]) == 0 and on (cluster, job) min by (cluster, job) (min_over_time(up[10m])) == 1 and on (cluster, job) (max_over_time(pegel_controller_offline_partitions[10m]) == 0 and on (cluster, job, instance) pegel_controller_active == 1)))
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelStalledConsumer",alertstate="firing"}) * NaN and on (cluster, job, group, topic) (deriv(group:pegel_lag_seconds:max[10m]) > 0.9 and last_over_time(group:pegel_lag_records:max[2m]) >= max_over_time(group:pegel_lag_records:max[10m])))
         for: 5m
         labels:
@@ -330,7 +330,7 @@ groups:
         expr: |
           pegel_share_group_archiving_records > 0
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDeadLettersStuck",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDeadLettersStuck",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDeadLettersStuck",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, instance) up unless on (cluster, job) (pegel_controller_brokers{state="fenced"} == 0 and on (cluster, job, instance) pegel_controller_active == 1))
         for: 5m
         labels:
           severity: warning
@@ -351,7 +351,7 @@ groups:
       - alert: PegelHangingTransaction
         expr: |
           max by (cluster, job) (pegel_oldest_transaction_seconds unless on (cluster, job, instance) pegel_metadata_outdated == 1) > 1200
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelHangingTransaction",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) sum by (cluster, job) (pegel_leader_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) >= max by (cluster, job) (pegel_controller_partitions and on (cluster, job, instance) pegel_controller_active == 1))
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelHangingTransaction",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) sum by (cluster, job) (pegel_leader_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1) >= max by (cluster, job) (pegel_controller_partitions and on (cluster, job, instance) pegel_controller_active == 1) unless on (cluster, job) (max_over_time(cluster:pegel_partitions_reported:bool[10m]) == 0 and on (cluster, job) min by (cluster, job) (min_over_time(up[10m])) == 1 and on (cluster, job) (max_over_time(pegel_controller_offline_partitions[10m]) == 0 and on (cluster, job, instance) pegel_controller_active == 1)))
         for: 1m
         labels:
           severity: warning
@@ -363,7 +363,7 @@ groups:
         expr: |
           process_open_fds{job="pegel"} / process_max_fds{job="pegel"} > 0.8
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelFileDescriptors",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelFileDescriptors",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelFileDescriptors",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, instance) up unless on (cluster, job) (pegel_controller_brokers{state="fenced"} == 0 and on (cluster, job, instance) pegel_controller_active == 1))
         for: 2m
         labels:
           severity: warning
@@ -375,7 +375,7 @@ groups:
         expr: |
           pegel_metrics_series_dropped > 0
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDroppedSeries",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDroppedSeries",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelDroppedSeries",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, instance) up unless on (cluster, job) (pegel_controller_brokers{state="fenced"} == 0 and on (cluster, job, instance) pegel_controller_active == 1))
         for: 5m
         labels:
           severity: warning
@@ -387,7 +387,7 @@ groups:
         expr: |
           pegel_certificate_expiry_timestamp_seconds - time() < 14 * 86400
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelCertificateExpires",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
-            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelCertificateExpires",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job) up)
+            or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelCertificateExpires",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, instance) up unless on (cluster, job) (pegel_controller_brokers{state="fenced"} == 0 and on (cluster, job, instance) pegel_controller_active == 1))
         for: 0s
         labels:
           severity: warning
