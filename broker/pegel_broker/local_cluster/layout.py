@@ -405,9 +405,10 @@ def plan(
             found = Layout(new_cluster_id(), nodes)
         found.nodes = nodes
     taken = [port for port in found.ports if not ports.hold(port)]
+    are_chosen = base_port is not None or min(found.ports) != FIRST_PORT  # now, or earlier
     for port in taken:
         # Any other port probably belongs to another cluster, which commands would then reach.
-        if base_port is not None or port not in _MONITORING_PORTS:
+        if are_chosen or port not in _MONITORING_PORTS:
             raise click.ClickException(
                 f"port {port} is in use: choose another --base-port (0 picks free ones)"
             )

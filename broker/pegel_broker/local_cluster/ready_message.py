@@ -58,7 +58,7 @@ def lines(
     found = [ready, f"see it in a browser: {where}" + (f" ({'; '.join(remarks)})" * bool(remarks))]
     if registry:
         found.append(f"schema registry: {registry}" + " (https:// works as well)" * encrypts)
-    if f":{FIRST_PORT}" not in bootstrap:  # the default address of commands
+    if not _is_found_by_default(layout):
         found.append(f"reach it: export PEGEL_BOOTSTRAP={bootstrap}")
     if encrypts:
         found.append(f"encrypted: export PEGEL_TLS_CA={authority}")
@@ -81,6 +81,13 @@ def yet_to_vote(layout: Layout, voting: Collection[int]) -> list[str]:
         for node_id, place in sorted(layout.nodes.items())
         if node_id not in voting and (place.roles == ARBITER or node_id in layout.joining)
     ]
+
+
+def _is_found_by_default(layout: Layout) -> bool:
+    """Whether commands without an address find the cluster, also after a broker has failed."""
+    ports = {place.client for place in layout.nodes.values() if place.is_broker}
+    tried = range(FIRST_PORT, FIRST_PORT + 3)
+    return all(port in ports for port in tried[: len(ports)])
 
 
 def _kinds(layout: Layout) -> str:

@@ -269,3 +269,9 @@ def test_ports_of_another_cluster_and_chosen_ports_do_not_move(
 ) -> None:
     with pytest.raises(click.ClickException, match=f"port {port} is in use"):
         _start(tmp_path, Beside(port), base_port)
+
+
+def test_ports_that_were_chosen_at_an_earlier_start_do_not_move(tmp_path: Path) -> None:
+    _start(tmp_path, Anywhere(), 9100)
+    with Beside(9100) as ports, pytest.raises(click.ClickException, match="port 9100 is in use"):
+        _start(tmp_path, ports)

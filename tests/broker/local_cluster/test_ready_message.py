@@ -67,3 +67,14 @@ def test_a_node_that_was_added_but_does_not_vote_is_listed_with_the_command() ->
         "give node 5 its vote with: pegel cluster quorum add 5@127.0.0.1:105",
         "give node 6 its vote with: pegel cluster quorum add 6@127.0.0.1:106",
     ]
+
+
+@pytest.mark.parametrize(
+    ("ports", "is_told"), [([9092, 13270, 25564], True), ([9092, 9093, 9094, 25564], False)]
+)
+def test_commands_need_the_address_of_brokers_that_have_moved(
+    tmp_path: Path, ports: list[int], is_told: bool
+) -> None:
+    layout = Layout("c", {i: NodeLayout((port, 1, 2)) for i, port in enumerate(ports, 1)})
+    said = lines(layout, tmp_path, [], "127.0.0.1:9101", 0.5)
+    assert (f"reach it: export PEGEL_BOOTSTRAP={layout.bootstrap}" in said) == is_told
