@@ -10,6 +10,8 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
+import threading
 import urllib.request
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -122,6 +124,72 @@ def test_promtool_accepts_the_configuration(tmp_path: Path, alertmanager: str | 
     )
     assert done.returncode == 0, done.stdout + done.stderr
     assert f"{len(list(RULES.glob('*.yml')))} rule files found" in done.stdout
+
+
+@contextmanager
+def responding(response: bytes) -> Iterator[str]:
+    """Yield the address of a server that sends this response once."""
+
+    def serve() -> None:
+        with server.accept()[0] as connection:
+            connection.recv(4096)
+            connection.sendall(response)
+
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        threading.Thread(target=serve, daemon=True).start()
+        yield f"127.0.0.1:{server.getsockname()[1]}"
+
+
+@pytest.fixture
+def nothing_starts(monkeypatch):
+    monkeypatch.setattr(programs, "find", lambda name: name)
+    monkeypatch.setattr(stack, "port_problem", lambda _port: "")
+    monkeypatch.setattr(command, "_run", lambda *_: None)
+
+
+@pytest.mark.usefixtures("nothing_starts")
+@pytest.mark.parametrize("response", [b"", b"not HTTP\n", b"HTTP/1.0 200 OK\r\n\r\n<html>"])
+def test_another_program_is_not_taken_for_a_node(response):
+    with responding(response) as address:
+        done = run("--node", address)
+    assert done.exit_code == 1
+    assert "http.listener" in done.output
+
+
+@pytest.mark.usefixtures("nothing_starts")
+def test_one_wrong_address_among_the_nodes_is_named(monkeypatch):
+    monkeypatch.setattr(command, "fetch", {"http://a:1/healthz": b'{"status": "ok"}'}.get)
+    done = run("--node", "a:1,b:2")
+    assert done.exit_code == 0
+    assert "no node responds at b:2;" in done.output
+
+
+@pytest.mark.process
+def test_the_log_of_a_program_that_failed_is_still_there_after_ctrl_c(tmp_path, monkeypatch):
+    def press_ctrl_c(*_, **__):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    monkeypatch.setattr(signal, "signal", lambda *_: None)
+    monkeypatch.setattr(programs, "find", {"grafana": shutil.which("false")}.get)
+    monkeypatch.setattr(stack.Stack, "_start_prometheus", lambda *_: ("", ""))
+    monkeypatch.setattr(Processes, "watch", press_ctrl_c)
+    targets = configuration.Targets([], login=("admin", "secret"))
+    command._run(stack.Cluster(targets, None), {"grafana": 0})
+    left = {path.name for path in tmp_path.glob("pegel-monitor-*/*")}
+    assert left == {"grafana.ini", "grafana.log"}
+
+
+@pytest.mark.parametrize("health", [b"ok", None])
+def test_an_exporter_that_reaches_no_broker_is_reported(tmp_path, monkeypatch, health):
+    monkeypatch.setattr(programs, "find", lambda _name: None)
+    monkeypatch.setattr(Processes, "start", lambda *_: None)
+    monkeypatch.setattr("pegel_deploy.monitor.processes._POLL_SECONDS", 0)
+    monkeypatch.setattr("pegel_deploy.monitor.processes.fetch", lambda _url: health)
+    started = stack.Stack(Processes(tmp_path, lambda: False), tmp_path, {"exporter": 1}, Ports())
+    told = started.start(stack.Cluster(configuration.Targets([]), "typo:9092"))
+    assert next(told)[0] == "exporter"
+    assert ("check typo:9092" in next(told)[1]) == (health is None)
 
 
 def test_a_default_port_moves_only_if_it_is_in_use(monkeypatch):

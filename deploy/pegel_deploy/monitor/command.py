@@ -186,8 +186,16 @@ def _has_all(folder: Path, files: Mapping[str, str]) -> bool:
 
 
 def _check_running(nodes: Sequence[str]) -> None:
-    if all(fetch(f"http://{node}/healthz") is None for node in nodes):
-        raise MonitorError(f"no node responds at {', '.join(nodes)}: start the cluster first")
+    # A response alone proves nothing: other programs may serve their start page for any path.
+    silent = [node for node in nodes if b'"status"' not in (fetch(f"http://{node}/healthz") or b"")]
+    problem = f"no node responds at {', '.join(silent)}"
+    if len(silent) == len(nodes):
+        raise MonitorError(
+            f"{problem}: start the cluster first. If it is running, give each node's "
+            "http.listener as --node, not its port for clients"
+        )
+    if silent:
+        click.echo(f"pegel: {problem}; monitoring starts anyway", err=True)
 
 
 def _run(cluster: Cluster, ports: Mapping[str, int]) -> None:
@@ -206,4 +214,10 @@ def _run(cluster: Cluster, ports: Mapping[str, int]) -> None:
                 click.echo(f"pegel: {message}", err=True)
     finally:
         processes.stop()
-    shutil.rmtree(folder, ignore_errors=True)
+    _clean_up(folder, keep_logs=processes.has_failures)
+
+
+def _clean_up(folder: Path, *, keep_logs: bool) -> None:
+    data = [path for path in folder.glob("*") if path.is_dir()] if keep_logs else [folder]
+    for path in data:
+        shutil.rmtree(path, ignore_errors=True)

@@ -7,6 +7,7 @@ import subprocess
 import time
 import urllib.request
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from http.client import HTTPException
 from pathlib import Path
 
 import click
@@ -29,7 +30,7 @@ def fetch(url: str) -> bytes | None:
     try:
         with _DIRECT.open(url, timeout=2) as response:
             return bytes(response.read(1_000))
-    except OSError:
+    except (OSError, HTTPException):
         return None
 
 
@@ -41,6 +42,7 @@ class Processes:
         self._is_stopped = is_stopped
         self._running: dict[str, subprocess.Popen[bytes]] = {}
         self._tethers: dict[str, Tether] = {}
+        self.has_failures = False  # if so, a message has referred the user to the logs
 
     def start(
         self,
@@ -70,6 +72,14 @@ class Processes:
                 return
         self._drop(name)
         raise MonitorError(self._failure(name, "did not start"))
+
+    def wait_for_page(self, url: str, attempts: int) -> bool:
+        """Return whether the page could be read in one of these attempts."""
+        for _ in range(attempts):
+            if fetch(url) is not None:
+                return True
+            self._pause()
+        return False
 
     def watch(self, needed: str) -> Iterator[str]:
         """Yield a message for each program that ends. Raises MonitorError for the needed one."""
@@ -109,6 +119,7 @@ class Processes:
         return self._logs / f"{name.lower()}.log"
 
     def _failure(self, name: str, what: str) -> str:
+        self.has_failures = True
         lines = self._log_of(name).read_text(errors="replace").strip().splitlines()
         said = lines[-1] if lines else "it printed nothing"
         return f"{name} {what}: {said}; logs are in {self._logs}"

@@ -79,6 +79,8 @@ class Stack:
             exporter = self._start_exporter(cluster.bootstrap, cluster.access)
             targets = replace(targets, exporters=[exporter])
             yield "exporter", f"http://{exporter}/metrics"
+            if not self._processes.wait_for_page(f"http://{exporter}/healthz", attempts=15):
+                yield "", f"no broker has responded yet: check {cluster.bootstrap}"
         alertmanager, about = self._start_alertmanager()
         yield "Alertmanager", about
         prometheus, about = self._start_prometheus(replace(targets, alertmanager=alertmanager))
