@@ -15,6 +15,7 @@ from pegel_tools.addons.queues.dead_letters.records import Records
 NAMED = r"t-0.*offsets 1 to 3 .* runbook"
 
 
+@pytest.mark.interpreted
 async def test_the_page_and_the_reader_of_dead_letters_name_it():
     async with (
         running_node() as node,

@@ -47,6 +47,7 @@ async def _write_and_back_up(codec, place):
             await back_up(client, place)
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("codec", [Codec.NONE, Codec.GZIP])
 @pytest.mark.parametrize("same_offsets", [True, False])
 async def test_a_restore_leaves_it_out_and_says_so(codec, same_offsets, tmp_path, monkeypatch):

@@ -12,6 +12,7 @@ from tests.tools.addons.mirror.sites import Sites, values, with_sites
 TP, COPY = pegel.TopicPartition("t", 0), pegel.TopicPartition("a.t", 0)
 
 
+@pytest.mark.interpreted
 @with_sites
 async def test_all_before_it_is_copied_and_the_rest_after_a_trim(sites: Sites) -> None:
     await store_around_unreadable(sites.a, "t")

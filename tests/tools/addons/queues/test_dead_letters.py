@@ -214,6 +214,7 @@ def test_any_headers_are_a_letter_or_not(seed: int) -> None:
         assert letter is None or 0 <= letter.origin.offset < 2**63
 
 
+@pytest.mark.interpreted
 async def test_a_job_in_an_unreadable_batch_does_not_stop_the_others() -> None:
     async with running_system() as system:
         await store_around_unreadable(system.client, "old")
