@@ -110,6 +110,18 @@ async def test_many_logs_are_written_together_until_that_takes_long(
         assert bytes(harness.disk.files[log.segments[0].path()].data) == await read_all(log)
 
 
+@pytest.mark.parametrize(("count", "size"), [(18, 60_000), (129, 10)], ids=["bytes", "files"])
+async def test_small_writes_that_exceed_a_limit_together_are_left_to_the_queue(count, size):
+    logs = await _logs(Harness(), count)
+    for together in logs[1:], logs:  # Only the first write is within the limit.
+        for log in together:
+            log.append_as_leader(batch(size=size), 0, NOW)
+        logs[-1].write_at_once()
+        assert logs[-1].stable_offset == 2
+    await settle(logs[-1])
+    assert logs[-1].stable_offset == 3
+
+
 async def test_on_a_full_disk_writes_are_left_to_the_queue_which_retries() -> None:
     harness = Harness()
     log = await _log(harness)
