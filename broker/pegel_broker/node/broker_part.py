@@ -70,7 +70,7 @@ CONTROLLED_SHUTDOWN_TIMEOUT = 1.0
 HAND_OVER_TIMEOUT = 0.25
 # Seconds for which a stopping broker waits if no follower has all records that were acknowledged
 # with acks=1. Container runtimes kill a process ten seconds after they have asked it to stop.
-SUCCESSOR_TIMEOUT = 3.0
+SUCCESSOR_TIMEOUT = 6.0
 RPC_TIMEOUT = 5.0
 
 

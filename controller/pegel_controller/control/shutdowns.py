@@ -43,8 +43,13 @@ class Shutdowns:
 
 
 def _lacks_successor(proposed: ProposedState, key: PartitionKey, incomplete: set[int]) -> bool:
-    """Whether other replicas than the leader can be elected, and all of them are incomplete."""
+    """Whether other replicas than the leader can be elected, and all of them are incomplete.
+
+    If no such replica is running, any eligible one may be the first to return.
+    """
     candidates = set(proposed.successors(key))
+    if not candidates:
+        candidates = incomplete.intersection(proposed.partition(key).elr)
     return bool(candidates) and candidates <= incomplete
 
 

@@ -139,7 +139,7 @@ def test_a_stopping_leader_without_in_sync_followers_is_followed_by_the_longest_
         assert state(told).elr == (4, 5)
         told.cluster.nodes[1].down = 1
         told.cluster.nodes[1].stop()
-        told.pass_time(4.0)
+        told.pass_time(8.0)
         assert state(told).leader == 5
 
 
@@ -154,3 +154,20 @@ def test_hand_overs_that_are_called_off_do_not_keep_a_silent_follower_in_sync():
         reassign(told, [5])
         assert max(told.waits_for_writes(0.1, topic="u")) < 5.0
         assert state(told).isr == (4,)
+
+
+def test_a_stopping_leader_waits_for_an_eligible_follower_that_is_restarting():
+    with story(shape=Shape(lag_ms=30_000, nodes=5)) as told:
+        config, nodes = {"min.insync.replicas": 2}, told.cluster.nodes
+        told.run(told.client.admin.create_topic("u", assignment={0: [4, 5]}, config=config))
+        nodes[4].down = nodes[5].down = 1
+        nodes[5].stop()
+        told.pass_time(1.0)
+        written = len(told.waits_for_writes(0.3, acks=1, topic="u"))
+        nodes[4].stop()
+        told.pass_time(4.0)
+        nodes[5].down = 0
+        nodes[5].start()
+        told.pass_time(2.0)
+        assert state(told).leader == 5
+        assert nodes[5].node.replicas.replica(*PARTITION).log.log_end_offset == written > 0

@@ -53,7 +53,7 @@ CACHED_BATCH_BYTES = 512
 AT_ONCE_BYTES, AT_ONCE_TOTAL_BYTES, AT_ONCE_PIECES = 64 << 10, 1 << 20, 128
 # A write on the event loop is slow after ``LONG_WRITE`` seconds, plus ``LONG_WRITE_FOR_LOG`` for
 # each log. Its rest then goes to the queue, and so do all writes for ``LONG_WRITE_PAUSES`` times as
-# long as the slow write took. So a slow disk blocks the event loop for at most a fiftieth of the
+# long as the slow write took. So slow writes block the event loop for at most a fiftieth of the
 # time. A disk that hangs can still block the event loop once. In that case this broker falls
 # silent, and the other nodes notice.
 LONG_WRITE, LONG_WRITE_FOR_LOG, LONG_WRITE_PAUSES = 0.002, 0.0002, 50
