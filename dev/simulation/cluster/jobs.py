@@ -138,6 +138,17 @@ class Jobs:
         if count > DELIVERIES_MAX or self.deliveries[job] > DELIVERIES_MAX + forgotten:
             self.cluster.fail(f"{where} is delivered {self.deliveries[job]} times, as {count}")
 
+    def on_unheard(self, topic_id: UUID, partition: int, wait: float) -> None:
+        """A fetch has failed. A leader that has not noticed may serve it until its wait ends."""
+        ends, key = self.unheard[partition], (topic_id.int, partition)
+        number = len(ends)
+        ends.append(self.committed.get(key, 0))
+
+        def after_wait() -> None:
+            ends[number] = self.committed.get(key, 0)
+
+        asyncio.get_running_loop().call_later(wait, after_wait)
+
     def is_done(self, job: Job) -> bool:
         return job in self.finished or job in self.letters
 
@@ -212,8 +223,7 @@ class Worker:
         try:
             response = await self._ask(leader, request, f.ShareFetchResponse)
         except PegelError:
-            end = self.jobs.committed.get((topic_id.int, self.partition), 0)
-            self.jobs.unheard[self.partition].append(end)
+            self.jobs.on_unheard(topic_id, self.partition, request.max_wait_ms / 1000)
             raise
         found = []
         for data in (data for topic in response.responses for data in topic.partitions):

@@ -67,7 +67,7 @@ REGRESSIONS = (
     # left its clients without a coordinator.
     312, 461,
     # Bugs in the simulation and its rules.
-    629, 900003, 601876, 840743, 912840, 1200369, 1202083, 1202281, 1301050, 1403436,
+    629, 900003, 601876, 840743, 912840, 913157, 1200369, 1202083, 1202281, 1301050, 1403436,
 )  # fmt: skip
 ASKED = (*range(SEEDS), *(seed for seed in REGRESSIONS if seed >= SEEDS))
 CHUNKS = [
