@@ -111,7 +111,10 @@ class Truth:
             "Consumer lag": self.lag_tile(),
             "Alerts firing": Tile(len(alerts), "red") if alerts else FINE,
             "Nodes": Series({}, others=(0, 1), total=len(self.alive)),
-            "Alerts": Series({f"{name} {_SEVERITY[name]}": (1, 3) for name in alerts}),
+            # An alert about the host's disk can fire for both directories of each node.
+            "Alerts": Series(
+                {f"{name} {_SEVERITY[name]}": (1, 6 if name in HOST else 3) for name in alerts}
+            ),
             "Leaders, by broker": self.nodes(ANY, total=self.partitions),
             "Records in, by topic": self.loaded({"orders": about(RECORDS)}, "no topics"),
             "Produce: time until acknowledged": self.loaded(

@@ -393,3 +393,25 @@ async def test_a_check_allows_for_retention_and_compaction_but_for_nothing_else(
     )
     for other in (changed, without_b, b_deleted):
         assert await compare_keys(whole, other) == (2, "1 key with another last value")
+
+
+async def test_a_late_failure_of_the_watch_does_not_leave_a_copying_route_disconnected(sites):
+    has_failed = asyncio.Event()
+    may_fail = asyncio.Event()
+
+    async def refuse():
+        await may_fail.wait()
+        has_failed.set()
+        raise pegel.errors.ConnectionFailedError("refused")
+
+    def on_connect(_site, client):
+        is_watch = asyncio.current_task().get_coro().__name__ == "_watch_source"
+        if is_watch and not has_failed.is_set():
+            client.admin.describe_cluster = refuse
+
+    sites.on_connect = on_connect
+    async with sites.mirror() as mirror:
+        may_fail.set()
+        await has_failed.wait()
+        await asyncio.sleep(0.1)
+        assert mirror.is_connected

@@ -223,8 +223,13 @@ class Mirror:
     def _transaction_timeout(self) -> float:
         return min(max(_TRANSACTION_TIMEOUT, 3 * self.totals.slowest), _TRANSACTION_TIMEOUT_MAX)
 
-    async def _reach(self, site: str, clients: AsyncExitStack) -> tuple[AsyncClient, str]:
-        """A client that the cluster has answered, and the cluster's id."""
+    async def _reach(
+        self, site: str, clients: AsyncExitStack, *, for_session: bool = True
+    ) -> tuple[AsyncClient, str]:
+        """A client that the cluster has answered, and the cluster's id.
+
+        Only a session's failure ends the copying: the watch may still fail after a session began.
+        """
         attempts: dict[asyncio.Task[str], AsyncClient] = {}
 
         async def ask(client: AsyncClient) -> str:
@@ -241,7 +246,8 @@ class Mirror:
                     try:
                         cluster_id = task.result()
                     except PegelError as error:
-                        self._is_copying = False
+                        if for_session:
+                            self._is_copying = False
                         self._on_error(f"reach {site}", error)
                         if not error.retriable:
                             await asyncio.sleep(_CONNECT_EVERY)
@@ -286,7 +292,7 @@ class Mirror:
         while True:
             try:
                 async with AsyncExitStack() as clients:
-                    client, _ = await self._reach(self.route.source, clients)
+                    client, _ = await self._reach(self.route.source, clients, for_session=False)
                     await self._keep_looking(client)
             except PegelError as error:
                 self._sees_source, self._bounds = False, {}
