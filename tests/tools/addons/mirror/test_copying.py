@@ -395,6 +395,7 @@ async def test_a_check_allows_for_retention_and_compaction_but_for_nothing_else(
         assert await compare_keys(whole, other) == (2, "1 key with another last value")
 
 
+@with_sites
 async def test_a_late_failure_of_the_watch_does_not_leave_a_copying_route_disconnected(sites):
     has_failed = asyncio.Event()
     may_fail = asyncio.Event()
