@@ -104,7 +104,7 @@ def test_writes_do_not_wait_for_a_follower_that_cannot_write(noticed_by: str) ->
             assert machine.node is not None
             assert machine.node.logs is not None
             assert machine.loop is not None
-            machine.loop.call_soon(machine.node.logs.directories[0].look)
+            machine.loop.call_soon(machine.node.logs.directories[0].space.look)
             told.pass_time(0.1)
         began = cluster.now
         for number in range(3):
