@@ -100,6 +100,8 @@ class ClusterView:
             self.forget(name)
             self._last_ids[name] = topic.topic_id
         old = self.topics.get(name)
+        if old is not None and _predates_growth(old, topic):
+            return
         before = {} if old is None else {p.index: p for p in old.partitions}
         partitions = [
             _newer(before.get(p.partition_index), p, epochs_count)
@@ -175,6 +177,17 @@ def _listed(nodes: Sequence[int]) -> str:
     """``1``, ``1 and 2``, ``1, 2 and 3``."""
     *most, last = map(str, nodes)
     return f"{', '.join(most)} and {last}" if most else last
+
+
+def _predates_growth(known: Topic, topic: MetadataResponseTopic) -> bool:
+    """Whether the response is from a broker that has not heard of the added partitions yet.
+
+    A topic loses partitions only in a recovery of the quorum, which raises its leader epochs.
+    """
+    if topic.topic_id == NULL_UUID or len(topic.partitions) >= len(known.partitions):
+        return False
+    epochs = {p.index: p.leader_epoch for p in known.partitions}
+    return all(p.leader_epoch <= epochs.get(p.partition_index, -1) for p in topic.partitions)
 
 
 def _newer(old: Partition | None, new: MetadataResponsePartition, epochs_count: bool) -> Partition:
