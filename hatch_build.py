@@ -174,6 +174,8 @@ def _compile(folder: Path) -> dict[str, str]:
         opt_level="2",
         debug_level="0",
     )
+    for extension in extensions:  # Calls between the files need not go through the dynamic linker.
+        extension.extra_compile_args = [*extension.extra_compile_args, "-fvisibility=hidden"]
     command = ParallelBuild(Distribution({"ext_modules": extensions}))
     command.build_lib, command.build_temp = str(built), str(sources)
     command.parallel = 2  # each module's small loader is built beside the shared library
