@@ -17,11 +17,11 @@ from pegel.runtime.name_lookup import look_up
 def test_a_silent_name_server_does_not_keep_the_loop_open(
     new_loop: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    asked: list[str] = []
+    asking: list[threading.Thread] = []
     started, answered = threading.Event(), threading.Event()
 
-    def silent(host: str, *_: object, **__: object) -> list[object]:
-        asked.append(host)
+    def silent(*_: object, **__: object) -> list[object]:
+        asking.append(threading.current_thread())
         started.set()
         answered.wait()
         return []
@@ -38,9 +38,11 @@ def test_a_silent_name_server_does_not_keep_the_loop_open(
         with asyncio.Runner(loop_factory=new_loop) as runner:
             runner.run(main())
         assert not answered.is_set()
-        assert asked == ["broker-1"]  # one thread for all three
+        assert len(asking) == 1  # one thread for all three
     finally:
         answered.set()
+        for thread in asking:  # otherwise the next test could share this look-up
+            thread.join()
 
 
 _FORKS = """
