@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import errno
+import socket
+import struct
 import zlib
 from collections import deque
 from random import Random
@@ -25,6 +27,8 @@ class Paths:
         cuts: (from, to, port) of hosts whose packets are lost, with the number of causes; the port
             is that of the listener, in both directions, or ``ANY_PORT``.
         slow: maximum extra delay in seconds for a (from, to) pair.
+        discarding: hosts whose programs can make the kernel discard unsent data. Elsewhere such
+            data still arrives, as it does from other clients, so that brokers get late requests.
     """
 
     def __init__(self, scheduler: Scheduler, random: Random) -> None:
@@ -33,6 +37,7 @@ class Paths:
         self.latency = (0.0001, 0.0006)
         self.cuts: dict[tuple[str, str, int], int] = {}
         self.slow: dict[tuple[str, str], float] = {}
+        self.discarding: set[str] = set()
         self.off: set[str] = set()  # hosts without power; only for lookups, never iterated
         self.connections: dict[int, tuple[SimTransport, SimTransport]] = {}
         self.messages = 0  # writes to all connections
@@ -98,6 +103,11 @@ class Pipe:
         self.segments.clear()
         self._lost_at = -1.0
 
+    def stop_retransmitting(self) -> None:
+        """Lost data never arrives, nor does the data behind it. Data that is only slow arrives."""
+        if self._lost_at >= 0 or self.is_cut():
+            self.drop()
+
     def is_cut(self) -> bool:
         return self._network.is_cut(self.source, self.target, self._port)
 
@@ -154,6 +164,23 @@ class Pipe:
                 self._receiver.on_reset()
 
 
+class _Socket:
+    """A socket with one option: ``SO_LINGER``."""
+
+    def __init__(self) -> None:
+        self.resets_on_close = False
+
+    def setsockopt(self, level: int, option: int, value: bytes) -> None:
+        if (level, option) == (socket.SOL_SOCKET, socket.SO_LINGER):
+            self.resets_on_close = struct.unpack("ii", value) == (1, 0)
+
+    def getsockopt(self, *_: int) -> bytes:
+        raise OSError(errno.ENOPROTOOPT, "not simulated")
+
+    def fileno(self) -> int:
+        raise OSError(errno.EBADF, "not simulated")
+
+
 class SimTransport(asyncio.Transport):
     """One end of a connection."""
 
@@ -167,6 +194,7 @@ class SimTransport(asyncio.Transport):
         self._network = network
         self.peer: SimTransport  # the other end
         self._peer_name = ("", 0)
+        self._socket = _Socket() if host in network.discarding else None
         self._protocol: Any = None
         self._fills_buffers = False  # whether it is a BufferedProtocol
         self._read_entry = [self._read, ()]
@@ -297,9 +325,14 @@ class SimTransport(asyncio.Transport):
     # -- closing
 
     def close(self) -> None:
-        if not self._closing and not self.vanished:
+        if self._closing or self.vanished:
+            return
+        if self._socket is not None and self._socket.resets_on_close:
+            self.out.stop_retransmitting()
+            self.out.send(RESET)
+        else:
             self.out.send(FIN)
-            self._end(None)
+        self._end(None)
 
     def abort(self) -> None:
         self.close()
@@ -346,6 +379,8 @@ class SimTransport(asyncio.Transport):
             return self._peer_name
         if name == "sockname":
             return (self.host, 0)
+        if name == "socket" and self._socket is not None:
+            return self._socket
         return default
 
     def get_protocol(self) -> asyncio.BaseProtocol:

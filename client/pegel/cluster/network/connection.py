@@ -505,26 +505,32 @@ class Connection:
         self._retiring = True
         if not self._pending:
             self.close()
-        elif self.overdue and any(
-            item.response_type.api_key in NEVER_LATE for item in self._pending.values()
-        ):
+        elif self.overdue and self._must_not_be_late():
             self.withdraw()
         elif self.overdue:
             asyncio.get_running_loop().call_later(OVERDUE_MAX, self.close)
 
     def withdraw(self) -> None:
         """Close at once and discard unsent data: the kernel will not resend what the peer lacks."""
-        transport = self._wire.transport
-        if transport is not None:
-            discard_unsent(transport)
-        self._wire.abort()
+        self._reset()
         self.close()
 
     def close(self) -> None:
         """Close at once; pending requests fail with ConnectionFailedError."""
+        if self._must_not_be_late():
+            self._reset()
         if not self.closed:
             self._fail("was closed here")
         self._wire.close()
+
+    def _must_not_be_late(self) -> bool:
+        return any(item.response_type.api_key in NEVER_LATE for item in self._pending.values())
+
+    def _reset(self) -> None:
+        transport = self._wire.transport
+        if transport is not None and not transport.is_closing():
+            discard_unsent(transport)
+        self._wire.abort()
 
     def _on_frame(self, frame: memoryview) -> None:
         pending: _Pending | None = None

@@ -39,6 +39,7 @@ class _Instance:
     def __init__(self, service: Service, name: str) -> None:
         self._service, self._cluster, self._name = service, service.cluster, name
         self._machine = self._cluster.clients[name] = self._cluster.new_machine(name)
+        self._cluster.network.discarding.add(name)
         self._random = Random(f"{self._cluster.seed}-{name}-runs")
         self._due = self._cluster.now + 4.0 * self._random.random()  # to start, or to end
         self.task: asyncio.Task[None] | None = None
