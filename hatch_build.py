@@ -89,11 +89,11 @@ _OF_BROKER = (
     "replication/results",
     "replication/send_memory",
 )
-MODULES = [
+_MODULES = [
     *(f"client/pegel/{name}.py" for name in _OF_CLIENT),
     *(f"broker/pegel_broker/{name}.py" for name in _OF_BROKER),
 ]
-# Each compiler process takes about 200 MB, and a container may see all processors of its host.
+# Each compiler process needs its own memory, and a container may see all processors of its host.
 _COMPILERS_MAX = 4
 
 
@@ -167,7 +167,7 @@ def _compile(folder: Path) -> dict[str, str]:
     sources, built = folder / "sources", folder / "built"
     options = ["--config-file=", "--ignore-missing-imports", "--follow-imports=silent"]
     extensions = mypycify(
-        [*options, f"--cache-dir={folder / 'cache'}", *MODULES],
+        [*options, f"--cache-dir={folder / 'cache'}", *_MODULES],
         target_dir=str(sources),
         group_name="pegel",
         multi_file=True,

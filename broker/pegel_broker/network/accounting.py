@@ -91,6 +91,22 @@ class ResponseSlot:
         self.started = self.returned = self.ready = started
 
 
+class _LinesPerSecond:
+    """Limits the log lines in each second."""
+
+    def __init__(self, most: int) -> None:
+        self._most = most
+        self._second = 0
+        self._lines = 0
+
+    def take(self, now: float) -> bool:
+        """Count one more line; false if that line would be too many."""
+        if int(now) != self._second:
+            self._second, self._lines = int(now), 0
+        self._lines += 1
+        return self._lines <= self._most
+
+
 class Accounting:
     """The requests of one broker, by API.
 
@@ -111,11 +127,10 @@ class Accounting:
         self.ahead = 0
         self._configs: object = None  # those of the image for which ``_slow_above`` was looked up
         self._slow_above = _EVER
-        self._second = 0
-        self._lines = 0
+        self._slow_lines = _LinesPerSecond(MAX_SLOW_LINES)
         self._unlogged = 0
         self._refused_at = 0.0
-        self._refused_lines = 0  # in that second
+        self._refused_lines = _LinesPerSecond(MAX_REFUSED_LINES)
         self._refusals = LogLimit(lambda: self._refused_at)
 
     def all(self) -> Iterable[ApiStats]:
@@ -205,9 +220,8 @@ class Accounting:
         if client.name == BROKERS:  # they log their own problems
             return
         unlogged = self._due((client.name, api, code), now)
-        if unlogged is None or self._refused_lines >= MAX_REFUSED_LINES:
+        if unlogged is None or not self._refused_lines.take(now):
             return
-        self._refused_lines += 1
         _log.info(
             Event(
                 "request_refused",
@@ -221,8 +235,6 @@ class Accounting:
 
     def _due(self, kind: Hashable, now: float) -> int | None:
         """Like ``LogLimit.due``, for a refusal at the time ``now``."""
-        if int(now) != int(self._refused_at):
-            self._refused_lines = 0
         self._refused_at = now
         return self._refusals.due(kind)
 
@@ -234,12 +246,9 @@ class Accounting:
         self._slow_above = milliseconds / 1000 if milliseconds > 0 else _EVER
 
     def _log_slow(self, slot: ResponseSlot, sent: float, sender: Sender) -> None:
-        if int(sent) != self._second:
-            self._second, self._lines = int(sent), 0
-        if self._lines >= MAX_SLOW_LINES:
+        if not self._slow_lines.take(sent):
             self._unlogged += 1
             return
-        self._lines += 1
         unlogged, self._unlogged = self._unlogged, 0
         phases = {
             "queue": slot.started - slot.arrived - slot.throttled,

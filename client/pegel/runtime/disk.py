@@ -50,7 +50,7 @@ class File(Protocol):
         """Up to ``size`` bytes from ``offset``; shorter only at the end of the file."""
         ...
 
-    def read_nowait(self, offset: int, size: int) -> bytes | None:
+    def read_nowait(self, offset: int, size: int) -> Buffer | None:
         """Like ``read`` if no device has to be waited for, else None; for the event loop."""
         ...
 
@@ -298,13 +298,13 @@ class RealFile:
             got += len(data)
         return b"".join(pieces)
 
-    def read_nowait(self, offset: int, size: int) -> bytes | None:
+    def read_nowait(self, offset: int, size: int) -> Buffer | None:
         if not self._nowait:
             return None
         buffer = memoryview(unfilled(size))
         if not self.fill_nowait(offset, buffer):
             return None
-        return bytes(buffer) if size < 4096 else buffer  # type: ignore[return-value]
+        return bytes(buffer) if size < 4096 else buffer
 
     def fill_nowait(self, offset: int, buffer: memoryview) -> bool:
         if not self._nowait:

@@ -21,7 +21,7 @@ from pegel.runtime.disk_retry import RetryingDiskQueue, is_temporary, lacks_room
 from pegel.runtime.reserved_space import AUTOMATIC, ReservedSpace
 from pegel_broker.log.directory.disk_reserve import DiskReserve
 from pegel_broker.log.directory.read_handles import ReadHandles
-from pegel_broker.log.directory.space_watch import LOOK_INTERVAL, SpaceWatch
+from pegel_broker.log.directory.space_watch import SpaceWatch
 from pegel_broker.log.errors import CorruptLogError, LogError, NoRoomError
 from pegel_broker.log.open_files import UNLIMITED_FILES, OpenFiles
 from pegel_broker.log.results import Buffer
@@ -368,8 +368,7 @@ class LogDirectory:
         if not batches:
             return
         now = self.clock.monotonic()
-        if now - self.space.looked_at >= LOOK_INTERVAL and self.space.look_timer is None:
-            self.space.look()
+        self.space.on_writing(now)
         if at_once:
             allowed = LONG_WRITE + len(batches) * LONG_WRITE_FOR_LOG
             try:

@@ -43,15 +43,13 @@ class SpaceWatch:
     """Keeps the directory's ``room`` up to date.
 
     Attributes:
-        looked_at: when the latest measurement began, in monotonic seconds.
-        look_timer: set while the disk is full, for the next measurement.
         waiting_queues: the names of the queues that wait for disk space, file handles or memory.
     """
 
     def __init__(self, directory: WatchedDirectory, file_bytes_max: int) -> None:
         self.segment_bytes_max = file_bytes_max
-        self.looked_at = 0.0
-        self.look_timer: asyncio.TimerHandle | None = None
+        self._looked_at = 0.0  # when the latest measurement began
+        self._look_timer: asyncio.TimerHandle | None = None  # set while the disk is full
         self.waiting_queues: set[str] = set()
         self.on_exhausted: Callable[[], None] = lambda: None  # called when the disk rejects a write
         self.on_full: Callable[[], None] = lambda: None  # called repeatedly while the disk is full
@@ -62,9 +60,14 @@ class SpaceWatch:
         self._closed = False
         self._loop = asyncio.get_running_loop()
 
+    def on_writing(self, now: float) -> None:
+        """Logs are being written: measure, unless that has just been done or is scheduled."""
+        if now - self._looked_at >= LOOK_INTERVAL and self._look_timer is None:
+            self.look()
+
     def look(self) -> None:
         """Measure the free disk space, which decides whether clients' records are accepted."""
-        self.looked_at = self._directory.clock.monotonic()
+        self._looked_at = self._directory.clock.monotonic()
         disk, path, held = (
             self._directory.disk,
             self._directory.path,
@@ -116,11 +119,11 @@ class SpaceWatch:
                     else "writes are accepted again",
                 ),
             )
-        if full and self.look_timer is None and not self._closed:
-            self.look_timer = self._loop.call_later(LOOK_INTERVAL_FULL, self._look_again)
+        if full and self._look_timer is None and not self._closed:
+            self._look_timer = self._loop.call_later(LOOK_INTERVAL_FULL, self._look_again)
 
     def _look_again(self) -> None:
-        self.look_timer = None
+        self._look_timer = None
         if not self._closed:
             self.look()
 
@@ -135,5 +138,5 @@ class SpaceWatch:
 
     def close(self) -> None:
         self._closed = True
-        if self.look_timer is not None:
-            self.look_timer.cancel()
+        if self._look_timer is not None:
+            self._look_timer.cancel()

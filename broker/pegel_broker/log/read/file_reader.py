@@ -7,7 +7,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import NamedTuple
 
-from pegel.runtime.disk import File
+from pegel.runtime.disk import Buffer, File
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.read.file_slice import FileSlice
@@ -228,7 +228,7 @@ def _indexed(segment: Segment, limit_offset: int) -> Callable[[int], int]:
 
 
 def _nowait(file: File) -> Reader:
-    def read(position: int, size: int) -> bytes:
+    def read(position: int, size: int) -> Buffer:
         data = file.read_nowait(position, size)
         if data is None:
             raise WouldBlockError

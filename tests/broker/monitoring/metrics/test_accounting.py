@@ -8,6 +8,7 @@ from typing import Any, cast
 
 import pytest
 
+import pegel_broker.node.installed  # noqa: F401 (registers all handlers)
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchRequest, ReplicaState
@@ -290,3 +291,14 @@ def test_message_structs_have_the_expected_shape() -> None:
             if field.kind == "struct" and not field.is_array:
                 assert isinstance(field.element, type(Struct))
                 assert all(f.name != "error_code" for f in field.element.fields), cls.__name__
+
+
+def test_refusals_of_many_clients_do_not_flood_the_log(caplog):
+    caplog.set_level(logging.INFO)
+    counted = _accounting()
+    for second in (5.0, 6.0):
+        for number in range(module.MAX_REFUSED_LINES + 25):
+            slot = _slot(counted.by_api[ApiKey.PRODUCE], second, second, second, second)
+            slot.message = _produced(ErrorCode.MESSAGE_TOO_LARGE)
+            counted.finished(slot, second, Sender(ClientStats(f"{second} {number}"), SENDER.peer))
+    assert caplog.text.count("request_refused") == 2 * module.MAX_REFUSED_LINES
