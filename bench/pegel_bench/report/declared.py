@@ -17,7 +17,11 @@ duplicated = BENCH.counter("bench_records_duplicated_total", "Offsets acknowledg
 written_records = BENCH.counter(
     "bench_written_records_total", "Records acknowledged or, with acks=0, sent.", "acks"
 )
-written_bytes = BENCH.counter("bench_written_bytes_total", "Bytes of these records.", "acks")
+written_bytes = BENCH.counter(
+    "bench_written_bytes_total",
+    "Bytes of the records that were acknowledged or, with acks=0, sent.",
+    "acks",
+)
 ack_duration = BENCH.histogram(
     "bench_ack_duration_seconds",
     "Time from when a request was scheduled to its acknowledgement.",
@@ -45,7 +49,8 @@ verdict = BENCH.gauge(
 )
 result = BENCH.gauge(
     "bench_result",
-    "A figure of the terminal's tables: the median of the rounds. Its name has the unit.",
+    "A result that the bench prints, as the median of the rounds. The result's name includes "
+    "its unit.",
     *_RESULT,
 )
 result_is_lower_bound = BENCH.gauge(

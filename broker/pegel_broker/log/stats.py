@@ -69,8 +69,7 @@ class TopicStats:
     )
     too_large: int = counter(
         "topic_too_large_batches_total",
-        "Batches rejected because they are larger than max.message.bytes, or than 100 MiB when "
-        "decompressed.",
+        "Batches rejected because they exceed max.message.bytes or max.decompressed.batch.bytes.",
     )
     missing_key_records: int = counter(
         "topic_missing_key_records_total",

@@ -37,7 +37,7 @@ producer_errors = CLIENTS.counter(
 )
 producer_ack = CLIENTS.histogram(
     "producer_ack_duration_seconds",
-    "From the first record of a batch to its acknowledgement, including linger.",
+    "Time from a batch's first record to the batch's acknowledgement, including linger.",
     SECONDS,
 )
 producer_bytes = CLIENTS.histogram(
@@ -47,7 +47,8 @@ CLIENTS.begin("consumers")
 consumer_records = CLIENTS.counter("consumer_records_total", "Records returned to the program.")
 consumer_end_to_end = CLIENTS.histogram(
     "consumer_end_to_end_duration_seconds",
-    "From the timestamp of a batch's last record until it is returned; needs synchronized clocks.",
+    "Time from the timestamp of a batch's last record until the program gets the batch; needs "
+    "synchronized clocks.",
     SECONDS,
 )
 consumer_lag = CLIENTS.gauge(

@@ -42,7 +42,7 @@ def _port_options(function: Callable[..., None]) -> Callable[..., None]:
             type=click.IntRange(0, 65535),
             default=port,
             show_default=True,
-            help="0 picks a free port, as does a default that is in use.",
+            help="A free port is chosen if you give 0, or if the default is in use.",
         )(function)
     return function
 
@@ -127,7 +127,7 @@ def monitor(
     source_of = click.get_current_context().get_parameter_source
     given = {name: ports[name] for name in ports if source_of(name) != ParameterSource.DEFAULT}
     if compose and (bootstrap or ports["exporter"] != configuration.PORTS["exporter"]):
-        raise click.UsageError("--compose has no exporter, so it takes no --bootstrap or its port")
+        raise click.UsageError("--compose has no exporter: remove --bootstrap and --exporter-port")
     if compose and 0 in ports.values():
         raise click.UsageError("--compose cannot pick free ports: give their numbers")
     cluster = Cluster(Targets(nodes), bootstrap) if nodes else _local_cluster(Path(data_dir))
@@ -150,7 +150,7 @@ def _local_cluster(directory: Path) -> Cluster:
     if found is None:
         raise MonitorError(
             f"there is no cluster in {directory}: run `pegel up` in this directory first, or give "
-            "its --data-dir, or each --node of another cluster"
+            "its --data-dir. For any other cluster, name each node with --node"
         )
     nodes = [f"{HOST}:{node.http}" for _, node in sorted(found.nodes.items())]
     login = None
@@ -176,7 +176,7 @@ def _write_compose(folder: Path, targets: Targets, desktop: bool, ports: Mapping
     echo(f"then open Grafana at http://localhost:{ports['grafana']}")
     for name, port in ports.items():
         if name != "exporter" and port_problem(port):
-            echo(f"port {port} is in use: unless these containers have it, give --{name}-port")
+            echo(f"port {port} is in use: give --{name}-port, unless the containers already run")
 
 
 def _has_all(folder: Path, files: Mapping[str, str]) -> bool:

@@ -45,7 +45,7 @@ def in_its_place(program: str) -> tuple[list[str], str]:
         try:
             tried = subprocess.run([*wrapped, "true"], capture_output=True, text=True, check=False)
         except FileNotFoundError:
-            return [program], "it is not installed, only unpacked, and there is no unshare"
+            return [program], "an unpacked package needs the command unshare, which is missing"
         if tried.returncode == 0:
             return [*wrapped, program], ""
-    return [program], f"it is not installed, only unpacked: {tried.stderr.strip()}"
+    return [program], f"the unpacked package cannot be mounted: {tried.stderr.strip()}"

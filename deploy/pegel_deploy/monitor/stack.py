@@ -133,7 +133,7 @@ class Stack:
         for alerts in f"http://{address}/alerts", f"http://{address}/classic/alerts":
             if b"<html" in (fetch(alerts) or b""):
                 return address, f"http://{address}/ (alerts: {alerts})"
-        return address, f"http://{address}/ (only its API: {obstacle or 'it has no pages'})"
+        return address, f"http://{address}/ (API only: {obstacle or 'its web pages are missing'})"
 
     def _start_grafana(self, prometheus: str) -> str:
         program = programs.find("grafana")

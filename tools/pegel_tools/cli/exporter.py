@@ -148,7 +148,7 @@ def exporter(
         raise click.BadParameter(str(error), param_hint="--bootstrap") from None
     credentials, tls = login_credentials(), chosen_tls()
     if web_ca and not web_certificate:
-        raise click.UsageError("--web-ca needs an encrypted page: give --web-certificate as well")
+        raise click.UsageError("--web-ca needs HTTPS: give --web-certificate as well")
     authenticator, contexts = _guard(web_users, web_certificate, web_ca)
 
     async def work() -> None:

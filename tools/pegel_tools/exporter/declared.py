@@ -59,7 +59,9 @@ group_offset_sum = EXPORTER.gauge(
     "kafka_consumergroup_current_offset_sum", "Sum of the committed offsets.", *_GROUP
 )
 group_lag_sum = EXPORTER.gauge(
-    "kafka_consumergroup_lag_sum", "Sum of the known lags; 0 only if all are known.", *_GROUP
+    "kafka_consumergroup_lag_sum",
+    "Sum of the partitions' known lags. 0 is reported only if every lag is known.",
+    *_GROUP,
 )
 read_rate = EXPORTER.gauge(
     "kafka_consumergroup_current_offset_rate",
@@ -74,7 +76,10 @@ group_lag_records = EXPORTER.gauge(
     "partition",
 )
 group_lag_records_sum = EXPORTER.gauge(
-    "kafka_consumergroup_topic_lag_records", "Sum of these lags; 0 only if all are known.", *_GROUP
+    "kafka_consumergroup_topic_lag_records",
+    "Sum of kafka_consumergroup_lag_records over a topic. 0 is reported only if every lag is "
+    "known.",
+    *_GROUP,
 )
 group_lag_seconds = EXPORTER.gauge(
     "kafka_consumergroup_lag_seconds",
@@ -85,7 +90,7 @@ group_lag_seconds = EXPORTER.gauge(
 )
 group_lag_seconds_max = EXPORTER.gauge(
     "kafka_consumergroup_lag_seconds_max",
-    "The largest known lag in seconds; 0 only if all are known.",
+    "The largest known lag in seconds. 0 is reported only if every lag is known.",
     *_GROUP,
 )
 group_catch_up = EXPORTER.gauge(

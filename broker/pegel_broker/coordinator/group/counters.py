@@ -21,7 +21,7 @@ class GroupCounters:
     # This counts the rebalances of classic groups. For groups that use the protocol of KIP-848,
     # each new group epoch counts as a rebalance.
     rebalances: int = counter("group_rebalances_total", "Rebalances started.")
-    offset_commits: int = counter("offset_commits_total", "Partitions whose offset was committed.")
+    offset_commits: int = counter("offset_commits_total", "Offset commits, counted per partition.")
     # Counts the members whose session timed out. Such a member usually learns of its removal only
     # when its next request gets UNKNOWN_MEMBER_ID. That error alone does not show the cause,
     # because members that were evicted or have left get it too.

@@ -78,7 +78,8 @@ broker_state = BROKER.gauge(
 start_time = BROKER.gauge("start_time_seconds", "When the node started (Unix time).")
 clock_ahead = BROKER.gauge(
     "clock_ahead_seconds",
-    "How far the clock is ahead of the active controller's, at least; negative if it is behind.",
+    "A lower bound on how far this node's clock is ahead of the active controller's; negative "
+    "if it is behind.",
 )
 out_of_touch = BROKER.gauge(
     "metadata_outdated",
@@ -87,7 +88,8 @@ out_of_touch = BROKER.gauge(
 )
 loop_lag = BROKER.histogram(
     "event_loop_lag_seconds",
-    "Delay of a timer that the event loop runs every 0.4 s, including runs that a stall skipped.",
+    "How late the event loop runs a timer that is due every 0.4 s. Runs that a stall skipped "
+    "count too.",
     SHORT_SECONDS,
 )
 loop_busy = BROKER.counter(
@@ -116,7 +118,7 @@ logins = BROKER.counter(
 )
 visits = BROKER.counter(
     "http_authentications_total",
-    "Requests with credentials for pages that require them: successful, failed.",
+    "Logins to HTTP pages that require authentication: successful, failed.",
     "outcome",
 )
 refusals = BROKER.counter(
@@ -134,7 +136,8 @@ request_errors = BROKER.counter(
 )
 request_duration = BROKER.histogram(
     "request_duration_seconds",
-    "From a request's last byte to its response's first byte. Includes a Fetch's wait for data.",
+    "Time from a request's last byte to its response's first byte, including a Fetch's wait "
+    "for data.",
     SECONDS,
     "api",
 )
@@ -165,7 +168,7 @@ BROKER.begin("quota")
 quota_counters = BROKER.counters(ThrottleCounters, "quota")
 throttled_clients = BROKER.gauge(
     "quota_throttled_clients",
-    "Quotas that are exceeded now; `pegel quotas list` shows by whom.",
+    "Number of quotas that are exceeded now; `pegel quotas list` names the clients.",
     "quota",
 )
 delayed_connections = BROKER.counter(
@@ -187,8 +190,8 @@ under_replicated = BROKER.gauge(
 )
 slow_broker_held_up = BROKER.gauge(
     "slow_broker_held_up_seconds",
-    "Exists for each broker that counts as slow (replica.slow.threshold.ms): for how long it has "
-    "held up writes to the partitions led here, in the last 30 s.",
+    "How long a slow broker has held up writes to the partitions led here in the last 30 s. "
+    "Absent unless that broker counts as slow (replica.slow.threshold.ms).",
     "slow_broker",
 )
 under_min_isr = BROKER.gauge(
@@ -219,7 +222,9 @@ partition_log_end = BROKER.gauge(
     "partition_log_end_offset", "Log end offset, which the next record will get.", *_PARTITION
 )
 partition_high_watermark = BROKER.gauge(
-    "partition_high_watermark", "All in-sync replicas have everything before it.", *_PARTITION
+    "partition_high_watermark",
+    "High watermark: every in-sync replica has all records before this offset.",
+    *_PARTITION,
 )
 partition_size = BROKER.gauge("partition_size_bytes", "Bytes of all segments.", *_PARTITION)
 partition_segments = BROKER.gauge("partition_segments", "Number of segments.", *_PARTITION)
@@ -240,13 +245,15 @@ replica_lag = BROKER.gauge(
 
 BROKER.begin("log")
 append_duration = BROKER.histogram(
-    "log_append_duration_seconds", "One write, which may append to many logs.", SHORT_SECONDS
+    "log_append_duration_seconds",
+    "Duration of one write, which may append to many logs.",
+    SHORT_SECONDS,
 )
 flush_duration = BROKER.histogram(
-    "log_flush_duration_seconds", "One sync of a log to stable storage.", SHORT_SECONDS
+    "log_flush_duration_seconds", "Duration of one sync of a log to stable storage.", SHORT_SECONDS
 )
 segments_rolled = BROKER.counter(
-    "log_segments_rolled_total", "New segments, each after one that was full or too old."
+    "log_segments_rolled_total", "Segments started because the previous one was full or too old."
 )
 segments_deleted = BROKER.counter("log_segments_deleted_total", "Segments removed.", "reason")
 recovery_seconds = BROKER.gauge(
@@ -278,13 +285,14 @@ groups = BROKER.gauge(
 group_counters = BROKER.counters(GroupCounters)
 group_rebalance_duration = BROKER.histogram(
     "group_rebalance_duration_seconds",
-    "From the first change of membership to the new assignment.",
+    "Time from the first change of membership to the new assignment.",
     REBALANCE_SECONDS,
 )
 group_lag = BROKER.gauge(
     "group_lag_records",
-    "Records that a group has not read yet, or a share group has not completed; exported by its "
-    "coordinator. Partitions whose leader does not answer are left out; 0 only if all answer.",
+    "Records that a group has not read, or a share group has not completed; exported by its "
+    "coordinator. Partitions whose leader does not answer are left out, and 0 is reported "
+    "only if all leaders answer.",
     "group",
     "topic",
 )
@@ -297,9 +305,9 @@ group_lag_seconds = BROKER.gauge(
 )
 group_waiting_seconds = BROKER.gauge(
     "group_waiting_seconds",
-    "The lag in seconds, as alerts use it. It leaves out what a group may have passed without a "
-    "commit: topics in which it has no offsets, and what a partition without an offset held when "
-    "this coordinator first looked.",
+    "The lag in seconds that alerts use. Topics in which the group has no offsets are left "
+    "out. In a partition without a commit, only records that arrived while this coordinator "
+    "watched count.",
     "group",
     "topic",
 )
@@ -351,8 +359,8 @@ raft_follower_lag = BROKER.gauge(
 )
 raft_follower_behind = BROKER.gauge(
     "raft_follower_behind_seconds",
-    "How long a controller has lacked part of the metadata log, or its vote because its directory "
-    "is not the one that has the vote; as seen by the leader.",
+    "How long a controller has lacked part of the metadata log or, after the loss of its "
+    "directory, its vote. Exported by the leader.",
     "follower",
 )
 

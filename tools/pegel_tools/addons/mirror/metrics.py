@@ -13,15 +13,21 @@ MIRROR.begin("routes")
 _ROUTE = ("source", "destination")
 connected = MIRROR.gauge("connected", "1 if both clusters answer and the route copies.", *_ROUTE)
 alarms = MIRROR.gauge(
-    "alarms", "Findings that fail `pegel mirror status`; absent while not connected.", *_ROUTE
+    "alarms",
+    "Problems that make `pegel mirror status` fail; absent while the route is not connected.",
+    *_ROUTE,
 )
 records = MIRROR.counter("records_total", "Records copied by this process.", *_ROUTE)
-size = MIRROR.counter("bytes_total", "Size of their batches, as they were sent.", *_ROUTE)
+size = MIRROR.counter(
+    "bytes_total", "Bytes of the batches that this process has copied, as they were sent.", *_ROUTE
+)
 
 MIRROR.begin("topics of a route")
 _TOPIC = (*_ROUTE, "topic")
 lag_records = MIRROR.gauge(
-    "lag_records", "Offsets of the source that are not copied; absent if unknown.", *_TOPIC
+    "lag_records",
+    "Number of offsets in the source that are not copied yet; absent if unknown.",
+    *_TOPIC,
 )
 lag_seconds = MIRROR.gauge("lag_seconds", "Age of the oldest record that is not copied.", *_TOPIC)
 seconds_left = MIRROR.gauge(

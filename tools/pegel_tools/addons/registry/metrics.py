@@ -14,13 +14,16 @@ REGISTRY = Catalogue("pegel_registry_")
 REGISTRY.begin("schema registry")
 _subjects = REGISTRY.gauge("subjects", "Subjects, including soft-deleted ones.")
 _versions = REGISTRY.gauge("versions", "Versions of all subjects, including soft-deleted ones.")
-_size = REGISTRY.gauge("schema_bytes", "Size of the schemas of these versions.")
+_size = REGISTRY.gauge(
+    "schema_bytes", "Size of the schemas of all versions, including soft-deleted ones."
+)
 _highest_id = REGISTRY.gauge("highest_id", "The highest id that was ever given out.")
 _current = REGISTRY.gauge("caught_up", "1 if the last attempt to read the topic succeeded.")
 _responses = REGISTRY.counter("responses_total", "Responses of the REST API.", "route", "status")
 _durations = REGISTRY.histogram("request_seconds", "Time until a response.", SECONDS, "method")
 _retries = REGISTRY.counter(
-    "write_retries_total", "Attempts to write that failed, mostly because another copy wrote."
+    "write_retries_total",
+    "Failed attempts to write, mostly because another copy of the registry wrote first.",
 )
 _unreadable = REGISTRY.counter(
     "unreadable_records_total", "Records of the topic that were skipped as malformed."
