@@ -7,7 +7,9 @@ from statistics import mean
 from xml.etree import ElementTree
 
 import pytest
+from click.testing import CliRunner
 
+from dev.measure.figures import __main__ as command
 from dev.measure.figures import publish, tables
 from dev.measure.figures.applications import figures_in
 from dev.measure.figures.catalogue import FIGURES, TABLES
@@ -86,6 +88,41 @@ def test_a_part_replaces_only_its_own_figures_and_names_its_own_commit(tmp_path)
     page = tables.fill("<!-- figures: run -->\n<!-- end -->", result)
     assert page.lower().count("footprint") == 1
     assert "**Footprint:** measured on 2026-01-01 at commit `4567cdef`" in page
+
+
+def test_each_table_names_the_runs_of_its_rows():
+    (old,) = result_with().runs
+    values = {f.key: old.figures[f.key] for f in TABLES["footprint"]}
+    result = Result((old,)).with_run(replace(old, commit="4567cdef", figures=values))
+
+    def commits(name):
+        page = tables.fill(f"<!-- figures: {name} -->\n<!-- end -->", result)
+        return [commit for commit in ("0123abcd", "4567cdef") if commit in page]
+
+    assert commits("batches") == ["0123abcd"]
+    assert commits("footprint") == ["4567cdef"]
+    assert commits("summary") == ["0123abcd", "4567cdef"]
+
+
+def test_a_part_that_fails_does_not_keep_the_next_from_being_measured(monkeypatch):
+    def measure(part, *_):
+        raise PegelError(f"{part.tables[0]} lost a record")
+
+    monkeypatch.setattr(command, "measure", measure)
+    monkeypatch.setattr(command, "missing_tools", list)
+    monkeypatch.setattr(command, "_commit", str)
+    done = CliRunner().invoke(command.figures, ["--trial", "batches", "clients"])
+    assert done.exit_code == 1
+    assert "clients lost a record" in done.output
+    assert "measure these parts again: batches clients" in done.output
+
+
+@pytest.mark.parametrize(("busy_looks", "is_refused"), [(2, False), (100, True)])
+def test_a_short_burst_before_a_part_is_waited_out(monkeypatch, busy_looks, is_refused):
+    loads = iter([OtherLoad(0.5, 0.0)] * busy_looks + [OtherLoad(0.0, 0.0)])
+    monkeypatch.setattr(command.LoadMeter, "read", lambda _: next(loads))
+    monkeypatch.setattr(command, "_FIRST_LOOK", 0.0)
+    assert bool(command._wait_for_quiet()) is is_refused
 
 
 def test_the_summary_leads_with_the_ack_modes_and_the_applications():

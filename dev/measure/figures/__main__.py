@@ -33,6 +33,7 @@ FULL = Effort(rounds=5, seconds=3.0, first_warm_up=8.0)
 TRIAL = Effort(rounds=1, seconds=0.5, first_warm_up=0.0)
 _FAILOVER_PICTURE = ROOT / "docs" / "images" / "killed-leader.svg"
 _FIRST_LOOK = 3.0  # seconds for which the machine is watched before anything starts
+_LOOKS_MAX = 10
 
 
 @click.command()
@@ -43,17 +44,24 @@ def figures(trial: bool, parts: tuple[str, ...]) -> None:
 
     After each part, this writes docs/reference/performance.json, and from it the tables of the
     README and of the performance page. A part is not written if the machine was busy, or if a
-    record is lost.
+    record is lost; the other parts are still measured.
     """
     parts = parts or tuple(PARTS)
     if missing := missing_tools():
         raise click.ClickException(f"Apache Kafka needs {' and '.join(missing)}: install that")
     if "applications" in parts and not shutil.which("go"):
         raise click.ClickException("the part applications needs Go: install that")
+    failed = []
     for name in parts:
         if not trial and (objection := _first_objection()):
             raise click.ClickException(objection)
-        _measure_and_publish(PARTS[name], trial=trial)
+        try:
+            _measure_and_publish(PARTS[name], trial=trial)
+        except click.ClickException as error:
+            error.show()
+            failed.append(name)
+    if failed:
+        raise click.ClickException(f"measure these parts again: {' '.join(failed)}")
 
 
 def _measure_and_publish(part: Part, *, trial: bool) -> None:
@@ -89,13 +97,21 @@ def _first_objection() -> str:
     """Why a run would not be published; empty if nothing speaks against it so far."""
     if not IS_COMPILED:
         return "the published figures are those of compiled modules: install a C compiler"
-    if _git("status", "--porcelain", "--", "*.py"):
+    if _git("status", "--porcelain", "--", "*.py", "*.go"):
         return "the result names a commit, so commit your changes to the code first"
     if _file_system() in IN_MEMORY:
         return f"{tempfile.gettempdir()} is in memory: set TMPDIR to a directory on a disk"
-    meter = LoadMeter()
-    time.sleep(_FIRST_LOOK)
-    return meter.read().objection()
+    return _wait_for_quiet()
+
+
+def _wait_for_quiet() -> str:
+    """Outlast a short burst of another program; return the objection if the machine stays busy."""
+    for _ in range(_LOOKS_MAX):
+        meter = LoadMeter()
+        time.sleep(_FIRST_LOOK)
+        if not (objection := meter.read().objection()):
+            break
+    return objection
 
 
 def _run(part: Part, report: Report, effort: Effort, commit: str, other_load: OtherLoad) -> Run:

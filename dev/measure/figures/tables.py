@@ -20,12 +20,26 @@ _INCLUDED = re.compile(r"(<!-- figures: ([\w-]+) -->\n).*?(<!-- end -->)", re.S)
 
 def fill(page: str, result: Result) -> str:
     """Replace what stands between ``<!-- figures: NAME -->`` and ``<!-- end -->``."""
-    parts = {name: table(figures, result) for name, figures in TABLES.items()}
-    overview = [table(summary(result), result)]
+    parts = {name: _with_origin(figures, result) for name, figures in TABLES.items()}
+    overview = [_with_origin(summary(result), result)]
     if _measured(TABLES["clients"], result):
         overview.append(parts["clients"])
     parts |= {"summary": "\n\n".join(overview), "run": _runs(result)}
     return _INCLUDED.sub(lambda found: f"{found[1]}\n{parts[found[2]]}\n\n{found[3]}", page)
+
+
+def _with_origin(figures: Sequence[Figure], result: Result) -> str:
+    """The table, and the runs that its rows come from."""
+    runs = [run for run in result.runs if any(figure.key in run.figures for figure in figures)]
+    origins = list(dict.fromkeys(map(_origin, runs)))
+    text = table(figures, result)
+    if len(origins) > 1:
+        return f"{text}\n\nThe rows come from several runs: {'; '.join(origins)}."
+    return f"{text}\n\nMeasured {origins[0]}." if origins else text
+
+
+def _origin(run: Run) -> str:
+    return f"on {run.date} at commit `{run.commit}`"
 
 
 def summary(result: Result) -> list[Figure]:
@@ -113,7 +127,7 @@ def _run(run: Run) -> str:
     machine = run.machine
     tables = [name for name, figures in TABLES.items() if figures[0].key in run.figures]
     return (
-        f"- **{', '.join(tables).capitalize()}:** measured on {run.date} at commit `{run.commit}`, "
+        f"- **{', '.join(tables).capitalize()}:** measured {_origin(run)}, "
         f"in {run.rounds} rounds. {'; '.join(run.systems.values())}. {run.conditions}\n"
         f"  {machine['cpu']}, with {machine['cores']} cores that brokers and load share; "
         f"{machine['system']}; data on {machine['file_system']}. "
