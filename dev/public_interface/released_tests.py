@@ -6,9 +6,9 @@ A test file is selected if
 
 1. all that it imports from Pegel is in the release's snapshot of the public interface;
 2. it uses no attribute with a leading underscore, except those of ``self`` and of named tuples;
-3. the helpers in ``tests`` that it imports, directly or not, import nothing from the servers,
-   from ``grafana`` or from the comparison with etcd, which is no longer installed (they may use
-   the library's internals, to speak the wire protocol);
+3. the helpers in ``tests`` and ``dev`` that it imports, directly or not, import nothing from the
+   servers or from ``grafana`` (they may use the library's internals, to speak the wire protocol,
+   and one of them starts whole nodes);
 4. it is not in ``tests/repository``, whose tests are about the release's source tree.
 """
 
@@ -24,11 +24,13 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from dev.public_interface.python_api import DOCUMENTED_MODULES
-from dev.public_interface.snapshots import Interface, read, unpack
+from dev.public_interface.snapshots import ROOT, Interface, read, unpack
 from pegel_bench.chaos.releases import LATEST
 
 _OURS = ("pegel", "grafana")
-_NOT_FOR_HELPERS = ("pegel_broker", "pegel_controller", "pegel_bench.etcd", "grafana")
+_NOT_FOR_HELPERS = ("pegel_broker", "pegel_controller", "grafana")
+_HELPERS = ("tests.", "dev.")
+_STARTS_NODES = "dev.support.node."
 _NOT_PRIVATE = {"_asdict", "_exit", "_fields", "_replace"}
 # Tests that expect a result which has been changed on purpose since, each with the reason.
 OUTDATED: dict[str, str] = {
@@ -48,6 +50,10 @@ OUTDATED: dict[str, str] = {
         "system/process/test_reassignment.py::test_rejected_plans_name_one_that_would_work",
         "tools/cli/test_configs.py::test_resources_are_named_in_words",
     )
+}
+# Helpers of the release that are wrong, each with the reason. Today's files take their place.
+REPLACED: dict[str, str] = {
+    "dev/support/fake_broker.py": "it offers commits by topic id, but knows topics only by name",
 }
 
 
@@ -79,7 +85,11 @@ def _all_imports(checkout: Path, path: Path) -> set[str]:
     while waiting:
         new = set(_uses(waiting.pop())[0]) - found
         found |= new
-        waiting += [_file_of(checkout, name) for name in new if name.startswith("tests.")]
+        waiting += [
+            _file_of(checkout, name)
+            for name in new
+            if name.startswith(_HELPERS) and not name.startswith(_STARTS_NODES)
+        ]
     return found
 
 
@@ -128,6 +138,9 @@ def main(arguments: list[str]) -> int:
             return 0
         total = len(list(checkout.glob("tests/**/test_*.py")))
         print(f"{len(selected)} of the {total} test files of {commit}", flush=True)
+        for helper, reason in REPLACED.items():
+            print(f"replaced: {helper}: {reason}", flush=True)
+            shutil.copyfile(ROOT / helper, checkout / helper)
         command = [sys.executable, "-m", "pytest"]
         for test, reason in OUTDATED.items():
             print(f"left out: {test}: {reason}", flush=True)
