@@ -37,7 +37,10 @@ OUTDATED: dict[str, str] = {
     f"tests/{test}": "it compares the wording of an error"
     for test in (
         "client/addons/locks/test_state.py::test_mistakes_are_explained",
-        "client/producer/test_what_no_record_holds.py::test_it_fails_alone",
+        "client/producer/test_what_no_record_holds.py::test_it_fails_alone[bad0",
+        "client/producer/test_what_no_record_holds.py::test_it_fails_alone[bad1",
+        "client/producer/test_what_no_record_holds.py::test_it_fails_alone[bad3",
+        "client/producer/test_what_no_record_holds.py::test_it_fails_alone[bad4",
         "client/suite/test_transactions.py::test_open_transactions_are_listed_and_aborted",
         "client/test_options.py::test_invalid_durations",
         "client/test_options.py::test_what_the_consumer_protocol_would_ignore[options0",
