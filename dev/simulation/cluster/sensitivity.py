@@ -126,11 +126,17 @@ def _notice_again(known: Row, first: int, seeds: int) -> Notice:
     return Notice(name, None, number, "", 0.0) if name in BY_TESTS else notice(name, first, seeds)
 
 
+def _notice_by_own_test(name: str) -> str | None:
+    """Try the designated case first, since the test's other cases may take long."""
+    case = BY_TESTS[name]
+    return notice_by_suites(name, case) or notice_by_suites(name, case.split("[")[0])
+
+
 def _task(arguments: tuple[str, Row | None, int, int]) -> Notice:
     logging.disable(logging.CRITICAL)
     name, known, first, seeds = arguments
     found = notice(name, first, seeds) if known is None else _notice_again(known, first, seeds)
-    test = notice_by_suites(name, BY_TESTS[name].split("[")[0]) if name in BY_TESTS else None
+    test = _notice_by_own_test(name) if name in BY_TESTS else None
     if found.seed is None and test is None:
         test = notice_by_suites(name)
     return replace(found, test=test)
