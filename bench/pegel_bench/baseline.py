@@ -154,7 +154,7 @@ def _latencies() -> Iterator[Section]:
     one, deep, steady, busy = "one-at-a-time", "pipelined", "open-600", "open-3000"
     yield _latency(
         one,
-        "one record of 100 B, the next when it is acknowledged",
+        "one record of 100 B at a time",
         "one",
         ["1", "all"],
         [

@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import random
 import shlex
 import sys
+import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
 import pegel
-from pegel.errors import AuthorizationError, PegelError, TopicNotFoundError
+from pegel.errors import AuthorizationError, PegelError
 from pegel_bench import costs
+from pegel_bench.cleanup import check_right_to_delete, delete_with_groups
 from pegel_bench.disk_space import DiskSpace, free_bytes
 from pegel_bench.environment import environment
 from pegel_bench.fleet import Interrupt, run_workers, settle
@@ -22,21 +23,18 @@ from pegel_bench.kafka import KafkaCluster
 from pegel_bench.load import budget
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.latencies import curve_ms, merge, percentiles_ms
-from pegel_bench.load.spec import LoadResult, LoadSpec, by_error
+from pegel_bench.load.spec import TOPIC_PREFIX, LoadResult, LoadSpec, by_error
 from pegel_bench.processes import signals_held
 from pegel_bench.result import Report, Row
 from pegel_bench.targets import ADMIN_TIMEOUT, Target, administer
 from pegel_bench.warming import STEP_SECONDS, warm_until_steady
 
-TOPIC_PREFIX = "pegel-bench-"
 # As a share of the intended rate in an open loop; in a short run, the last responses are a little
 # late.
 OVERLOADED_BELOW = 0.95
 # Apache Kafka keeps the files of a deleted topic for a minute.
 _SPACE_WAIT_SECONDS = 90
-# A load waits for disk space while it would get less than this share of its usual budget.
-_ENOUGH_SPACE = 0.9
-_GROUPS_AT_ONCE = 50
+_SPACE_CHECK_SECONDS = 10.0
 # Three JVMs on two slow cores spend a minute compiling: a single record took 6.6 ms after 8 s of
 # load, and 2.1 ms after 75 s. Many small requests are what triggers the compilation.
 _JVM_STEPS_MIN = 6
@@ -108,6 +106,9 @@ class Bench:
         }
         # What the user has to remove by hand.
         self.leftovers: list[str] = []
+        # Why each group could not be deleted. The brokers expire these groups by themselves.
+        self.staying_groups: list[PegelError] = []
+        self._groups_by_topic: dict[str, set[str]] = {}
 
     def turns(self) -> Iterator[tuple[int, Target]]:
         """A B A B …: (round, target), until interrupted."""
@@ -135,8 +136,10 @@ class Bench:
         ``led_by_controller``: the active controller must lead every partition.
 
         Raises:
-            PegelError: it cannot be created.
+            PegelError: it cannot be created, or it could not be deleted afterwards.
         """
+        if self.leftovers:
+            raise PegelError("the run ends here, so that it leaves no more topics behind")
         name = f"{TOPIC_PREFIX}{self._rng.getrandbits(48):012x}"
         config = {
             "min.insync.replicas": str(self.min_insync),
@@ -161,6 +164,8 @@ class Bench:
                 first = min(partitions, first + _PARTITIONS_AT_ONCE)
                 await client.admin.grow_topic(name, first)
 
+        if target.cluster is None:
+            administer(target, partial(check_right_to_delete, name))
         is_created = False
         try:
             # A deletion must not overtake the creation that a signal has interrupted.
@@ -174,13 +179,19 @@ class Bench:
         finally:
             # A cluster that was started here is removed with everything in it.
             if not self.interrupt.asked or target.cluster is None:
-                self._remove(target, name, is_created=is_created)
+                self.remove(target, name, is_created=is_created)
 
-    def _remove(self, target: Target, topic: str, *, is_created: bool) -> None:
-        """``is_created`` is False after a failed creation, which may have taken effect anyway."""
+    def remove(self, target: Target, topic: str, *, is_created: bool) -> None:
+        """Delete a topic and its groups, and note what stays.
+
+        ``is_created`` is False after a failed creation, which may have taken effect anyway.
+        """
+        groups = self._groups_by_topic.pop(topic, set())
         with signals_held():
             try:
-                administer(target, partial(_delete_with_groups, topic))
+                staying = administer(target, partial(delete_with_groups, topic, groups))
+                if target.cluster is None:
+                    self.staying_groups += staying
             except PegelError as error:
                 if target.cluster is not None:
                     self.watcher.say(f"{target.name}: could not remove topic {topic}: {error}")
@@ -195,28 +206,43 @@ class Bench:
         if spec.kind in {"consume", "queue"}:
             return spec
         space = self.space[target.name]
-        enough = _ENOUGH_SPACE * space.usual(self.replication)
         for waited in range(_SPACE_WAIT_SECONDS):
             allowed = space.now(self.replication)
-            if allowed >= enough or self.interrupt.asked:
+            if not space.is_worth_waiting(allowed, self.replication) or self.interrupt.asked:
                 break
             if not waited:
                 self.watcher.say(f"{target.name}: waiting for deleted topics to leave the disks")
             settle(1.0, self.interrupt)
+        else:
+            space.expect_only(allowed, self.replication)
         return budget.fitted(spec, allowed, self.processes)
+
+    def shrink_megabytes(self, spec: LoadSpec) -> None:
+        """Reduce the default of ``--megabytes`` to a size that fits the budget of every target."""
+        least = min(space.usual(self.replication) for space in self.space.values())
+        fitting = max(1.0, budget.fillable_bytes(spec, least) // 1e6)
+        if fitting < self.setup["megabytes"]:
+            self.setup["megabytes"] = self.report.setup["megabytes"] = fitting
+            self.watcher.say(f"to stay within the budget, --megabytes is {fitting:g}")
 
     def load(
         self, target: Target, spec: LoadSpec, text: str, *, measured: bool = True
     ) -> LoadResult:
         """Run one load, showing its progress. Raises PegelError."""
+        checked_at = time.monotonic()
 
         def watch(phase: str, figures: list[dict[str, Any]]) -> None:
+            nonlocal checked_at
+            if target.cluster is None and time.monotonic() > checked_at + _SPACE_CHECK_SECONDS:
+                self.space[target.name].check()
+                checked_at = time.monotonic()
             # Loads without verification are discarded, and not counted anywhere.
             counted = measured and spec.verify
             shown = phase if counted or phase != "measure" else "warm-up"
             self.watcher.update(f"{target.name}, {text}", shown, figures)
 
         limited = self.fit(target, spec)
+        self._groups_by_topic.setdefault(spec.topic, set()).update(spec.group_names)
         with self.watched([limited]):
             result = run_workers(limited, self.processes, self.interrupt, watch)
         if limited.seconds < spec.seconds:
@@ -240,7 +266,9 @@ class Bench:
         if not self.setup["first_warm_up"]:
             return
         with self.topic(target, spec.partitions) as name:
-            spec = replace(spec, topic=name, verify=False, warm_up=0.0, rate=0.0)
+            # An existing cluster may be in use, so it gets no more than the user's rate.
+            rate = spec.rate if target.cluster is None else 0.0
+            spec = replace(spec, topic=name, verify=False, warm_up=0.0, rate=rate)
             if isinstance(target.cluster, KafkaCluster):
                 self._warm_jvms(target, spec)
             spec.seconds = self.setup["first_warm_up"]
@@ -312,6 +340,8 @@ def to_row(
         )
     if result.unread:
         figures["unread"] = result.unread
+    if result.unarrived:
+        figures["unarrived"] = result.unarrived
     if result.joined_seconds:
         figures["joined_s"] = result.joined_seconds
     figures |= result.figures
@@ -324,7 +354,7 @@ def to_row(
         curve=curve_ms(histogram),
         notes=result.notes,
         errors=result.errors,
-        ok=not (result.lost or result.doubled or result.unread),
+        ok=not (result.lost or result.doubled or result.unread or result.unarrived),
         verified=result.verified,
         interrupted=result.interrupted,
     )
@@ -338,6 +368,9 @@ def to_row(
             "requests that were never acknowledged count with the time until the end of the run: "
             "percentiles that include them are lower bounds"
         )
+    if result.unread:  # the slowest records are missing from the histogram
+        consumed = [name for name in figures if name.startswith("consumed_")]
+        row.lower_bounds = list(dict.fromkeys(row.lower_bounds + consumed))
     if result.behind_ms > 1.0:
         row.notes.append(
             f"the load generator itself was up to {result.behind_ms:.1f} ms late (99th percentile)"
@@ -356,18 +389,6 @@ def to_row(
     if result.errors:
         row.notes.append(f"failed requests: {by_error(result.errors)}")
     return row
-
-
-async def _delete_with_groups(topic: str, client: pegel.AsyncClient) -> None:
-    with contextlib.suppress(TopicNotFoundError):
-        await client.delete_topic(topic)
-    # A group that cannot be deleted has no offsets any more, so the brokers expire it.
-    with contextlib.suppress(PegelError):
-        listed = await client.admin.list_groups()
-        groups = [one.group for one in listed if one.group.startswith(topic)]
-        for first in range(0, len(groups), _GROUPS_AT_ONCE):
-            some = groups[first : first + _GROUPS_AT_ONCE]
-            await asyncio.gather(*map(client.admin.delete_group, some), return_exceptions=True)
 
 
 async def _controller_first(client: pegel.AsyncClient, replication: int) -> list[int]:

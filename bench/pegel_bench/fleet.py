@@ -10,6 +10,7 @@ import selectors
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import IO, Any
@@ -135,11 +136,13 @@ class _Worker:
         self.figures: dict[str, Any] = {}
         self.result: LoadResult | None = None
         self._failed = ""
+        # Nobody reads the clients' warnings during a load, so a pipe would fill up and block.
+        self._stderr = tempfile.TemporaryFile()  # noqa: SIM115
         self._process = subprocess.Popen(
             [sys.executable, "-m", "pegel_bench.load.worker"],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
+            stderr=self._stderr,
             start_new_session=True,  # Ctrl-C is for the parent, which then asks for a result
         )
         assert self._process.stdout is not None
@@ -173,9 +176,11 @@ class _Worker:
     def failure(self) -> str:
         if self._failed:
             return self._failed
-        assert self._process.stderr is not None
-        said = self._process.stderr.read().decode(errors="replace").strip().splitlines()
-        return f"a load generator ended without a result: {said[-1] if said else 'it said nothing'}"
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            self._process.wait(_STOP_WAIT)
+        self._stderr.seek(0)
+        said = self._stderr.read().decode(errors="replace").strip().splitlines()
+        return f"a load generator ended without a result: {said[-1] if said else 'no message'}"
 
     def end(self) -> None:
         process = self._process
@@ -184,14 +189,13 @@ class _Worker:
                 with contextlib.suppress(OSError):
                     stream.close()
         if process.poll() is None and self.result is None:
-            process.terminate()
+            process.kill()
         try:
             process.wait(_STOP_WAIT)
         except subprocess.TimeoutExpired:
             process.kill()
             process.wait()
-        if process.stderr is not None:
-            process.stderr.close()
+        self._stderr.close()
 
 
 def add_up(results: Sequence[LoadResult]) -> LoadResult:
@@ -210,6 +214,7 @@ def add_up(results: Sequence[LoadResult]) -> LoadResult:
         "lost",
         "doubled",
         "unread",
+        "unarrived",
         "sent_rate",
         "cpu_seconds",
     ):

@@ -85,7 +85,7 @@ def classpath(version: str = VERSION, artifacts: Mapping[str, str] = _ARTIFACTS)
             )
         if done.returncode:
             said = (done.stdout + done.stderr).strip().splitlines() or ["nothing"]
-            raise ClusterError(f"mvn could not bring Apache Kafka's jars; it said: {said[0]}")
+            raise ClusterError(f"mvn could not download Apache Kafka's jars: {said[0]}")
         (folder / ".complete").touch()
     return f"{folder}/*"
 
@@ -218,7 +218,7 @@ class KafkaCluster:
         done = run_to_end([*tool, "format", "-t", cluster_id, "-c", str(properties)])
         if done.returncode:
             said = (done.stderr or done.stdout).strip().splitlines() or ["nothing"]
-            raise ClusterError(f"Apache Kafka could not format its storage; it said: {said[-1]}")
+            raise ClusterError(f"Apache Kafka could not format its storage: {said[-1]}")
         return properties
 
     def _encryption(self) -> dict[str, str]:

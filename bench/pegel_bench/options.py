@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Mapping
 from importlib.util import find_spec
+from itertools import permutations
 from typing import Any, TypeVar
 
 import click
@@ -39,6 +40,10 @@ class OutputFile(click.Path):
         return path
 
 
+class _Megabytes(Number):
+    name = "number of megabytes"
+
+
 def write_results(path: str, write: Callable[[str], object]) -> bool:
     """Returns False after reporting an error: the other results still have to be shown."""
     try:
@@ -60,10 +65,11 @@ _COMMON = [
     ),
     click.option(
         "--budget",
-        type=Number(min=0.1),
+        type=_Megabytes(min=0.1),
         metavar="MB",
-        help="Most that one measurement writes, before replication. Half of the free disk space "
-        "always stays free.  [default: what takes a quarter of that space]",
+        help="Limit for the data of one measurement, before replication. The bench never takes "
+        "more than half of the free disk space.  "
+        "[default: a quarter of that space, divided by the replicas]",
     ),
     click.option(
         "--compare",
@@ -121,9 +127,8 @@ _COMMON = [
     click.option(
         "--costs",
         is_flag=True,
-        help="Afterwards, repeat the load under perf and strace, if installed: how do the "
-        "brokers started here spend their CPU time, and which system calls does a "
-        "request need?",
+        help="Afterwards, repeat the load under perf and strace, if installed, to show the "
+        "CPU time and the system calls of the brokers started here.",
     ),
     click.option(
         "--csv",
@@ -191,14 +196,14 @@ def load_options(*, record_bytes: int, seconds: float = 3.0) -> Callable[[F], F]
             type=click.IntRange(1, 64),
             default=1,
             show_default=True,
-            help="Load generators, if one core is not enough.",
+            help="Number of processes that generate load, if one core is not enough.",
         ),
         click.option(
             "--record-bytes",
             type=click.IntRange(1, 16_000_000),
             default=record_bytes,
             show_default=True,
-            help="Size of a value.",
+            help="Size of each value.",
         ),
         click.option(
             "--compression",
@@ -224,7 +229,10 @@ def numbers(text: str, hint: str, *, least: int = 1) -> list[int]:
 
 def choices(text: str, allowed: tuple[str, ...], hint: str) -> list[str]:
     """Parse a list of members of ``allowed``. Raises click.BadParameter."""
-    found = list(dict.fromkeys(part.strip() for part in text.split(",")))
+    names = [part.strip() for part in text.split(",")]
+    if hint == "--acks":  # Kafka's clients have both spellings
+        names = ["all" if name == "-1" else name for name in names]
+    found = list(dict.fromkeys(names))
     for name in found:
         if name not in allowed:
             raise click.BadParameter(
@@ -300,6 +308,29 @@ def bootstrap_source() -> str:
     return "--bootstrap" if typed("bootstrap") else "PEGEL_BOOTSTRAP"
 
 
+def how_to_start_own() -> str:
+    """Advice for a user who has named an existing cluster, but needs brokers started here."""
+    steps = ["leave --bootstrap out"] if typed("bootstrap") else []
+    if os.environ.get("PEGEL_BOOTSTRAP"):
+        steps.append("unset PEGEL_BOOTSTRAP")
+    return " and ".join(steps)
+
+
+def check_files() -> None:
+    """Raises click.UsageError: results would overwrite an input, or other results."""
+    context = click.get_current_context()
+    files = [
+        (option, os.path.realpath(path))
+        for option in context.command.params
+        if isinstance(option.type, click.Path) and (path := context.params.get(option.name or ""))
+    ]
+    for (output, written), (other, path) in permutations(files, 2):
+        if isinstance(output.type, OutputFile) and written == path:
+            raise click.UsageError(
+                f"{output.opts[0]} would overwrite the file of {other.opts[0]}: choose another name"
+            )
+
+
 def check_shared(shared: dict[str, Any]) -> None:
     """Raises click.UsageError: an option would be silently ignored."""
     for name in ("tls_ca", "tls_certificate", "tls_key"):
@@ -319,7 +350,7 @@ def check_shared(shared: dict[str, Any]) -> None:
             if given(name) and not of_kafka:
                 raise click.UsageError(
                     f"{option} is for brokers that are started here, but {bootstrap_source()} "
-                    "names an existing cluster"
+                    f"names an existing cluster: leave {option} out, or {how_to_start_own()}"
                 )
     if "kafka" not in shared["compare"]:
         for name, option in (("kafka_settings", "--kafka-set"), ("kafka_heap", "--kafka-heap")):
@@ -327,5 +358,5 @@ def check_shared(shared: dict[str, Any]) -> None:
                 raise click.UsageError(f"{option} needs --compare kafka")
         if shared["costs"] and shared["bootstrap"] is not None:
             raise click.UsageError(
-                "--costs needs brokers that are started here: leave --bootstrap out"
+                f"--costs needs brokers that are started here: {how_to_start_own()}"
             )

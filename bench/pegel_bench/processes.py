@@ -5,12 +5,16 @@ from __future__ import annotations
 import contextlib
 import signal
 import subprocess
+import sys
 import threading
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-# Signals that end a process by default, and that do not report a fault of its own.
-_OTHER_ENDINGS = ("HUP", "QUIT", "USR1", "USR2", "ALRM", "VTALRM", "PROF", "XCPU", "PWR")
+# Signals that end a process by default, and after which a handler can go on, unlike SIGSEGV.
+_OTHER_ENDINGS = (
+    "HUP", "QUIT", "USR1", "USR2", "ALRM", "VTALRM", "PROF", "XCPU", "PWR", "POLL", "STKFLT",
+    "ABRT", "SYS", "TRAP",
+)  # fmt: skip
 
 
 def resident_mb(pid: int) -> float:
@@ -42,9 +46,11 @@ def total_cpu_seconds(pids: Iterable[int]) -> float:
     return sum(map(cpu_seconds, pids))
 
 
-def ending_signals() -> list[signal.Signals]:
+def ending_signals() -> list[int]:
     """The signals that end a run. Those that are ignored, as under nohup, stay ignored."""
-    others = [s for s in signal.Signals if s.name.removeprefix("SIG") in _OTHER_ENDINGS]
+    others = [number for name in _OTHER_ENDINGS if (number := getattr(signal, f"SIG{name}", 0))]
+    if sys.platform == "linux":
+        others += range(signal.SIGRTMIN, signal.SIGRTMAX + 1)
     heeded = [number for number in others if signal.getsignal(number) not in (signal.SIG_IGN, None)]
     return [signal.SIGINT, signal.SIGTERM, *heeded]
 

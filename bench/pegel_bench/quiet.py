@@ -13,7 +13,8 @@ from pegel_bench.processes import total_cpu_seconds
 from pegel_bench.targets import Target
 
 LONGEST = 90.0
-NOTE = f"the brokers were still busy {LONGEST:.0f} s after the topic was made, which counts here"
+NOTE = f"the brokers were still busy {LONGEST:.0f} s after the topic was created; "
+"the figures include that work"
 _WINDOW = 1.0
 # A cluster counts as idle up to this load above its initial one: a factor, plus CPU seconds per
 # second for each broker.

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from pegel_bench.advice import with_advice
 from pegel_bench.costs import Costs
 from pegel_bench.goals import Goal
 
@@ -85,18 +86,24 @@ class Report:
             if row.unacknowledged:
                 found.append(
                     f"{row.target}, {row.label}: {row.unacknowledged:,} records were never "
-                    f"acknowledged: {', '.join(row.errors)}"
+                    f"acknowledged: {with_advice(row.errors)}"
                 )
             if unread := row.figures.get("unread"):
                 found.append(
                     f"{row.target}, {row.label}: {unread:,.0f} records did not reach a consumer "
                     "in time: reduce the load, or check the cluster's health"
                 )
+            if unarrived := row.figures.get("unarrived"):
+                found.append(
+                    f"{row.target}, {row.label}: {unarrived:,.0f} records did not reach the log in "
+                    "time: a broker may have failed, refused them, or throttled the producer; "
+                    "acks=0 has no responses, so use --acks 1 to see the reason"
+                )
             lost, doubled = row.figures.get("lost", 0), row.figures.get("doubled", 0)
             if lost or doubled:
+                records = "records" if row.case.get("acks") == "0" else "acknowledged records"
                 found.append(
-                    f"{row.target}, {row.label}: {lost:,.0f} acknowledged records lost, "
-                    f"{doubled:,.0f} doubled"
+                    f"{row.target}, {row.label}: {lost:,.0f} {records} lost, {doubled:,.0f} doubled"
                 )
         return found
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import logging
 import platform
 import subprocess
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
@@ -12,7 +13,7 @@ from typing import TypeVar
 
 import pegel
 from pegel.config import ClientOptions, parse_bootstrap
-from pegel.errors import PegelError
+from pegel.errors import ConnectionFailedError, NoTokenError, PegelError, is_shut_out
 from pegel.protocol.record_batch.fields import BUILD
 from pegel.runtime.version import current_version
 from pegel.testing import ClusterError, LocalCluster
@@ -74,12 +75,29 @@ def administer(target: Target, call: Callable[[pegel.AsyncClient], Awaitable[T]]
     return asyncio.run(work())
 
 
+def broker_count(target: Target) -> int:
+    """Count the brokers that are running. Raises PegelError, which tells why none is reached."""
+    log, silence = logging.getLogger("pegel"), logging.NullHandler()
+    log.addHandler(silence)  # the client's warning would only repeat the error
+    try:
+        cluster = administer(target, lambda c: c.admin.describe_cluster(timeout=target.timeout))
+    except ConnectionFailedError as error:
+        if is_shut_out(error) or isinstance(error, NoTokenError):
+            raise
+        reason = str(error).rpartition("last error: ")[2]
+        raise ConnectionFailedError(f"no broker answers at {target.bootstrap}: {reason}") from error
+    finally:
+        log.removeHandler(silence)
+    return sum(not broker.fenced for broker in cluster.brokers)
+
+
 def check_own(targets: Iterable[Target], why: str) -> None:
     """Raises ClusterError: a target was not started here; ``why`` says what requires that."""
     for target in targets:
         if target.cluster is None:
             raise ClusterError(
-                f"{why}, so it only takes clusters that it starts, not {target.bootstrap}"
+                f"{why}, so it only takes clusters that it starts, not {target.bootstrap}: "
+                "name no existing cluster with --bootstrap, --compare or PEGEL_BOOTSTRAP"
             )
 
 
@@ -200,7 +218,7 @@ def _compared(text: str, plan: Plan, stack: contextlib.ExitStack, say: Say) -> T
         )
     name, equals, bootstrap = text.partition("=")
     if not equals or not name:
-        raise ClusterError(f"--compare takes kafka or NAME=HOST:PORT, not {text!r}")
+        raise ClusterError(f"--compare must be kafka or NAME=HOST:PORT, not {text!r}")
     try:
         parse_bootstrap(bootstrap)
     except ValueError as error:

@@ -29,6 +29,20 @@ def test_only_records_that_the_log_lacks_are_lost():
     assert missing(WRITTEN, [overwritten], {0: 2}, deletes=True) == Missing(lost=1)
 
 
+def test_a_tail_that_retention_took_is_not_late():
+    group = group_with((0, 0))
+    group.skip_to({0: 3})
+    assert missing(WRITTEN, [group], {0: 3}, deletes=True) == Missing(deleted=2)
+
+
+def test_results_do_not_overwrite_the_payload_file(tmp_path):
+    (tmp_path / "values").write_text("1")
+    files = ["--payload-file", f"{tmp_path}/values", "--csv", f"{tmp_path}/./values"]
+    result = CliRunner().invoke(cli.bench, ["end-to-end", *files])
+    assert "--csv would overwrite the file of --payload-file" in result.output
+    assert (tmp_path / "values").read_text() == "1"
+
+
 def test_reading_again_after_a_rebalance_is_no_duplicate():
     assert group_with((0, 0), (1, 1), (0, 0)).doubled == 0
     assert group_with((0, 0), (1, 0)).doubled == 1
@@ -40,6 +54,9 @@ def test_reading_again_after_a_rebalance_is_no_duplicate():
         ("--client raw --groups 2", "--groups needs --client pegel"),
         ("--client raw --acks 0", "--acks 0 needs --client pegel"),
         ("--records 5 --seconds 1", "either --records or --seconds"),
+        ("--records 5 --warm-up 1", "--warm-up needs --rate"),
+        ("--topic-config cleanup.policy=compact", "add --keys"),
+        ("--budget 1GB", "number of megabytes"),
         ("--members 2", "--members needs --groups"),
         ("--groups 1 --members 4", "each member needs a partition"),
         ("--payload-file /dev/null", "one value in each line"),

@@ -1,13 +1,15 @@
 """The bytes that a load may write, and how a load keeps to them."""
 
 from dataclasses import replace
+from unittest.mock import AsyncMock
 
 import pytest
 
-from pegel.errors import PegelError
+from pegel.admin.types import BrokerDescription, LogDir
+from pegel.errors import PegelError, RequestTimeoutError
 from pegel_bench import bench as module
 from pegel_bench.bench import Bench, Watcher
-from pegel_bench.disk_space import BLIND_BUDGET, DiskSpace
+from pegel_bench.disk_space import BLIND_BUDGET, DiskSpace, _ask_brokers
 from pegel_bench.fleet import Interrupt
 from pegel_bench.load.budget import Allowance, fitted
 from pegel_bench.load.spec import LoadSpec
@@ -61,3 +63,35 @@ def test_the_warm_up_cannot_spend_the_budget_of_the_measurement():
     assert not allowance.notes
     assert sum(allowance.take(10) for _ in range(20)) == 8
     assert allowance.notes
+
+
+def test_space_that_others_have_taken_is_waited_for_only_once(monkeypatch):
+    free = iter([100 * MB])
+    monkeypatch.setattr(module, "free_bytes", lambda _: next(free, 60 * MB))
+    monkeypatch.setattr(module, "settle", lambda *_: None)
+    target, said = Target("target", "", ""), []
+    bench = Bench([target], Watcher(said.append, print), Interrupt(), {}, replication=1)
+    assert bench.fit(target, SPEC) == bench.fit(target, SPEC) == fitted(SPEC, 10 * MB)
+    assert len(said) == 1
+
+
+def test_a_load_is_ended_when_others_fill_the_disk(monkeypatch):
+    free = iter([100 * MB, 100 * MB, 30 * MB])
+    monkeypatch.setattr(module, "free_bytes", lambda _: next(free))
+    monkeypatch.setattr(module, "_SPACE_CHECK_SECONDS", -1)
+    monkeypatch.setattr(module, "run_workers", lambda *given: given[-1]("measure", []))
+    target = Target("target", "", "")
+    bench = Bench([target], Watcher(print, print), Interrupt(), {})
+    with pytest.raises(PegelError, match="from 100 MB to 30 MB"):
+        bench.load(target, SPEC, "")
+
+
+async def test_a_broker_that_hangs_does_not_turn_the_budget_off():
+    folder, silence = LogDir(1, "", None, 1000, 550, ()), RequestTimeoutError("no response")
+    client = AsyncMock()
+    brokers = [BrokerDescription(node, "", 0, None, False) for node in (1, 2)]
+    client.admin.describe_cluster.return_value.brokers = brokers
+    client.admin.describe_log_dirs.side_effect = [silence, [folder], silence, silence]
+    assert await _ask_brokers(client, 1) == 500
+    with pytest.raises(PegelError, match="no broker has told its free disk space"):
+        await _ask_brokers(client, 1)

@@ -1,20 +1,25 @@
 """``pegel bench`` on a real cluster that it has not started."""
 
 import json
+import shlex
+import shutil
 import signal
 import subprocess
 import sys
 from contextlib import closing
 
+import psutil
 import pytest
 
 import pegel
 from dev.support.certificates import ALICE, AUTHORITY, NODE
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
+from pegel_bench.disk_space import free_bytes
 from pegel_bench.load import budget
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.ledger import Ledger, LedgerVerdict, verify
+from pegel_bench.targets import Target
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 BENCH = [sys.executable, "-m", "pegel", "bench"]
@@ -53,7 +58,8 @@ def test_an_applications_load_is_announced_measured_and_removed(cluster, client,
         "end-to-end --acks 0,1,all --records 60 --producers 2 --keys 9 --groups 2 --members 2 "
         f"--payload-file {tmp_path}/values"
     )
-    assert f"from PEGEL_BOOTSTRAP: Pegel at {cluster.bootstrap}" in said.splitlines()[0]
+    assert f"from PEGEL_BOOTSTRAP: Pegel at {cluster.bootstrap}" in said.splitlines()[1]
+    assert "values: 2, with 7 bytes on average" in said
     assert "unknown" not in said
     assert [row["figures"]["acknowledged"] for row in rows] == [0, 60, 60]
     for row in rows:
@@ -98,10 +104,10 @@ def test_deleted_records_are_not_lost_but_those_beyond_the_end_are(cluster, clie
     ledger.add(0, 0, 12)
     with closing(BlockingClient(cluster.bootstrap)) as asker:
         verdict = verify(asker, "trimmed", ledger, lambda _: None)
-    assert verdict == LedgerVerdict(checked=12, lost=2, deleted=4)
+    assert verdict == LedgerVerdict(checked=12, lost=2, deleted=4, beyond_end=2)
 
 
-@pytest.mark.parametrize("signals", ["HUP", "QUIT", "HUP TERM"])
+@pytest.mark.parametrize("signals", ["HUP", "QUIT", "ABRT", "HUP TERM"])
 def test_a_signal_leaves_no_topic(client, signals):
     command = [
         *BENCH,
@@ -146,3 +152,53 @@ def test_all_clients_take_their_certificates_from_the_usual_variables(monkeypatc
             f"throughput -b {secured.bootstrap} {BRIEF} --budget 5 --client raw,pegel,librdkafka"
         )
     assert [row["verified"] for row in rows] == [True] * 3
+
+
+def test_groups_whose_members_did_not_leave_are_removed(client):
+    run("crowd --groups 2 --seconds 0.5 --warm-up 0")
+    assert traces(client) == []
+
+
+def test_sigterm_to_all_processes_is_an_ordinary_interrupt(client):
+    command = [*BENCH, "end-to-end", "--rate", "0.1", "--seconds", "600", "--groups", "1"]
+    with psutil.Popen(command, stdout=subprocess.DEVNULL) as process:
+        wait_until(lambda: len(traces(client)) == 2)
+        for each in (*process.children(), process):
+            each.terminate()
+    assert process.returncode == 130
+    assert traces(client) == []
+
+
+def test_a_default_size_shrinks_to_the_budget(client):
+    (row,), said = run("consume --budget 10 --seconds 0.1 --warm-up 0")
+    assert "--megabytes is 4" in said
+    assert row["ok"]
+
+
+def test_the_brokers_reserve_is_not_free_space(tmp_path):
+    settings = {"log.dir.reserved.bytes": str(shutil.disk_usage(tmp_path).total)}
+    with LocalCluster(1, tmp_path / "data", settings) as full:
+        assert free_bytes(Target("full", full.bootstrap, "")) == 0
+
+
+def test_a_user_with_few_rights_leaves_nothing_and_gets_advice_that_works(monkeypatch):
+    def command(line, **options):
+        words = [*BENCH[:-1], *shlex.split(line)]
+        return subprocess.run(words, capture_output=True, text=True, check=False, **options)
+
+    load = f"end-to-end {BRIEF} --rate 20 --groups 1 --user alice"
+    with LocalCluster(brokers=1, rights=True) as secured:
+        monkeypatch.setenv("PEGEL_BOOTSTRAP", secured.bootstrap)
+        monkeypatch.setenv("PEGEL_USER", secured.credentials.user)
+        monkeypatch.setenv("PEGEL_PASSWORD", secured.credentials.password)
+        refusal = command(f"bench {load}").stderr
+        assert "refused user 'alice'" in refusal
+        assert "no broker answers" not in refusal
+        command("users add alice", input=secured.credentials.password).check_returncode()
+        command("rights allow alice create '*'").check_returncode()
+        advice = command(f"bench {load}").stderr.split("`")[1]
+        command(advice.removeprefix("pegel").replace("USER", "alice")).check_returncode()
+        _, said = run(load)
+        assert "replication factor 1, free space unknown" in said
+        with pegel.Client(secured.bootstrap, credentials=secured.credentials) as admin:
+            assert traces(admin) == []

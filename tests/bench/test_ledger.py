@@ -57,4 +57,6 @@ def test_records_that_only_the_leader_has_are_not_lost() -> None:
     leader = SimpleNamespace(
         fetch=lambda *_: b"", end_offset=lambda *_: 0, log_end_offset=lambda *_: 4
     )
-    assert verify(leader, "t", ledger, lambda _: None) == LedgerVerdict(7, lost=3, unreplicated=4)
+    assert verify(leader, "t", ledger, lambda _: None) == LedgerVerdict(
+        7, lost=3, unreplicated=4, beyond_end=3
+    )

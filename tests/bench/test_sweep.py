@@ -12,7 +12,7 @@ import pytest
 import pegel
 from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
-from pegel_bench.bench import TOPIC_PREFIX
+from pegel_bench.load.spec import TOPIC_PREFIX
 from tests.bench.running import bench, finished
 
 pytestmark = [pytest.mark.long, pytest.mark.process]

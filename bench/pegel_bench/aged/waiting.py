@@ -27,4 +27,4 @@ def until(
         except (OSError, PegelError) as error:
             problem = f" (last error: {error})"
         time.sleep(pause)
-    raise ClusterError(f"waited {timeout:g} s in vain until {what}{problem}")
+    raise ClusterError(f"after {timeout:g} s, still waiting until {what}{problem}")

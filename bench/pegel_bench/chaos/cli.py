@@ -152,7 +152,9 @@ def chaos(as_json: bool, html_file: str | None, **chosen: object) -> None:
             raise click.UsageError(f"--hosts {reason}")
     _check(options.faults, hosts=options.hosts)
     if not options.min_insync <= options.replication <= options.brokers:
-        raise click.UsageError("--min-insync must not exceed --replication, nor that --brokers")
+        raise click.UsageError(
+            "--min-insync must not exceed --replication, which must not exceed --brokers"
+        )
     lines = Lines()
     campaign = Campaign(options, lines.say, lines.status)
     # Handle SIGTERM like Ctrl-C: stop the cluster and print the report before exiting.

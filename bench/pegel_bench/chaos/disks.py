@@ -53,11 +53,11 @@ def disk_fails_at_follower(scene: Scene) -> None:
 
 
 _ROOT = sys.platform == "linux" and os.geteuid() == 0 and shutil.which("mount") is not None
-_MOUNT = "" if _ROOT else "needs to be root on Linux (a small tmpfs)"
+_MOUNT = "" if _ROOT else "needs root on Linux (a small tmpfs)"
 _FREEZE = (
     ""
     if _ROOT and all(shutil.which(tool) for tool in ("mkfs.ext4", "fsfreeze", "losetup"))
-    else "needs to be root on Linux, with mkfs.ext4, losetup and fsfreeze"
+    else "needs root on Linux, with mkfs.ext4, losetup and fsfreeze"
 )
 ROOM = 4 * 1024 * 1024
 # The minimum for an ext4 with a journal, plus room for what is written in the meantime.

@@ -62,7 +62,11 @@ def take_at_its_word(cluster: HostsCluster, random: Random) -> Span | None:
     if not allowed:
         return None
     host = random.choice(allowed)
-    span = Span(time.time(), GOES_ON_WITHIN, f"after the loss of host {host}, which health allowed")
+    span = Span(
+        time.time(),
+        GOES_ON_WITHIN,
+        f"after the loss of host {host}, which `health` had called safe",
+    )
     cluster.vanish(host)
     time.sleep(GOES_ON_WITHIN + 1)
     span.ended = time.time()

@@ -134,7 +134,7 @@ class HostsCluster(LocalCluster):
         for node_id in node_ids:
             while not self._runs_controller(node_id):
                 if time.monotonic() > deadline:
-                    raise ClusterError(f"the controller of node {node_id} does not run")
+                    raise ClusterError(f"the controller of node {node_id} is not running")
                 time.sleep(0.1)
 
     def _runs_controller(self, node_id: int) -> bool:

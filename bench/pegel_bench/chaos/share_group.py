@@ -52,7 +52,7 @@ class ShareGroupLoad(Background):
 
     async def _until_done(self, workers: Workers) -> None:
         until = time.monotonic() + DONE_WITHIN
-        left = "nobody can tell where the group is"
+        left = "the group's position is unknown"
         while left and not self._is_over:
             if time.monotonic() > until:
                 self.failed = f"{left}, {DONE_WITHIN:g} s after the last record"

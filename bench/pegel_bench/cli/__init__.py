@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from itertools import pairwise
 
 import click
 
@@ -36,6 +37,7 @@ class _BenchGroup(Group):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         if not args or (args[0].startswith("-") and args[0] not in ctx.help_option_names):
+            self._refuse_late_command(ctx, args)
             args = ["acks", *args]
             self._refuse_options_of_others(ctx, args)
         return super().parse_args(ctx, args)
@@ -46,6 +48,20 @@ class _BenchGroup(Group):
             rows = [(name, self.commands[name].get_short_help_str(sys.maxsize)) for name in names]
             with formatter.section(title):
                 formatter.write_dl(rows)
+
+    def _refuse_late_command(self, ctx: click.Context, args: list[str]) -> None:
+        with_values = {
+            name
+            for command in self.commands.values()
+            for option in command.params
+            if isinstance(option, click.Option) and not option.is_flag
+            for name in option.opts
+        }
+        for before, word in pairwise(args):
+            if word in self.commands and before not in with_values:
+                raise click.UsageError(
+                    f"options must follow the command: pegel bench {word} [OPTIONS]", ctx
+                )
 
     def _refuse_options_of_others(self, ctx: click.Context, args: list[str]) -> None:
         """Name the commands that have an option which ``acks`` lacks."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import os
 from typing import Any
 
 import click
@@ -40,7 +39,7 @@ _NOT_RAW = ("records", "producers", "keys", "groups", "linger_ms", "payload_file
     "--records",
     type=click.IntRange(min=1),
     help="End after this many records, instead of --seconds. Without --rate, they are sent as "
-    "fast as possible.",
+    "fast as possible, and without a warm-up.",
 )
 @click.option("--partitions", type=click.IntRange(min=1), default=3, show_default=True)
 @click.option(
@@ -55,7 +54,7 @@ _NOT_RAW = ("records", "producers", "keys", "groups", "linger_ms", "payload_file
     type=click.IntRange(0, 10**18),
     default=0,
     metavar="INTEGER",
-    help="Different keys, chosen at random.  [default: none]",
+    help="Number of different keys, chosen at random.  [default: none]",
 )
 @click.option(
     "--groups",
@@ -103,8 +102,9 @@ def end_to_end(**options: Any) -> None:
     _check_load(setup)
     if setup["records"] and not given("rate"):
         setup["rate"] = 0.0
+    about = ""
     if setup["payload_file"]:
-        setup["record_bytes"] = _mean_line_bytes(setup["payload_file"])
+        setup["record_bytes"], about = _describe_payloads(setup["payload_file"])
     spec = load_spec(
         setup,
         shared["seed"],
@@ -121,7 +121,7 @@ def end_to_end(**options: Any) -> None:
 
     from pegel_bench.workloads.end_to_end import end_to_end
 
-    run(shared, setup, lambda bench: end_to_end(bench, spec, acks, drivers))
+    run(shared, setup, lambda bench: end_to_end(bench, spec, acks, drivers), about)
 
 
 def _drivers(setup: dict[str, Any], acks: list[str]) -> list[str]:
@@ -140,26 +140,30 @@ def _drivers(setup: dict[str, Any], acks: list[str]) -> list[str]:
 def _check_load(setup: dict[str, Any]) -> None:
     """Raises click.UsageError: options contradict each other."""
     if setup["processes"] > 1:
-        raise click.BadParameter("this load needs a single process", param_hint="--processes")
+        raise click.BadParameter("it must be 1 for this load", param_hint="--processes")
     if given("records") and given("seconds"):
         raise click.UsageError("give either --records or --seconds")
+    if given("records") and not given("rate") and given("warm_up") and setup["warm_up"]:
+        raise click.UsageError("with --records, --warm-up needs --rate")
     if given("payload_file") and given("record_bytes"):
         raise click.UsageError("give either --payload-file or --record-bytes")
     if given("members") and not setup["groups"]:
         raise click.UsageError("--members needs --groups")
     if setup["members"] > setup["partitions"]:
-        raise click.BadParameter("each member needs a partition", param_hint="--partitions")
-
-
-def _mean_line_bytes(path: str) -> int:
-    """Raises click.BadParameter: the file has no values."""
-    from pegel_bench.load.values import payloads_in
-
-    # Each measurement reads the file again, which a pipe does not allow.
-    lines = payloads_in(path) if os.path.isfile(path) else []
-    if not lines:
         raise click.BadParameter(
-            f"{path} must be a regular file with one value in each line",
-            param_hint="--payload-file",
+            f"each member needs a partition: give at least {setup['members']}",
+            param_hint="--partitions",
         )
-    return math.ceil(sum(map(len, lines)) / len(lines))
+
+
+def _describe_payloads(path: str) -> tuple[int, str]:
+    """Return the mean size of a value, and a line for the user. Raises click.BadParameter."""
+    from pegel.errors import PegelError
+    from pegel_bench.load.payloads import payloads_in
+
+    try:
+        lines = payloads_in(path)
+    except (PegelError, OSError) as error:
+        raise click.BadParameter(str(error), param_hint="--payload-file") from None
+    mean = math.ceil(sum(map(len, lines)) / len(lines))
+    return mean, f"values from {path}: {len(lines):,}, with {mean:,} bytes on average"

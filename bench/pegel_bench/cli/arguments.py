@@ -26,7 +26,7 @@ TIMED_DRIVERS = DRIVERS[:2]
 
 def client_option(*drivers: str) -> Callable[[F], F]:
     about = (
-        "Client that makes the load: raw (pre-encoded batches over plain sockets, so only "
+        "Client that generates the load: raw (pre-encoded batches over plain sockets, so only "
         "the broker is measured), pegel"
     )
     if "librdkafka" in drivers:

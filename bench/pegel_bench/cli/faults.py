@@ -111,7 +111,7 @@ def _installed() -> list[str]:
 @click.option(
     "--folder",
     type=click.Path(exists=True, file_okay=False),
-    help="Directory in which they write.  [default: next to the data of the brokers started here]",
+    help="Directory for their files.  [default: next to the data of the brokers started here]",
 )
 @click.option(
     "--rate", type=Number(min=0.1), default=100.0, show_default=True, help="Requests per second."

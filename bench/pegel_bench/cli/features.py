@@ -18,6 +18,7 @@ from pegel_bench.options import (
     check_drivers,
     choices,
     common,
+    given,
     load_options,
     numbers,
 )
@@ -47,7 +48,7 @@ from pegel_tools.cli.value_types import Number
 def transactions(**options: Any) -> None:
     """Measure transactions one after another: commits per second, and the duration of each.
 
-    Pegel's client writes them. The duration is that of the whole transaction, from its begin until
+    Pegel's client writes them. The duration is that of the whole transaction, from its start until
     the coordinator has committed it. Then a topic that was written in transactions is read with
     both isolation levels.
     """
@@ -55,7 +56,7 @@ def transactions(**options: Any) -> None:
     records = numbers(setup["records"], "--records")
     producers = numbers(setup["producers"], "--producers")
     if setup["processes"] > 1:
-        raise click.BadParameter("this load needs a single process", param_hint="--processes")
+        raise click.BadParameter("it must be 1 for this load", param_hint="--processes")
     spec = load_spec(
         setup,
         shared["seed"],
@@ -67,6 +68,8 @@ def transactions(**options: Any) -> None:
     def work(bench: Any) -> None:
         from pegel_bench.workloads.transactions import read_transactions, transactions
 
+        if not given("megabytes"):
+            bench.shrink_megabytes(spec)
         transactions(bench, spec, records, producers)
         if setup["megabytes"]:
             read_transactions(bench, spec, setup["megabytes"])
@@ -87,7 +90,7 @@ def transactions(**options: Any) -> None:
     type=click.IntRange(min=1),
     default=100,
     show_default=True,
-    help="Members before another one joins.",
+    help="Size of the group before the new member joins.",
 )
 @click.option("--partitions", type=click.IntRange(min=1), default=1000, show_default=True)
 @click.option(
@@ -171,7 +174,7 @@ def queue(**options: Any) -> None:
     shared, setup = split_options(options)
     workers = numbers(setup["workers"], "--workers")
     if setup["processes"] > 1:
-        raise click.BadParameter("this load needs a single process", param_hint="--processes")
+        raise click.BadParameter("it must be 1 for this load", param_hint="--processes")
     spec = load_spec(setup, shared["seed"])
     allow(shared, SETTINGS)
 
@@ -206,7 +209,7 @@ def queue(**options: Any) -> None:
     "compared",
     default="pegel,pegel-sync,librdkafka,aiokafka",
     show_default=True,
-    help="pegel is the one for asyncio.",
+    help="Clients to compare; pegel is Pegel's client for asyncio.",
 )
 @click.option(
     "--lines",

@@ -27,6 +27,14 @@ from pegel_bench.options import (
 )
 from pegel_tools.cli.value_types import Number
 
+_connections_option = click.option(
+    "--connections",
+    type=click.IntRange(1, 10_000),
+    default=1,
+    show_default=True,
+    help="Connections to each leader.",
+)
+
 
 @click.command("acks")
 @click.option("--partitions", type=click.IntRange(min=1), default=3, show_default=True)
@@ -50,8 +58,8 @@ from pegel_tools.cli.value_types import Number
 def ack_modes(**options: Any) -> None:
     """Compare acks 0, 1 and all in under a minute; this is what `pegel bench` alone does.
 
-    Throughput is measured with as much load as the brokers take, and latency with single records at
-    a fixed rate. With acks=0 there is no acknowledgement, and therefore no latency.
+    Throughput is measured with as much load as the brokers accept, and latency with single records
+    at a fixed rate. With acks=0 there is no acknowledgement, and therefore no latency.
     """
     shared, setup = split_options(options)
     shared["at_a_glance"] = not setup.pop("details")
@@ -88,13 +96,7 @@ def ack_modes(**options: Any) -> None:
     show_default=True,
     help="Requests in flight per connection.",
 )
-@click.option(
-    "--connections",
-    type=click.IntRange(1, 10_000),
-    default=1,
-    show_default=True,
-    help="Connections to each leader.",
-)
+@_connections_option
 @client_option(*DRIVERS)
 @client_set
 @load_options(record_bytes=100)
@@ -167,13 +169,7 @@ def throughput(**options: Any) -> None:
     show_default=True,
     help="Requests in flight per connection, if pipelined.",
 )
-@click.option(
-    "--connections",
-    type=click.IntRange(1, 10_000),
-    default=1,
-    show_default=True,
-    help="Connections to each leader.",
-)
+@_connections_option
 @client_option(*TIMED_DRIVERS)
 @load_options(record_bytes=100, seconds=5.0)
 @common
@@ -210,7 +206,7 @@ def latency(**options: Any) -> None:
     type=Number(min=1),
     default=300.0,
     show_default=True,
-    help="Data to write first, which is then read repeatedly.",
+    help="Amount of data that is written first, and then read repeatedly.",
 )
 @click.option(
     "--fetch-bytes",
@@ -245,4 +241,9 @@ def consume(**options: Any) -> None:
 
     from pegel_bench.workloads.consume import consume
 
-    run(shared, setup, lambda bench: consume(bench, spec, drivers, setup["megabytes"]))
+    def work(bench: Any) -> None:
+        if not given("megabytes"):
+            bench.shrink_megabytes(spec)
+        consume(bench, spec, drivers, setup["megabytes"])
+
+    run(shared, setup, work)

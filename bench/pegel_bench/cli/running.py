@@ -14,7 +14,9 @@ from pegel_bench.options import (
     INTERRUPTED,
     METRICS_PORT,
     bootstrap_source,
+    check_files,
     check_shared,
+    how_to_start_own,
     typed,
     write_results,
 )
@@ -52,6 +54,8 @@ def run(
 
     as_json = shared["as_json"]
     check_shared(shared)
+    check_files()
+    topic_config = _topic_config(shared, setup)
     console = Console(stderr=as_json)
     if not console.is_terminal:
         console = Console(stderr=as_json, width=PLAIN_WIDTH)
@@ -60,7 +64,7 @@ def run(
     found: list[Target] = []
     problem = ""
     if about:
-        console.print(about, highlight=False, soft_wrap=True)
+        console.print(about, highlight=False, markup=False, soft_wrap=True)
     with contextlib.ExitStack() as stack:
         interrupt = stack.enter_context(Interrupt())
         screen = stack.enter_context(Screen(console))
@@ -99,7 +103,7 @@ def run(
                 replication=replication,
                 min_insync=min_insync,
                 seed=shared["seed"],
-                topic_config=parse_settings(shared["topic_config"], "--topic-config"),
+                topic_config=topic_config,
                 budget_bytes=int(shared["budget"] * 1e6) if shared["budget"] else None,
             )
             _announce(console, bench)
@@ -108,18 +112,19 @@ def run(
                 bench.costs = True
             work(bench)
         except (PegelError, ClusterError, OSError) as error:
-            problem = _explain(error)
-        except KeyboardInterrupt:
+            problem = _explain(error, has_begun=bench is not None)
+        except (KeyboardInterrupt, SystemExit):  # the console exits if its pipe is closed
             interrupt.asked = True
         interrupt.end()
         if interrupt.asked:
             kill_own(found, screen.say)
-    leftovers = [] if bench is None else bench.leftovers
-    for leftover in leftovers:
-        click.echo(f"pegel: {leftover}", err=True)
     told = True
-    if bench is not None and (bench.report.rows or not problem):
-        told = _report(shared, console, bench)
+    try:
+        if bench is not None and (bench.report.rows or not problem):
+            told = _report(shared, console, bench)
+    finally:
+        if bench is not None:
+            _name_leftovers(bench)
     if problem:
         fail(problem)
     if interrupt.asked:
@@ -127,7 +132,26 @@ def run(
         left = "the results above are partial" if measured else "nothing was measured"
         click.echo(f"pegel: interrupted: {left}", err=True)
         sys.exit(INTERRUPTED)
-    sys.exit(0 if told and not leftovers and bench is not None and bench.report.ok else 1)
+    sys.exit(0 if told and bench is not None and not bench.leftovers and bench.report.ok else 1)
+
+
+def _name_leftovers(bench: Bench) -> None:
+    for leftover in bench.leftovers:
+        click.echo(f"pegel: {leftover}", err=True)
+    if errors := bench.staying_groups:
+        click.echo(
+            f"pegel: {len(errors):,} of the bench's groups will stay until the brokers expire "
+            f"them: {_explain(errors[0], has_begun=True)}",
+            err=True,
+        )
+
+
+def _topic_config(shared: dict[str, Any], setup: dict[str, Any]) -> dict[str, str]:
+    """Raises click.UsageError: the topic would refuse every record."""
+    config: dict[str, str] = parse_settings(shared["topic_config"], "--topic-config")
+    if "compact" in config.get("cleanup.policy", "") and setup.get("keys") == 0:
+        raise click.UsageError("a compacted topic refuses records without a key: add --keys")
+    return config
 
 
 def _announce(console: Console, bench: Bench) -> None:
@@ -141,7 +165,9 @@ def _announce(console: Console, bench: Bench) -> None:
         console.print(
             f"measuring an existing cluster, from {source}: {target.version}\n"
             f"each measurement writes at most {space.usual(bench.replication) / 1e6:,.1f} MB to a "
-            f"topic of its own (free space: {free}); other clients may slow down",
+            "topic of its own\n"
+            f"replication factor {bench.replication}, free space {free}; "
+            "other clients may slow down",
             highlight=False,
             markup=False,
             soft_wrap=True,
@@ -188,34 +214,35 @@ def _plan(shared: dict[str, Any]) -> Any:
 
 def _replication(shared: dict[str, Any], found: list[Any]) -> tuple[int, int]:
     """As requested, or what every target supports. Raises PegelError: unreachable."""
-    from pegel_bench.load.blocking_client import BlockingClient
+    from pegel_bench.targets import broker_count
 
-    brokers = []
-    for target in found:
-        asker = BlockingClient(target.bootstrap, timeout=target.timeout)
-        brokers.append(asker.broker_count())
-        asker.close()
+    brokers = [broker_count(target) for target in found]
     replication = shared["replication"] or min(3, *brokers)
     if replication > min(brokers):
         raise click.BadParameter(
-            f"{replication} replicas need {replication} brokers; there are {min(brokers)}",
+            f"it must not exceed the number of running brokers, {min(brokers)}",
             param_hint="--replication",
         )
     min_insync = shared["min_insync"] or min(2, replication)
     if min_insync > replication:
         raise click.BadParameter(
-            f"{min_insync} is more than the {replication} replicas", param_hint="--min-insync"
+            f"it must not exceed the replication factor, {replication}", param_hint="--min-insync"
         )
     return replication, min_insync
 
 
-def _explain(error: Exception) -> str:
-    from pegel.errors import ConnectionFailedError, RequestTimeoutError
+def _explain(error: Exception, *, has_begun: bool) -> str:
+    """One line: what went wrong, and what to do next."""
+    from pegel.errors import ConnectionFailedError, RequestTimeoutError, is_shut_out
+    from pegel_bench.advice import with_rights
 
     text = " ".join(str(error).split()) or type(error).__name__
-    if isinstance(error, ConnectionFailedError | RequestTimeoutError):
-        text += "; give a running cluster with --bootstrap, or leave that out to start one"
-    return text
+    if isinstance(error, ConnectionFailedError | RequestTimeoutError) and not is_shut_out(error):
+        if has_begun:
+            text += "; `pegel cluster health` shows why"
+        elif steps := how_to_start_own():
+            text += f"; check the address, or {steps} to start a cluster here"
+    return with_rights(text)
 
 
 def _report(shared: dict[str, Any], console: Any, bench: Any) -> bool:
@@ -224,6 +251,17 @@ def _report(shared: dict[str, Any], console: Any, bench: Any) -> bool:
     from pegel_tools.cli.output import print_json
 
     report = bench.report
+    # The files come first, because the terminal or the pipe may be closed by now.
+    written = {
+        path: write_results(path, partial(write, report))
+        for name, write in (
+            ("csv_file", files.write_csv),
+            ("markdown_file", markdown.write),
+            ("html_file", page.write),
+            ("picture_file", picture.write),
+        )
+        if (path := shared.get(name))
+    }
     if shared["as_json"]:
         print_json(files.document(report))
     else:
@@ -231,16 +269,6 @@ def _report(shared: dict[str, Any], console: Any, bench: Any) -> bool:
         (glance if at_a_glance else table).show(console, report)
         costs.show(console, report)
         goals.show(console, report)
-    told = True
-    for name, write in (
-        ("csv_file", files.write_csv),
-        ("markdown_file", markdown.write),
-        ("html_file", page.write),
-        ("picture_file", picture.write),
-    ):
-        if path := shared.get(name):
-            if write_results(path, partial(write, report)):
-                console.print(f"wrote {path}", highlight=False)
-            else:
-                told = False
-    return told
+    for path in filter(written.get, written):
+        console.print(f"wrote {path}", highlight=False, markup=False)
+    return all(written.values())

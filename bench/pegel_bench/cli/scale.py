@@ -41,7 +41,7 @@ _SWEPT_PARTITIONS = 3
     "--transactional-ids",
     default=None,
     metavar="NUMBERS",
-    help="Ids to give to producers, which write nothing: such as 1000,10000. [default: none]",
+    help="Numbers of idle transactional ids, such as 1000,10000. [default: none]",
 )
 @click.option(
     "--seconds",

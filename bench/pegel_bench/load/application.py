@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 import os
 import random
 import time
@@ -21,14 +22,16 @@ import pegel
 from pegel.config import Compression
 from pegel.errors import CommitFailedError, PegelError
 from pegel.runtime.timeouts import end_tasks
+from pegel_bench.load import budget
 from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.deliveries import GroupReading, missing
 from pegel_bench.load.latencies import Latencies
+from pegel_bench.load.payloads import payloads_in
 from pegel_bench.load.selector import exact_selector
-from pegel_bench.load.spec import SETTLED_WITHIN, LoadResult, LoadSpec
-from pegel_bench.load.values import endless_values, payloads_in
+from pegel_bench.load.spec import SETTLED_WITHIN, LoadResult, LoadSpec, reason_of
+from pegel_bench.load.values import endless_values
 from pegel_bench.processes import total_cpu_seconds
 
 # Its name tells this load's records from those of an earlier one: --costs uses a topic twice.
@@ -127,15 +130,21 @@ class _Application:
 
     async def _write(self, producers: list[pegel.AsyncProducer]) -> None:
         spec = self._spec
+        room, overhead = spec.allowed_bytes or math.inf, budget.overhead_bytes(spec)
         start = resumed = time.perf_counter()
         for number in range(self._count):
             now = time.perf_counter()
             due = start + number / spec.rate if spec.rate else now
-            if due > now or now > resumed + _BURST:
-                await asyncio.sleep(max(0.0, due - now))
+            while (due > now or now > resumed + _BURST) and not self._control.stopped:
+                await asyncio.sleep(min(max(0.0, due - now), _LOOK))
                 now = resumed = time.perf_counter()
                 self._tick(now)
             if self._control.stopped:
+                return
+            value = self._next_value()
+            room -= len(value) + overhead
+            if room < 0:
+                self._result.notes.append(budget.NOTE)
                 return
             if number == self._warm_count:
                 self._cpu, self._broker_cpu = time.process_time(), total_cpu_seconds(spec.pids)
@@ -143,16 +152,18 @@ class _Application:
                 self._result.sent += 1
                 self._behind.add(max(0.0, now - due))
             self._due.append(due)
-            await self._send(producers[number % len(producers)], number)
+            await self._send(producers[number % len(producers)], number, value)
 
-    async def _send(self, producer: pegel.AsyncProducer, number: int) -> None:
-        spec, value = self._spec, self._next_value()
+    async def _send(self, producer: pegel.AsyncProducer, number: int, value: bytes) -> None:
+        spec = self._spec
+        # Each producer goes through all partitions, and begins with a different one.
+        turn, sender = divmod(number, spec.connections)
         self._unanswered.add(number)
         await producer.send_soon(
             spec.topic,
             value,
             key=b"%d" % self._rng.randrange(spec.keys) if spec.keys else None,
-            partition=None if spec.keys else number % spec.partitions,
+            partition=None if spec.keys else (turn + sender) % spec.partitions,
             headers=[(_HEADER, number.to_bytes(_NUMBER_BYTES))],
             on_delivery=partial(self._on_delivery, number, len(value)),
         )
@@ -163,7 +174,7 @@ class _Application:
         if number not in self._unanswered:  # it was already given up
             return
         if where is None:
-            self._give_up(number, type(error).__name__)
+            self._give_up(number, reason_of(error))
             return
         self._unanswered.remove(number)
         self._written[number] = 1
@@ -188,8 +199,8 @@ class _Application:
     async def _member(self, stack: contextlib.AsyncExitStack, group: int) -> pegel.AsyncConsumer:
         spec, client = self._spec, await self._client(stack)
         create = partial(client.consumer, spec.topic, offset_reset="earliest")
-        name = f"{spec.topic}-{group}"
-        consumer = create(group=name, commit="manual") if spec.groups else create()
+        name = spec.group_names[group] if spec.groups else None
+        consumer = create(group=name, commit="manual") if name else create()
         await stack.enter_async_context(consumer)
         self._readers.append(asyncio.create_task(self._read(consumer, self._groups[group])))
         if spec.groups:
@@ -262,7 +273,7 @@ class _Application:
         if not result.sent:
             return
         began = self._due[self._warm_count]
-        result.seconds = max(self._last_event - began, 0.0)
+        result.seconds = max(self._last_event - began, spec.scheduled_seconds(result.sent))
         result.cpu_seconds = time.process_time() - self._cpu
         result.broker_cpu_seconds = total_cpu_seconds(spec.pids) - self._broker_cpu
         if (share := result.cpu_seconds / (now - began)) > _BUSY:
@@ -280,9 +291,15 @@ class _Application:
             return
         with contextlib.closing(BlockingClient(spec.bootstrap)) as asker:
             ends = {p: asker.log_end_offset(spec.topic, p) for p in range(spec.partitions)}
-            deletes = spec.is_compacted or any(asker.start_offset(spec.topic, p) for p in ends)
+            starts = {p: asker.start_offset(spec.topic, p) for p in ends}
+        for group in self._groups:
+            group.skip_to(starts)
+        deletes = spec.is_compacted or any(starts.values())
         found = missing(self._written, self._groups, ends, deletes=deletes)
-        result.lost, result.unread = found.lost, found.unread
+        if not spec.acks:
+            result.unarrived = (self._ends - Counter(ends)).total()
+        result.lost = max(0, found.lost - result.unarrived)
+        result.unread = max(0, found.unread - result.unarrived)
         if found.deleted:
             result.notes.append(
                 f"retention or compaction deleted {found.deleted:,} records before they were read"

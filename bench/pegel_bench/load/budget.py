@@ -31,6 +31,8 @@ def fitted(spec: LoadSpec, budget: int, processes: int = 1) -> LoadSpec:
             f"{budget / 1e6:,.1f} MB: write fewer or smaller records, free disk space on the "
             "brokers, or raise --budget"
         )
+    if spec.payload_file:  # the lines that are drawn may be longer than the mean
+        spec = replace(spec, allowed_bytes=budget)
     if spec.records:
         return spec
     if not spec.rate:
@@ -40,6 +42,16 @@ def fitted(spec: LoadSpec, budget: int, processes: int = 1) -> LoadSpec:
         return spec
     warm_up = min(spec.warm_up, _WARM_UP_SHARE * longest)
     return replace(spec, warm_up=warm_up, seconds=min(spec.seconds, longest - warm_up))
+
+
+def fillable_bytes(spec: LoadSpec, budget: int) -> float:
+    """The bytes of values with which a topic can be filled, with room to spare."""
+    return budget / _stored_bytes(spec) * spec.record_bytes / 2
+
+
+def overhead_bytes(spec: LoadSpec) -> float:
+    """What the log stores for each record beside the value."""
+    return _stored_bytes(spec) - spec.record_bytes
 
 
 def _stored_bytes(spec: LoadSpec) -> float:

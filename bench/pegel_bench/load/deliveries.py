@@ -32,6 +32,13 @@ class GroupReading:
         self.seen[number] = 1
         return is_new
 
+    def skip_to(self, starts: Mapping[int, int]) -> None:
+        """Count the unread offsets below the start of each log as skipped."""
+        for partition, start in starts.items():
+            gone = max(0, start - self._positions[partition])
+            self.skipped += gone
+            self._positions[partition] += gone
+
     def has_reached(self, ends: Mapping[int, int]) -> bool:
         return all(self._positions[partition] >= end for partition, end in ends.items())
 

@@ -5,9 +5,11 @@ from __future__ import annotations
 import contextlib
 import selectors
 import time
+from collections.abc import Iterator
 
 from pegel.errors import PegelError, error_name
 from pegel.protocol.codec import decode_response
+from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchResponse
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel_bench.load import application
@@ -61,6 +63,7 @@ class _RawEndToEnd(RawProduce):
         self._fetchers: dict[tuple[Address, int], _FetchLink] = {}
         # Partition → next offset, for partitions that are currently not being fetched.
         self._unread: dict[int, int] = dict.fromkeys(spec.own_partitions, 0)
+        self._starts: dict[int, int] = {}  # where retention has overtaken a consumer
 
     def _connect(self) -> None:
         super()._connect()
@@ -143,9 +146,12 @@ class _RawEndToEnd(RawProduce):
             link.asked = False
             refused = False
             for data in response.responses[0].partitions if response.responses else ():
+                is_out_of_range = data.error_code == ErrorCode.OFFSET_OUT_OF_RANGE
+                if is_out_of_range and self._skip_deleted(link, data.partition_index):
+                    continue
                 if data.error_code:
                     if not is_retriable(data.error_code):
-                        raise PegelError(f"fetching: {error_name(data.error_code)}")
+                        raise PegelError(f"a broker refused a fetch: {error_name(data.error_code)}")
                     refused = True
                     self._refused.doubt(data.partition_index, error_name(data.error_code))
                     continue
@@ -154,6 +160,19 @@ class _RawEndToEnd(RawProduce):
                     self._on_consumed((data.partition_index, header.base_offset), now)
             if not refused:  # otherwise wait until the new leaders are known
                 self._ask(link)
+
+    def _skip_deleted(self, link: _FetchLink, partition: int) -> bool:
+        """Continue after the records that retention has deleted; False if there are none."""
+        self._asker.leaders(self.spec.topic, partition + 1)
+        start = self._asker.start_offset(self.spec.topic, partition)
+        if start <= link.offsets[partition]:
+            return False
+        link.offsets[partition] = self._starts[partition] = start
+        return True
+
+    def _awaited(self) -> Iterator[tuple[int, int]]:
+        """The acknowledged batches that a consumer can still get."""
+        return ((p, offset) for p, offset in self._acknowledged if offset >= self._starts.get(p, 0))
 
     def _on_consumed(self, where: tuple[int, int], now: float) -> None:
         known = self._acknowledged.pop(where, None)
@@ -171,10 +190,10 @@ class _RawEndToEnd(RawProduce):
     def _drain(self) -> None:
         super()._drain()
         deadline = time.perf_counter() + self.spec.drain
-        while self._acknowledged and time.perf_counter() < deadline:
+        while any(self._awaited()) and time.perf_counter() < deadline:
             self._poll(0.05, None)
         if not self.control.stopped:
-            self.result.unread = len(self._acknowledged) * self.spec.batch_records
+            self.result.unread = len(list(self._awaited())) * self.spec.batch_records
 
     def _finish(self) -> None:
         for fetcher in self._fetchers.values():

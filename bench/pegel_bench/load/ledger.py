@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from array import array
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -14,6 +15,8 @@ from pegel_bench.load.wire import records_checksum
 
 _FETCH_BYTES = 8 * 1024 * 1024
 _EMPTY_FETCHES = 20
+_NEW_LEADER_SECONDS = 30.0
+_RETRY_PAUSE = 0.1
 
 
 class Ledger:
@@ -60,6 +63,7 @@ class LedgerVerdict:
     """Acknowledged records that are missing, and offsets that were acknowledged twice.
 
     Records that retention has ``deleted``, or that are still ``unreplicated``, cannot be read.
+    ``beyond_end`` counts those of the lost records that would come after the end of the log.
     """
 
     checked: int = 0
@@ -67,6 +71,7 @@ class LedgerVerdict:
     doubled: int = 0
     deleted: int = 0
     unreplicated: int = 0
+    beyond_end: int = 0
 
 
 class Checker:
@@ -147,17 +152,26 @@ def verify(
     total = LedgerVerdict()
     for partition in ledger.partitions():
         checker = Checker(ledger.entries(partition))
-        empty = 0
+        empty = readable = 0
         while not checker.done and empty < _EMPTY_FETCHES:
             before = checker.next_offset
+            if empty == _EMPTY_FETCHES - 1:
+                readable = asker.end_offset(topic, partition)
             try:
                 _check_next(asker, topic, partition, checker)
             except OffsetOutOfRangeError:
                 total.deleted += checker.skip_to(asker.start_offset(topic, partition))
             empty = 0 if checker.next_offset > before else empty + 1
             tick(total.checked)
-        if not checker.done and checker.next_offset >= asker.end_offset(topic, partition):
-            total.unreplicated += checker.skip_to(asker.log_end_offset(topic, partition))
+        if not checker.done:
+            end = asker.log_end_offset(topic, partition)
+            total.beyond_end += sum(
+                max(0, min(count, base + count - end))
+                for base, count, _ in ledger.entries(partition)
+            )
+            # Records that became readable only after the last fetch are not lost either.
+            if checker.next_offset >= readable:
+                total.unreplicated += checker.skip_to(end)
         verdict = checker.finish()
         total.checked += verdict.checked
         total.lost += verdict.lost
@@ -166,8 +180,22 @@ def verify(
     return total
 
 
+def _fetch(asker: BlockingClient, topic: str, partition: int, offset: int) -> memoryview:
+    """Fetch from the partition's leader, even if that changes. Raises OSError, PegelError."""
+    deadline = time.monotonic() + _NEW_LEADER_SECONDS
+    while True:
+        try:
+            return asker.fetch(topic, partition, offset, _FETCH_BYTES)
+        except (OSError, PegelError) as error:
+            is_final = isinstance(error, PegelError) and not error.retriable
+            if is_final or time.monotonic() > deadline:
+                raise
+        time.sleep(_RETRY_PAUSE)
+        asker.leaders(topic, partition + 1)
+
+
 def _check_next(asker: BlockingClient, topic: str, partition: int, checker: Checker) -> None:
-    records = asker.fetch(topic, partition, checker.next_offset, _FETCH_BYTES)
+    records = _fetch(asker, topic, partition, checker.next_offset)
     for position, header in iter_batches(records):
         try:
             check_batch(records, position, header)

@@ -31,7 +31,7 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
     try:
         from confluent_kafka import Producer
     except ImportError:
-        raise PegelError("librdkafka needs the package confluent-kafka: pip install it") from None
+        raise PegelError("librdkafka is missing: pip install confluent-kafka") from None
     result = LoadResult()
     # Partition → expected number of records, including the warm-up.
     written: Counter[int] = Counter()

@@ -132,7 +132,7 @@ class _Member:
 def _refused(answer: Any) -> bool:
     """Whether to retry. Raises PegelError: that would not help."""
     if answer.error_code and not is_retriable(answer.error_code):
-        raise PegelError(f"joining a group: {error_name(answer.error_code)}")
+        raise PegelError(f"a member cannot join its group: {error_name(answer.error_code)}")
     return bool(answer.error_code)
 
 
@@ -164,7 +164,7 @@ class _Grouping:
             self._tell("joining")
             if time.perf_counter() > began + _JOINED_WITHIN:
                 raise PegelError(
-                    f"{len(self._joining)} groups are not joined after {_JOINED_WITHIN:g} s"
+                    f"{len(self._joining)} groups have no member after {_JOINED_WITHIN:g} s"
                 )
         result.joined_seconds = time.perf_counter() - began
         cpu = time.process_time()
@@ -290,7 +290,7 @@ class _Grouping:
                 OffsetFetchResponse,
             )
             if answer.error_code:
-                raise PegelError(f"looking for commits: {error_name(answer.error_code)}")
+                raise PegelError(f"the commits cannot be read: {error_name(answer.error_code)}")
             found = answer.topics[0].partitions[0].committed_offset
             self._result.lost += member.committed > max(found, 0)
         self._result.verified = True

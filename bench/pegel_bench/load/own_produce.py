@@ -20,7 +20,7 @@ from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.replication import await_replicas
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import LoadResult, LoadSpec, reason_of
 from pegel_bench.load.values import endless_calls
 from pegel_bench.load.verification import check
 from pegel_bench.processes import total_cpu_seconds
@@ -60,7 +60,8 @@ class _OwnProduce:
         result.cpu_seconds = time.process_time() - cpu
         result.broker_cpu_seconds = total_cpu_seconds(spec.pids) - self._broker_cpu
         if self._measuring:
-            result.seconds = max(self._last_answer - self._started, 1e-9)
+            scheduled = spec.scheduled_seconds(result.requests)
+            result.seconds = max(self._last_answer - self._started, scheduled, 1e-9)
         result.shortest_unacknowledged_ms = self._latencies.close(time.perf_counter())
         result.histogram = self._latencies.encode()
         result.errors, result.interrupted = self._errors, self._control.stopped
@@ -183,7 +184,7 @@ class _OwnProduce:
                 done = await producer.send_many(spec.topic, values, partition=partition)
                 offsets = [(r.first_offset, r.count) for r in done.ranges]
         except PegelError as error:
-            name = type(error).__name__
+            name = reason_of(error)
             self._errors[name] = self._errors.get(name, 0) + 1
             if measured:
                 result.failed += count

@@ -24,7 +24,7 @@ from pegel.runtime.readiness import readable
 from pegel_bench.load.access import access, of_librdkafka
 from pegel_bench.load.blocking_client import Address, BlockingClient
 from pegel_bench.load.control import Control
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import LoadResult, LoadSpec, reason_of
 from pegel_bench.load.wire import (
     CLIENT_ID,
     PRODUCE_VERSION,
@@ -269,7 +269,7 @@ class _OwnProbe(_Probe):
         try:
             await producer.send(self.spec.topic, self.value(number), partition=0)
         except PegelError as error:
-            self.on_failed(type(error).__name__)
+            self.on_failed(reason_of(error))
         else:
             self.on_acknowledged(number, now)
 

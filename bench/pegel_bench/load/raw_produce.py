@@ -20,6 +20,7 @@ from collections.abc import Callable
 from itertools import chain
 
 from pegel.errors import PegelError, error_name
+from pegel.protocol.errors import ErrorCode
 from pegel_bench.load.blocking_client import Address, BlockingClient
 from pegel_bench.load.budget import Allowance
 from pegel_bench.load.control import Control
@@ -345,7 +346,10 @@ class RawProduce:
     def _on_closed(self, link: Link) -> None:
         """The broker is gone, or rejects requests this way: retry them with the next leader."""
         if not self.spec.acks:
-            raise PegelError("a broker closed its connection; its log says why")
+            raise PegelError(
+                "a broker closed its connection: it has failed, or has refused a batch; "
+                "acks=0 has no responses, so use --acks 1 to see the reason"
+            )
         self._selector.unregister(link.socket)
         link.socket.close()
         link.closed = True
@@ -362,6 +366,10 @@ class RawProduce:
 
     def _on_refusal(self, attempt: Attempt, error: int) -> None:
         name = error_name(error)
+        if error == ErrorCode.KAFKA_STORAGE_ERROR:  # more load would harm the other clients
+            raise PegelError(
+                f"a broker's disk is full or has failed ({name}): see `pegel cluster health`"
+            )
         if is_retriable(error):
             self._sent_again[name] += 1
             self._refused.doubt(attempt[1].partition, name)
@@ -422,7 +430,8 @@ class RawProduce:
                 self._selector.unregister(link.socket)
                 link.socket.close()
         if self._measuring:
-            result.seconds = max(self._last_answer - self._started, 1e-9)
+            scheduled = spec.scheduled_seconds(result.requests)
+            result.seconds = max(self._last_answer - self._started, scheduled, 1e-9)
         result.shortest_unacknowledged_ms = self.latencies.close(time.perf_counter())
         result.histogram = self.latencies.encode()
         result.errors = dict(self._errors)

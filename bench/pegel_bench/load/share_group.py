@@ -150,10 +150,10 @@ class _Sharing:
             elif self._began and now >= self._began + self._spec.seconds:
                 break
             if now > self._last + _JOINED_WITHIN:
-                raise PegelError(f"{self._left:,} jobs are left, and nobody gets them")
+                raise PegelError(f"{self._left:,} jobs are left, but no worker gets them")
             self._turn()
         if not self._left and not result.acknowledged:
-            raise PegelError(f"{self._jobs:,} jobs were done during the warm-up: more are needed")
+            raise PegelError(f"{self._jobs:,} jobs were done during the warm-up: raise --jobs")
         self._finish()
         return result
 
@@ -240,7 +240,7 @@ class _Sharing:
         result.sent = result.requests = result.acknowledged
         result.histogram = self._latencies.encode()
         if result.cpu_seconds > _SATURATED * result.seconds > 0:
-            result.notes.append("the load generator was busy all the time: brokers may be faster")
+            result.notes.append("the load generator was busy all the time: it may limit the rate")
         for worker in self._workers:
             worker.coordinator.socket.close()
             worker.link.socket.close()

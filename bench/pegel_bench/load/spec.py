@@ -6,6 +6,10 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any, Literal
 
+from pegel.errors import BrokerError
+
+# The names of the bench's topics, groups and transactional ids begin with this.
+TOPIC_PREFIX = "pegel-bench-"
 # Latencies are counted in microseconds up to two minutes, with three significant digits.
 HIGHEST_LATENCY_US = 120_000_000
 # Seconds that a consumer group gets to become stable.
@@ -46,6 +50,7 @@ class LoadSpec:
         groups, members: consumer groups, and the members of each; 0: a consumer without a group.
         keys: the number of different keys; 0: records have none.
         payload_file: its lines are the values.
+        allowed_bytes: the most that the log may have to store; 0 means no limit.
         is_compacted: whether the topic may drop records whose key is written again.
     """
 
@@ -87,6 +92,7 @@ class LoadSpec:
     keys: int = 0
     linger_ms: float = 0.0
     payload_file: str = ""
+    allowed_bytes: int = 0
     is_compacted: bool = False
 
     @property
@@ -101,6 +107,15 @@ class LoadSpec:
         """The partitions that only this worker uses."""
         return list(range(self.worker, self.partitions, self.workers))
 
+    @property
+    def group_names(self) -> list[str]:
+        """The names for ``group`` or ``groups``."""
+        return [self.group] if self.group else [f"{self.topic}-{n}" for n in range(self.groups)]
+
+    def scheduled_seconds(self, requests: int) -> float:
+        """The time for these requests at ``rate``, with the pause after the last one."""
+        return requests / self.rate if self.rate else 0.0
+
     def to_json(self) -> dict[str, Any]:
         return asdict(self)
 
@@ -113,6 +128,7 @@ class LoadResult:
         seconds: from the first measured send to the last measured response.
         sent, acknowledged, failed, lost, doubled: records.
         unread: records that did not reach a consumer in time; the log may well have them.
+        unarrived: with acks=0, records by which the log is too short; they may still be on the way.
         shortest_unacknowledged_ms: percentiles from there on are lower bounds, because something
             was never acknowledged; 0 if everything was.
         behind_ms: how late the generator itself sent, at the 99th percentile.
@@ -136,6 +152,7 @@ class LoadResult:
     lost: int = 0
     doubled: int = 0
     unread: int = 0
+    unarrived: int = 0
     verified: bool = False
     shortest_unacknowledged_ms: float = 0.0
     behind_ms: float = 0.0
@@ -156,6 +173,11 @@ class LoadResult:
 
     def to_json(self) -> dict[str, Any]:
         return asdict(self)
+
+
+def reason_of(error: BaseException | None) -> str:
+    """Name an error of Pegel's client; a broker's error has the name of its code."""
+    return error.code.name if isinstance(error, BrokerError) else type(error).__name__
 
 
 def by_error(requests: Mapping[str, int]) -> str:

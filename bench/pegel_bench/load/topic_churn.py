@@ -25,12 +25,14 @@ class TopicChurn:
         seconds: duration of each successful change.
         failed: error to number of changes.
         elections: how often the controllers elected a new leader, -1 if unknown.
+        doubtful: topics that may still exist, because a change has failed.
     """
 
     def __init__(self, bootstrap: str, prefix: str) -> None:
         self.seconds: list[float] = []
         self.failed: Counter[str] = Counter()
         self.elections = -1
+        self.doubtful: list[str] = []
         self._bootstrap, self._prefix = bootstrap, prefix
         self._ends = threading.Event()
         self._thread = threading.Thread(target=lambda: asyncio.run(self._run()), daemon=True)
@@ -56,8 +58,9 @@ class TopicChurn:
             while not self._ends.is_set():
                 name = f"{self._prefix}-{number}"
                 number += 1
-                if await self._time(client.create_topic(name, partitions=1)):
-                    await self._time(client.delete_topic(name))
+                is_created = await self._time(client.create_topic(name, partitions=1))
+                if not is_created or not await self._time(client.delete_topic(name)):
+                    self.doubtful.append(name)
                 await asyncio.sleep(_PAUSE)
             after = await _controller_epoch(client)
             if before >= 0 and after >= 0:

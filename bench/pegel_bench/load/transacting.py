@@ -6,10 +6,12 @@ import asyncio
 import random
 import time
 import uuid
+from typing import cast
 
 import uvloop
 
 import pegel
+from pegel.config import Compression
 from pegel.errors import PegelError
 from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
@@ -17,7 +19,7 @@ from pegel_bench.load.budget import Allowance
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import TOPIC_PREFIX, LoadResult, LoadSpec, reason_of
 from pegel_bench.load.values import values_of
 from pegel_bench.load.verification import check
 from pegel_bench.processes import total_cpu_seconds
@@ -64,7 +66,10 @@ class _Transacting:
         name = uuid.uuid4().hex[:12]
         clients = [pegel.AsyncClient(spec.bootstrap, **access()) for _ in range(spec.connections)]
         producers = [
-            client.producer(transactional_id=f"pegel-bench-{name}-{i}")
+            client.producer(
+                transactional_id=f"{TOPIC_PREFIX}{name}-{i}",
+                compression=cast("Compression", spec.compression),
+            )
             for i, client in enumerate(clients)
         ]
         try:
@@ -104,7 +109,7 @@ class _Transacting:
                         spec.topic, self._values, partition=partition
                     )
             except PegelError as error:
-                name = type(error).__name__
+                name = reason_of(error)
                 result.errors[name] = result.errors.get(name, 0) + 1
                 if measured:
                     result.failed += spec.batch_records

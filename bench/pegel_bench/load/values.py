@@ -6,7 +6,6 @@ import json
 import random
 from collections.abc import Iterator
 from itertools import cycle, islice
-from pathlib import Path
 
 _KINDS = ("view", "click", "add to cart", "purchase")
 _PATH = "/shop/garden/tools/offers"
@@ -33,11 +32,6 @@ def endless_calls(rng: random.Random, records: int, record_bytes: int) -> Iterat
     """Like ``endless_values``, with ``records`` values at a time."""
     values = endless_values(rng, record_bytes, records)
     return iter(lambda: list(islice(values, records)), None)
-
-
-def payloads_in(path: str) -> list[bytes]:
-    """The lines of a file, except for empty ones. Raises OSError."""
-    return [line for line in Path(path).read_bytes().splitlines() if line]
 
 
 def json_values(rng: random.Random, records: int, record_bytes: int) -> list[bytes]:

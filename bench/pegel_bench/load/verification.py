@@ -24,10 +24,12 @@ def check(
         control.progress("verify", checked=checked, total=total)
 
     verdict = verify(asker, spec.topic, ledger, tick)
-    result.lost += verdict.lost
+    if not spec.acks:  # nobody has promised that the log has these records yet
+        result.unarrived = min(verdict.beyond_end, verdict.lost)
+    result.lost += verdict.lost - result.unarrived
     result.doubled += verdict.doubled
     result.unread = max(result.unread, verdict.unreplicated)
-    result.verified = not verdict.deleted and not verdict.unreplicated
+    result.verified = not (verdict.deleted or verdict.unreplicated or result.unarrived)
     if verdict.deleted:
         result.notes.append(
             f"retention deleted {verdict.deleted:,} of {total:,} records, so only the others "

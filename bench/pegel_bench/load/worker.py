@@ -60,7 +60,9 @@ def _load(spec: LoadSpec, control: Control) -> LoadResult:
 
 def main() -> None:
     """Read one spec, and write progress and one result."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent says when to stop
+    # The parent says when to stop, even if a service manager signals all processes.
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.SIG_IGN)
     allowed = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (allowed, allowed))
     control = Control()

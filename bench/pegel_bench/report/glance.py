@@ -36,7 +36,7 @@ def show(console: Console, report: Report) -> None:
             list(_bars(report, "throughput", "mb_per_s", _rates)),
         ),
         (
-            f"Latency at {setup['rate']:,.0f} records a second (less is better; acks=0 has none)",
+            f"Latency at {setup['rate']:,.10g} records a second (less is better; acks=0 has none)",
             list(_bars(report, "latency", "p50_ms", _latencies)),
         ),
     )

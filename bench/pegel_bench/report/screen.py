@@ -87,8 +87,8 @@ class Screen:
         if row.unacknowledged:
             parts.append(f"[bold red]{row.unacknowledged:,} records were never acknowledged[/]")
         elif row.has_losses:
-            parts.append("[bold red]acknowledged records are missing[/]")
+            parts.append("[bold red]records are missing from the log, or duplicated[/]")
         elif not row.ok:
-            parts.append("[bold red]records did not reach a consumer in time[/]")
+            parts.append("[bold red]records did not arrive in time[/]")
         text = f"  round {row.round}: {row.target}, {row.label}: {', '.join(parts)}"
         self.console.print(text, highlight=False, soft_wrap=True)

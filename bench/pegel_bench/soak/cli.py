@@ -15,7 +15,7 @@ from pegel_tools.cli.value_types import Directory, Number
 
 
 @click.command(
-    short_help="Run a cluster under load for long, and check that nothing is lost or grows."
+    short_help="Run a cluster under load for a long time, and check for lost records and leaks."
 )
 @click.option("--minutes", default=10.0, show_default=True, type=Number(min=0.1))
 @click.option("--brokers", default=3, show_default=True, type=click.IntRange(2, 15))
@@ -42,7 +42,7 @@ from pegel_tools.cli.value_types import Directory, Number
     show_default=True,
     type=Number(min=1.0),
     metavar="SECONDS",
-    help="Restart a node this often, in turn, except the first.",
+    help="Time between restarts. All nodes but the first take turns.",
 )
 @click.option(
     "--warm-up",
@@ -50,7 +50,7 @@ from pegel_tools.cli.value_types import Directory, Number
     show_default=True,
     type=Number(min=0.0),
     metavar="SECONDS",
-    help="Time after a node's start in which it may grow.",
+    help="Time after a node's start in which growth does not count as a leak.",
 )
 @click.option(
     "--set",
@@ -113,7 +113,7 @@ def soak(as_json: bool, minutes: float, settings: tuple[str, ...], **chosen: obj
         if rows := report.rows(outcome):
             print_table(report.COLUMNS, rows, right=(2, 3, 4))
         else:
-            click.echo("no node ran long enough after its warm-up to tell whether it grows")
+            click.echo("no node ran long enough after its warm-up to reveal a leak")
         for text in outcome.findings:
             click.echo(text)
         if outcome.kept:

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from pegel.errors import PegelError
+from pegel_bench.advice import with_advice
 from pegel_bench.bench import Bench
 from pegel_bench.load.spec import LoadResult, LoadSpec
 from pegel_bench.targets import Target
@@ -62,7 +63,7 @@ def fill(bench: Bench, target: Target, spec: LoadSpec, topic: str, megabytes: fl
 def check_filled(target: Target, result: LoadResult) -> None:
     """Raises PegelError."""
     if result.failed:
-        raise PegelError(f"{target.name}: filling the topic failed: {result.errors}")
+        raise PegelError(f"{target.name}: filling the topic failed: {with_advice(result.errors)}")
     if result.lost or result.doubled:
         raise PegelError(
             f"{target.name}: filling the topic: {result.lost:,} acknowledged records lost, "

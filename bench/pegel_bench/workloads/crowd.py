@@ -45,7 +45,7 @@ def clients(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
     Raises:
         PegelError.
     """
-    quiet = _quiet(bench, counts)
+    quiet = _quiet(bench, counts, spec.rate)
     for count in counts:
         for number, target in bench.turns():
             with bench.topic(target, count) as topic:
@@ -83,7 +83,7 @@ def groups(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
     Raises:
         PegelError.
     """
-    quiet = _quiet(bench, counts)
+    quiet = _quiet(bench, counts, spec.rate)
     for count in counts:
         for number, target in bench.turns():
             with bench.topic(target, 1) as topic:
@@ -114,12 +114,13 @@ def groups(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
                 )
 
 
-def _quiet(bench: Bench, counts: Sequence[int]) -> dict[str, Quiet]:
+def _quiet(bench: Bench, counts: Sequence[int], rate_each: float) -> dict[str, Quiet]:
     """Detect when the brokers are idle, compared with now, when they are warmed up."""
     if not counts:
         return {}
     for target in bench.targets:
-        bench.warm(target, LoadSpec(bootstrap=target.bootstrap, topic="", acks=-1, partitions=3))
+        spec = LoadSpec(bootstrap=target.bootstrap, topic="", acks=-1, partitions=3)
+        bench.warm(target, replace(spec, rate=rate_each * max(counts)))
     return {t.name: Quiet(t, bench.interrupt) for t in bench.targets}
 
 
@@ -176,8 +177,8 @@ def partitions(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
         ClusterError: a target was not started here, so its brokers cannot be killed.
         PegelError.
     """
-    check_own(bench.targets, "a crowd of partitions has its brokers killed")
-    quiet = _quiet(bench, counts)
+    check_own(bench.targets, "crowd --partitions kills brokers")
+    quiet = _quiet(bench, counts, spec.rate)
     for count in counts:
         for number, target in bench.turns():
             case = {"partitions": f"{count:,}"}

@@ -15,7 +15,7 @@ def end_to_end(bench: Bench, spec: LoadSpec, acks: Sequence[str], drivers: Seque
     for target in bench.targets:
         first = replace(spec, kind="produce", driver="raw", bootstrap=target.bootstrap, records=0)
         bench.warm(target, first)
-    rate = f"{spec.rate:,.0f}/s" if spec.rate else "unlimited"
+    rate = f"{spec.rate:,.10g}/s" if spec.rate else "unlimited"
     for driver in drivers:
         for mode in acks:
             case: dict[str, object] = {"acks": mode, "rate": rate}

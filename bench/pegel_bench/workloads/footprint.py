@@ -35,7 +35,7 @@ def footprint(
         ClusterError: a target was not started here, so its processes are unknown.
         PegelError.
     """
-    check_own(bench.targets, "footprint looks at the brokers' processes")
+    check_own(bench.targets, "footprint measures the brokers' processes")
     cases: list[tuple[str, int]] = [("just started", 0)]
     cases += [("partitions", n) for n in partitions] + [("connections", n) for n in connections]
     cases += [("transactional ids", n) for n in identities]

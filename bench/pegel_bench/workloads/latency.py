@@ -48,5 +48,5 @@ def latency(
 
 def _text(mode: str, spec: LoadSpec) -> str:
     if mode == "open":
-        return f"open loop {spec.rate:,.0f}/s"
+        return f"open loop {spec.rate:,.10g}/s"
     return "one at a time" if mode == "one" else f"{spec.in_flight} deep"

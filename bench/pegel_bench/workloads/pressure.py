@@ -11,8 +11,8 @@ import tempfile
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from pegel_bench.bench import TOPIC_PREFIX, Bench
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.bench import Bench
+from pegel_bench.load.spec import TOPIC_PREFIX, LoadSpec
 from pegel_bench.load.topic_churn import TopicChurn
 from pegel_bench.processes import signals_held
 from pegel_bench.result import Row
@@ -41,8 +41,14 @@ def _measure(
 ) -> Row:
     where = folder or (str(target.cluster.data_dir) if target.cluster else tempfile.gettempdir())
     prefix = f"{TOPIC_PREFIX}changed-{os.getpid()}-{number}-{programs}"
-    with pressed(where, programs), TopicChurn(target.bootstrap, prefix) as changes:
-        row = bench.measure(target, spec, {"other programs": programs}, "pressure", number)
+    changes = TopicChurn(target.bootstrap, prefix)
+    try:
+        with pressed(where, programs), changes:
+            row = bench.measure(target, spec, {"other programs": programs}, "pressure", number)
+    finally:
+        if target.cluster is None:
+            for topic in changes.doubtful:
+                bench.remove(target, topic, is_created=False)
     row.figures |= {
         "changes": len(changes.seconds),
         "changes_failed": sum(changes.failed.values()),

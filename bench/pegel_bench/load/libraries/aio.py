@@ -100,7 +100,9 @@ async def _getone(spec: LoadSpec, meter: Meter) -> None:
 def _check_plain() -> None:
     """Raises PegelError: the brokers require more than aiokafka is set up for here."""
     if any(value is not None for value in access().values()):
-        raise PegelError("aiokafka is measured without TLS and credentials: leave it out")
+        raise PegelError(
+            "aiokafka cannot be measured with TLS or a login: leave it out of --client"
+        )
 
 
 TASKS: Tasks = {
