@@ -93,8 +93,12 @@ class Orders:
                         )
                     self._committed[tp] = now.offset
 
-    async def lag(self) -> int:
-        return sum(each.records or 0 for each in await self._client.admin.group_lag(GROUP))
+    async def has_lag(self) -> bool:
+        """Aborted records and markers count too, as they do in other systems' tools."""
+        return any(
+            each.records if each.committed is None else each.committed.offset != each.end_offset
+            for each in await self._client.admin.group_lag(GROUP)
+        )
 
     async def bills(self) -> list[bytes | None]:
         found: list[bytes | None] = []

@@ -162,7 +162,7 @@ class _Run:
         if self.group.kind != "manual":
             self._do(orders.abort_some())
         self._until(lambda: orders.owed.keys() <= service.processed, "a group skips records")
-        self._until(lambda: self._do(orders.lag()) == 0, "a group that has read everything lags")
+        self._until(lambda: not self._do(orders.has_lag()), "a group that has read everything lags")
 
     def _check_results(self) -> None:
         orders = self._orders

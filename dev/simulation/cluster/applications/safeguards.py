@@ -95,7 +95,7 @@ ROWS = [
         "self._progress.in_transaction",
         "False",
         "test_in_transactions.py::test_a_rebalance_waits_for_a_transaction_that_reads_on",
-        131,
+        81,
     ),
     Row(
         "a transaction fails if what it gathered was revoked",
