@@ -139,9 +139,10 @@ test-ci: $(STAMP) $(VENV)/.compiled ## run the second tier: more cases, the comp
 	$(call WITHOUT_PROGRAMS,ci)
 	$(call WITH_PROGRAMS,ci)
 
-test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: all other tests, and new seeds (also needs Go and npm)
+test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: the slowest tests, those of the last release, and new seeds (also needs Go and npm)
 	$(call WITHOUT_PROGRAMS,nightly)
 	$(call WITH_PROGRAMS,nightly)
+	@$(MAKE) --no-print-directory test-released
 	@$(MAKE) --no-print-directory test-new-seeds
 
 # The time in seconds, so that the ranges of two runs do not overlap.
