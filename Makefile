@@ -52,7 +52,8 @@ $(COMPILED): $(INSTALLED) hatch_build.py $(SOURCES)
 
 # pytest compiles tests in its own way. Without this, each of its processes would compile all of them.
 $(VENV)/.compiled: $(TESTABLE)
-	@find tests -name 'test_*.py' | sort | xargs -n 200 -P 4 $(BIN)/python -m pytest --collect-only -q > /dev/null || true
+	@echo "compiling the tests, once"
+	@find tests -name 'test_*.py' | sort | xargs -n 200 -P $(WORKERS) $(BIN)/python -m pytest --collect-only -q > /dev/null || true
 	@touch $@
 
 ##@ Every day
@@ -71,7 +72,7 @@ monitor: $(INSTALLED) ## run a cluster with Prometheus (and Alertmanager and Gra
 quick: $(TESTABLE) ## run the tests of the core that start no process, in under a minute (ARGS='-k raft')
 	@$(BIN)/python -m pytest -n 2 --dist worksteal -q -m '$(QUICK_MARKERS)' -o testpaths='$(QUICK_TESTS)' $(ARGS) || $(QUICK_HINT)
 
-test: $(VENV)/.compiled $(if $(ARGS),$(STAMP)) ## run the first tier of tests, which covers every feature; or pytest with ARGS=tests/broker/log
+test: $(if $(ARGS),$(STAMP),$(VENV)/.compiled) ## run the first tier of tests, which covers every feature; or pytest with ARGS=tests/broker/log
 	$(PYTEST) -n $(WORKERS) $(if $(ARGS),$(ARGS),-m 'not (ci or nightly)')
 
 lint: site ## check formatting, rules, types, and the links of the manual
