@@ -121,6 +121,17 @@ async def test_pressure_deletes_a_topic_whose_deletion_had_failed():
         assert (code, cluster.topics) == (0, {}), err
 
 
+async def test_pressure_leaves_the_topic_of_another_run_with_the_same_process_id():
+    """In containers, every run has the same id."""
+    async with FakeCluster() as cluster:
+        arguments = "pressure --programs 0 --rate 20 --seconds 1 --warm-up 0"
+        process = await bench(*arguments.split(), "-b", cluster.bootstrap)
+        foreign = f"pegel-bench-changed-{process.pid}-1-0-0"
+        cluster.add_topic(foreign, 1)
+        code, _, err = await finished(process)
+        assert (code, list(cluster.topics)) == (0, [foreign]), err
+
+
 async def test_a_group_that_stays_is_named_even_if_groups_cannot_be_listed():
     async with FakeCluster() as cluster:
         cluster.script(ApiKey.LIST_GROUPS, ErrorCode.UNKNOWN_SERVER_ERROR)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-import os
+import secrets
 import statistics
 import subprocess
 import sys
@@ -40,7 +40,7 @@ def _measure(
     bench: Bench, target: Target, spec: LoadSpec, programs: int, folder: str | None, number: int
 ) -> Row:
     where = folder or (str(target.cluster.data_dir) if target.cluster else tempfile.gettempdir())
-    prefix = f"{TOPIC_PREFIX}changed-{os.getpid()}-{number}-{programs}"
+    prefix = f"{TOPIC_PREFIX}changed-{secrets.token_hex(6)}"
     changes = TopicChurn(target.bootstrap, prefix)
     try:
         with pressed(where, programs), changes:
