@@ -180,6 +180,17 @@ def test_every_selector_uses_the_dashboard_variables() -> None:
             assert used <= variables, f"{board.title}: {panel.title}: {used - variables}"
 
 
+def test_by_default_all_nodes_are_shown_even_without_a_cluster_label() -> None:
+    """Without that label, the variable of the cluster is empty, which matches."""
+    for path, text in dashboards().items():
+        _, *variables = json.loads(text)["templating"]["list"]
+        for variable in variables:
+            where = f"{path.name}: {variable['name']}"
+            if variable["name"] != "cluster":
+                assert variable["current"]["value"] == ["$__all"], where
+            assert re.fullmatch(variable.get("allValue", ""), ""), where
+
+
 def test_no_tile_shows_an_old_value_or_is_green_without_one() -> None:
     for text in dashboards().values():
         assert "lastNotNull" not in text

@@ -150,6 +150,20 @@ def test_panels_have_replication_and_no_other_programs(tmp_path):
     check(tmp_path, given, (9, panel("Memory of Broker"), 50), (9, f"round({network})", 11))
 
 
+def test_nodes_without_a_cluster_label_are_counted_but_other_targets_are_not(tmp_path):
+    given = node("1x9") | {
+        series("up", "dead"): "0x9",
+        series("up", "shop", "web"): "1x9",
+        series("up", "blog", "web"): "0x9",
+    }
+    unlabelled = {name.replace('cluster="c",', ""): values for name, values in given.items()}
+    nodes, down = (
+        filled_in(panel_queries(f"panel {title} of overview")[0].replace("$cluster", ""))
+        for title in ("Nodes", "Nodes down")
+    )
+    check(tmp_path, unlabelled, (9, f"count({nodes})", 2), (9, down, 1))
+
+
 def test_a_partition_out_of_sync_is_shown_even_if_all_of_its_topic_are(tmp_path):
     given = {
         series(f"pegel_partition_{name}", topic=topic, partition=number): str(value)
