@@ -49,7 +49,6 @@ OUTDATED: dict[str, str] = {
         "client/testing/suite/test_http.py::test_what_makes_no_sense_is_told",
         "client/testing/suite/test_plugin.py::test_a_wrong_seed_is_told",
         "system/interop/test_java_settings.py::test_a_setting_is_changed_described_and_reset[top",
-        "system/interop/test_sasl.py::test_librdkafkas_admin_manages_users",
         "system/process/test_reassignment.py::test_rejected_plans_name_one_that_would_work",
         "tools/cli/test_configs.py::test_resources_are_named_in_words",
     )

@@ -81,7 +81,11 @@ def _record(proposed: ProposedState, change: CredentialChange) -> Record:
         raise TopicError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, "Unknown SCRAM mechanism")
     if not change.iterations:
         if change.mechanism not in proposed.image.credentials.get(user, {}):
-            message = "The user has no password for this mechanism"
+            # Canonical's Kafka charm searches for the words from "delete" to "exist".
+            message = (
+                "Cannot delete a user credential that does not exist: "
+                "the user has no password for this mechanism"
+            )
             raise TopicError(ErrorCode.RESOURCE_NOT_FOUND, message)
         return ScramCredentialRemovedRecord(user, change.mechanism)
     why = _unacceptable(change)

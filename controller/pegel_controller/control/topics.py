@@ -252,10 +252,8 @@ def plan_growth(
     """Return the records that add partitions to one topic. Raises ``TopicError``."""
     state = proposed.image.topics_by_name.get(topic.name)
     if state is None:
-        raise TopicError(
-            ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-            "There is no topic '{topic.name}'.",
-        )
+        code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+        raise TopicError(code, code.message)
     have = len(state.partitions)
     if topic.count == have:
         message = f"Topic already has {have} partition(s)."

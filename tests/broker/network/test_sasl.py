@@ -107,6 +107,8 @@ async def test_a_failed_authentication_gets_an_error_and_is_disconnected(
         answer = await log_in(client, mechanism, user, password)
         assert answer.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
         assert answer.error_message
+        if mechanism == "PLAIN":  # Materialize searches for this text
+            assert "Authentication failed: Invalid username or password" in answer.error_message
         assert await client.is_closed()
         sasl_server = node.node.listener.sasl_server  # type: ignore[union-attr]
         assert sasl_server is not None

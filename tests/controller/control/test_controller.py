@@ -472,6 +472,14 @@ def test_an_ambiguous_topic_is_not_deleted() -> None:
     ]
 
 
+def test_growing_a_missing_topic_fails_with_the_text_that_admin_tools_search_for() -> None:
+    h = Harness()
+    request = m.CreatePartitionsRequest((m.CreatePartitionsTopic("missing", 2),))
+    (result,) = h.commit(h.controller.create_partitions(h.now, request)).response.topics
+    assert result.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    assert "This server does not host this topic" in result.message
+
+
 def test_a_topic_listed_twice_in_a_request_does_not_grow_twice() -> None:
     h = Harness()
     h.start(1)

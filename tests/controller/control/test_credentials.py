@@ -81,7 +81,11 @@ def test_short_salts_are_allowed(salt: bytes) -> None:
         (change(stored_key=b"s" * 33), ErrorCode.UNACCEPTABLE_CREDENTIAL, "32 bytes each"),
         (change(mechanism=2, server_key=b""), ErrorCode.UNACCEPTABLE_CREDENTIAL, "64 bytes each"),
         (change(mechanism=0), ErrorCode.UNSUPPORTED_SASL_MECHANISM, "Unknown SCRAM mechanism"),
-        (CredentialChange("bob", 1), ErrorCode.RESOURCE_NOT_FOUND, "has no password"),
+        (
+            CredentialChange("bob", 1),
+            ErrorCode.RESOURCE_NOT_FOUND,
+            "delete a user credential that does not exist",
+        ),
     ],
 )
 def test_invalid_changes_are_rejected_without_affecting_others(

@@ -198,7 +198,7 @@ def test_librdkafkas_admin_manages_users(cluster: LocalCluster, topic: str) -> N
     assert {"admin", "dora"} <= set(everybody)
     gone = UserScramCredentialDeletion("dora", ScramMechanism.SCRAM_SHA_256)
     admin.alter_user_scram_credentials([gone])["dora"].result(180)
-    with pytest.raises(KafkaException, match="has no password"):
+    with pytest.raises(KafkaException, match="does not exist"):
         admin.alter_user_scram_credentials([gone])["dora"].result(180)
 
 

@@ -208,7 +208,8 @@ class PlainConversation:
         """Raises AuthenticationFailedError."""
         if not fits:
             raise AuthenticationFailedError(
-                "Authentication failed: unknown user or wrong password",
+                # Kafka's text, because Materialize searches for it.
+                "Authentication failed: Invalid username or password",
                 check.user,
                 "unknown user or wrong password",
             )

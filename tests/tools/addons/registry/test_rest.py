@@ -330,3 +330,14 @@ def test_a_slow_check_stops_nothing_and_is_repeated_if_its_subject_changes(
         assert api.register("s", record("R", b=0).replace('"int"', '"long"')) == 2
         go_on.set()
         assert waiting.result() == 409, "it may follow version 1, but not version 2"
+
+
+def test_errors_have_the_phrases_that_other_programs_search_for(api: RegistryClient) -> None:
+    api.register("s", ONE)
+    api.register("s", TWO)
+    refusal = api.ask("POST /subjects/s/versions", {"schema": '"boolean"'})
+    assert "incompatible with an earlier schema" in refusal.body["message"]
+    assert "does not have subject-level mode configured" in api.ask("GET /mode/s").body["message"]
+    for deletion in ("DELETE /subjects/s/versions/2", "DELETE /subjects/s"):
+        api.ok(deletion)
+        assert "was soft deleted" in api.ask(deletion).body["message"]

@@ -236,8 +236,9 @@ def _check_successor(state: State, proposal: Proposal, finding: Finding, number:
         level = finding.inquiry.rules.level
         raise RegistryError(
             Code.INCOMPATIBLE,
-            f"The new schema is incompatible with subject '{subject}' at the level {level}: "
-            f"{'; '.join(finding.problems)}.",
+            # Provectus' Kafka UI searches for "incompatible with an earlier schema".
+            f"The new schema is incompatible with an earlier schema of subject '{subject}' "
+            f"at the level {level}: {'; '.join(finding.problems)}.",
         )
 
 
@@ -280,7 +281,8 @@ def delete_version(state: State, subject: str, number: int, *, permanent: bool) 
     if version.deleted and not permanent:
         raise RegistryError(
             Code.VERSION_SOFT_DELETED,
-            f"{about} is deleted already; permanent=true removes it for good.",
+            # rpk searches for "was soft deleted".
+            f"{about} was soft deleted already; permanent=true removes it for good.",
         )
     changes = _deletions(state, [version], permanent=permanent)
     if permanent and len(state.versions(subject, deleted=True)) == 1:
@@ -300,7 +302,8 @@ def delete_subject(state: State, subject: str, *, permanent: bool) -> Decision[l
     if not permanent and not live:
         raise RegistryError(
             Code.SUBJECT_SOFT_DELETED,
-            f"Subject '{subject}' is deleted already; permanent=true removes it for good.",
+            # rpk searches for "was soft deleted".
+            f"Subject '{subject}' was soft deleted already; permanent=true removes it for good.",
         )
     versions = everything if permanent else live
     changes = _deletions(state, versions, permanent=permanent)

@@ -84,8 +84,9 @@ async def get_mode(call: Call) -> object:
         if _lacks_own(call, state, state.modes):
             raise RegistryError(
                 Code.NO_SUBJECT_MODE,
-                f"Subject '{call.scope}' has no mode of its own; defaultToGlobal=true shows the "
-                "one that applies.",
+                # Redpanda Connect's migrator searches for the words from "does" to "configured".
+                f"Subject '{call.scope}' does not have subject-level mode configured; "
+                "defaultToGlobal=true shows the mode that applies.",
             )
         return {"mode": state.mode(call.scope)}
 
