@@ -180,13 +180,13 @@ def check_size(size: int, config: LogConfig) -> None:
         raise LogError(
             ErrorCode.MESSAGE_TOO_LARGE,
             f"The batch has {size} bytes, but max.message.bytes is {config.max_message_bytes}: "
-            "send less at once, or raise that setting.",
+            "send smaller records or batches, or raise that setting.",
         )
     if size > config.segment_bytes:
         raise LogError(
             ErrorCode.RECORD_LIST_TOO_LARGE,
-            f"The batch has {size} bytes, but segment.bytes is {config.segment_bytes}: send less "
-            "at once, or raise that setting.",
+            f"The batch has {size} bytes, but segment.bytes is {config.segment_bytes}: send "
+            "smaller records or batches, or raise that setting.",
         )
 
 

@@ -630,3 +630,15 @@ class ManyDelivery:
                 )
             raise error
         return SendResult(tuple(ranges))
+
+
+def failed_parts(delivery: ManyDelivery) -> list[tuple[ProducerBatch, int, int]]:
+    """The failed records of a delivery that is done: batch, first index and count."""
+    failed: list[tuple[ProducerBatch, int, int]] = []
+    parts = list(delivery._parts)
+    while parts:
+        part = parts.pop()
+        parts.extend(part.pieces())
+        if part.batch.error is not None:
+            failed.append((part.batch, part.first, part.count))
+    return failed

@@ -48,7 +48,8 @@ class ErrorCode(IntEnum):
         "This broker has no usable replica of the partition: ask the leader."
     )
     MESSAGE_TOO_LARGE = 10, False, (
-        "The batch is too large: send less at once, or raise the topic's max.message.bytes."
+        "The batch is too large: send smaller records or batches, or raise the topic's "
+        "max.message.bytes."
     )
     STALE_CONTROLLER_EPOCH = 11, False, "A newer controller has been elected since."
     OFFSET_METADATA_TOO_LARGE = 12, False, (
@@ -66,7 +67,8 @@ class ErrorCode(IntEnum):
         "Choose another topic: this name is malformed, or reserved for the brokers."
     )
     RECORD_LIST_TOO_LARGE = 18, False, (
-        "The batch does not fit into a segment: send less at once, or raise segment.bytes."
+        "The batch does not fit into a segment: send smaller records or batches, or raise "
+        "segment.bytes."
     )
     NOT_ENOUGH_REPLICAS = 19, True, (
         "Nothing was written, as the ISR is below min.insync.replicas: bring brokers back."

@@ -15,7 +15,9 @@ import pytest
 
 from dev.support.fake_broker import FakeBroker, Fault
 from dev.support.fake_state import FakeTopic
+from pegel import AsyncClient
 from pegel.errors import PegelError
+from pegel.producer.lines import JsonLines, PlainLines
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import (
@@ -183,3 +185,33 @@ async def test_a_record_too_large_for_the_broker_is_identified_by_its_line() -> 
         code, _, err = await pegel(cluster, "produce", "t", stdin=b"a\nlonger\nc\n")
         assert (code, err.count("\n")) == (1, 1)
         assert err.endswith("; that is line 2; nothing was written\n")
+
+
+@pytest.mark.parametrize(
+    ("form", "total", "large", "named"),
+    [
+        (b"%d %s", 2_000, {5}, "line 5"),
+        (b"%d %s", 2, {2}, "line 2"),
+        (b"%d:%s", 30, {5, 6, 20}, "lines 5 to 6 and 20"),
+        (b'{"key": "%d", "value": "%s", "partition": 1}\n', 30, {5}, "line 9"),
+    ],
+)
+async def test_refused_lines_among_written_ones_are_named(
+    tmp_path: Path, form: bytes, total: int, large: set[int], named: str
+) -> None:
+    text = b"".join(form % (n, b"x" * 9_000 * (n in large)) + b"\n" for n in range(1, total + 1))
+    (tmp_path / "in").write_bytes(text)
+    split = JsonLines(()) if b"{" in form else PlainLines(b":" if b":" in form else None, ())
+    async with fake_cluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+        topic = cluster.add_topic("t", 3)
+        for partition in topic.partitions:
+            partition.max_message_bytes = 8_000
+        job = importing.Import(client.producer(compression="none"), "t", None, split, 1)
+        with (tmp_path / "in").open() as file, pytest.raises(PegelError) as caught:
+            await job.write(InputLines(file.fileno(), None))
+        assert not caught.value.__notes__
+        await job.settle()
+        assert len(_values(topic)) == total - len(large)
+    last = len(text.splitlines())
+    assert job.told().startswith(f"everything up to line {last:,} is written except {named}: ")
+    assert re.findall(r"--from-line (\w+)", job.told()) in ([], [str(last + 1)])

@@ -6,11 +6,13 @@ import asyncio
 import sys
 import time
 from collections import deque
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from pegel.errors import BrokerError, DeliveryTimeoutError, PegelError, RecordTooLargeError
+from pegel.producer.batch import failed_parts
 from pegel.producer.lines import Columns, Split, WrongLineError
-from pegel.runtime.plurals import counted, span
+from pegel.runtime.plurals import counted, joined, span
 from pegel_tools.cli.input_lines import InputLines
 from pegel_tools.cli.options import arguments_checked
 from pegel_tools.cli.output import echo, print_json, show_progress
@@ -28,6 +30,8 @@ _TELL_AFTER, _LOOK_EVERY = 2.0, 0.1
 # No more time counts between two looks: while this process stood still, as after Ctrl-Z, an
 # acknowledgement may have arrived that it has yet to read.
 _LOOK_MAX = 0.5
+# Runs of refused lines that a message lists; the other lines are counted.
+_RUNS_MAX = 50
 
 
 class _Sent(NamedTuple):
@@ -38,12 +42,60 @@ class _Sent(NamedTuple):
             too.
         last: the last of these lines.
         longest: the number of the longest line.
+        numbers: the line of each record in ``columns``; empty if that is not known.
     """
 
     delivery: ManyDelivery
     through: int
     last: int
     longest: int
+    columns: Columns
+    numbers: Sequence[int]
+
+    def may_be_partly_written(self) -> bool:
+        """If a broker refused some records of a call, other batches may still be written."""
+        failed = failed_parts(self.delivery)
+        refused = sum(count for batch, _, count in failed if isinstance(batch.error, BrokerError))
+        return self.delivery.was_sent and refused < self.delivery.count
+
+    def refused_lines(self) -> list[int]:
+        """The lines that brokers refused; empty unless all the others are surely written."""
+        refused: list[tuple[bytes | None, bytes | None]] = []
+        for batch, first, count in failed_parts(self.delivery):
+            if not isinstance(batch.error, BrokerError) or batch.maybe_written:
+                return []
+            refused += _records(batch.keys, batch.values, range(first, first + count))
+        # The producer regroups records by partition, so they are recognized by their content.
+        wanted = set(refused)
+        records = _records(self.columns.keys or (), self.columns.values, range(len(self.numbers)))
+        found = [n for n, record in zip(self.numbers, records, strict=True) if record in wanted]
+        return found if len(found) == len(refused) else []
+
+
+def _records(
+    keys: Sequence[bytes | None], values: Sequence[bytes | None], indexes: range
+) -> list[tuple[bytes | None, bytes | None]]:
+    return [(keys[i] if i < len(keys) else None, values[i]) for i in indexes]
+
+
+def _line_numbers(chunk: list[bytes], before: int, records: int) -> Sequence[int]:
+    """The line of each record, or nothing if in doubt. Some formats skip blank lines."""
+    if records == len(chunk):
+        return range(before + 1, before + 1 + records)
+    numbers = [number for number, line in enumerate(chunk, before + 1) if line.strip()]
+    return numbers if len(numbers) == records else ()
+
+
+def _name_lines(numbers: Sequence[int]) -> str:
+    """``line 5``, or ``lines 5, 7 to 9 and 12``."""
+    runs: list[range] = []
+    for number in sorted(numbers):
+        start = runs.pop().start if runs and runs[-1].stop == number else number
+        runs.append(range(start, number + 1))
+    names = [f"{run[0]} to {run[-1]}" if len(run) > 1 else str(run[0]) for run in runs[:_RUNS_MAX]]
+    if more := sum(map(len, runs[_RUNS_MAX:])):
+        names.append(f"{more:,} more")
+    return f"{'lines' if len(numbers) > 1 else 'line'} {joined(names)}"
 
 
 class Import:
@@ -67,6 +119,8 @@ class Import:
         self._too_large = 0  # the line that a broker rejected because of its size
         # Lines after ``written`` and up to this one may have been written; 0: there are none.
         self._in_doubt = 0
+        self._refused: list[int] = []  # empty unless all other lines up to ``sent`` are written
+        self._is_all_sent = False
         self.written = self.sent = self._before
         self.close_timeout = 10.0
         self.acknowledged = 0
@@ -87,6 +141,7 @@ class Import:
                 wrong = error
                 break
             if not chunk:
+                self._is_all_sent = True
                 break
             only = chunk[0] if lines.count == 1 else b""
             wrong = await self._write_chunk(chunk, lines.count - len(chunk))
@@ -126,8 +181,9 @@ class Import:
         if columns.values:
             calls, through = len(self._unchecked), before + len(chunk)
             longest = before + 1 + max(range(len(chunk)), key=lambda index: len(chunk[index]))
+            numbers = _line_numbers(chunk, before, len(columns.values))
             try:
-                await self._send(columns, through, longest)
+                await self._send(columns, numbers, through, longest)
             except (asyncio.CancelledError, PegelError) as error:
                 if isinstance(error, asyncio.CancelledError) or len(self._unchecked) > calls:
                     self.sent = self._in_doubt = through
@@ -135,10 +191,12 @@ class Import:
             self.sent = through
         return wrong
 
-    async def _send(self, columns: Columns, through: int, longest: int) -> None:
+    async def _send(
+        self, columns: Columns, numbers: Sequence[int], through: int, longest: int
+    ) -> None:
         """Make one call per partition that the records name, or a single one if they name none."""
         if self._partition is not None or columns.partitions is None:
-            await self._send_to(self._partition, columns, through, through, longest)
+            await self._send_to(self._partition, columns, numbers, through, through, longest)
             return
         chosen: dict[int | None, list[int]] = {}
         for index, partition in enumerate(columns.partitions):
@@ -148,10 +206,18 @@ class Import:
         order = sorted(chosen, key=lambda partition: -1 if partition is None else partition)
         for partition in reversed(order):
             done = through if partition == order[0] else 0
-            await self._send_to(partition, columns.of(chosen[partition]), done, through, longest)
+            indexes = chosen[partition]
+            lines = [numbers[index] for index in indexes] if numbers else ()
+            await self._send_to(partition, columns.of(indexes), lines, done, through, longest)
 
     async def _send_to(
-        self, partition: int | None, columns: Columns, through: int, last: int, longest: int
+        self,
+        partition: int | None,
+        columns: Columns,
+        numbers: Sequence[int],
+        through: int,
+        last: int,
+        longest: int,
     ) -> None:
         timestamps = columns.timestamps
         now = time.time_ns() // 1_000_000
@@ -166,45 +232,62 @@ class Import:
                 if timestamps is None
                 else [now if t is None else t for t in timestamps],
             )
-        self._unchecked.append(_Sent(delivery, through, last, longest))
+        self._unchecked.append(_Sent(delivery, through, last, longest, columns, numbers))
 
     async def _check(self) -> None:
-        delivery, through, _, longest = self._unchecked[0]
+        sent = self._unchecked[0]
         try:
-            self.acknowledged += (await delivery).count
-        except RecordTooLargeError:
-            self._too_large = self._too_large or longest
+            self.acknowledged += (await sent.delivery).count
+        except PegelError as error:
+            if isinstance(error, RecordTooLargeError):
+                self._too_large = self._too_large or sent.longest
+            # The user knows lines, not the calls that this command makes.
+            notes = getattr(error, "__notes__", ())
+            error.__notes__ = [note for note in notes if "records of the call" not in note]
             raise
         self._unchecked.popleft()
-        self.written = max(self.written, through)
+        self.written = max(self.written, sent.through)
 
     async def settle(self) -> None:
         """Find out what became of the remaining lines, after the producer was closed."""
         written = None
+        is_certain = not self._in_doubt
+        refused: list[int] = []
         while self._unchecked:
             sent = self._unchecked[0]
             try:
                 await self._check()
                 if written is not None:
                     self._in_doubt = max(self._in_doubt, sent.last)
-            except PegelError as error:
+            except PegelError:
                 written = self.written if written is None else written
-                # If a broker rejected some records of a call, others may be written in other
-                # partitions; a note says how many were acknowledged.
-                notes = getattr(error, "__notes__", ())
-                refused = isinstance(error, BrokerError) and not any(
-                    "acknowledged" in note for note in notes
-                )
-                if not refused and sent.delivery.was_sent:
+                lines = sent.refused_lines()
+                refused += lines
+                is_certain = is_certain and bool(lines)
+                if sent.may_be_partly_written():
                     self._in_doubt = max(self._in_doubt, sent.last)
                 self._unchecked.popleft()
         self.written = self.written if written is None else written
+        self._refused = refused if is_certain else []
 
     def told(self) -> str:
         """What was written, and how to continue; "" if nothing was sent."""
+        # Continuing at the first refused line would repeat later lines, or fail again.
+        if self._refused and (self._in_doubt or (self._too_large and self.acknowledged)):
+            return self._told_refused()
         if self._too_large:
             return f"that is line {self._too_large:,}; {self._told_written()}"
         return self._told_written()
+
+    def _told_refused(self) -> str:
+        which = "those lines" if len(self._refused) > 1 else "that line"
+        told = (
+            f"everything up to line {self.sent:,} is written except {_name_lines(self._refused)}: "
+            f"fix the cause, then send only {which} again"
+        )
+        if self._is_all_sent:
+            return told
+        return f"{told}; if the input has more lines, continue with --from-line {self.sent + 1}"
 
     def _told_written(self) -> str:
         if self.sent == self._before:
