@@ -420,3 +420,8 @@ def test_a_dead_controller_is_reported_before_the_next_failure_stops_everything(
     )
     (found,) = quorum_problems(_quorum(now, -1, now, now, now))
     assert found.text.endswith("4 of 5 voters are left, and 2 more failures stop the controllers")
+
+
+def test_a_minimum_above_the_number_of_replicas_is_quoted_as_it_was_set() -> None:
+    found = explain_partition("t", _partition(1, (1, 2)), 5, {1, 2}, (), None).outlook
+    assert "min.insync.replicas is 5 (in effect 3, the number of replicas)" in found.sentences[-1]

@@ -182,3 +182,12 @@ def test_deleting_records_is_advised_only_if_they_fill_the_disk(
     disk = LogDir(1, "/d", None, 1000 << 20, 0, (LogDirReplica("t", 0, records << 20, 0),))
     (problem,) = _judge(log_dirs=[disk]).problems
     assert ("retention.bytes" in problem.command) is deletes
+
+
+def test_a_count_that_includes_internal_partitions_says_so() -> None:
+    offsets = replace(topic(1, (1, 2), name="__consumer_offsets"), is_internal=True)
+    verdict = _judge(offsets, topic(1, (1, 2)), of=cluster(3))
+    assert verdict.writes.partitions == 1
+    assert verdict.problems[-1].text.startswith(
+        "2 partitions of t and __consumer_offsets, including 1 internal partition, are under-"
+    )

@@ -377,9 +377,12 @@ def outlook(
         awaited = " or ".join(f"broker {r}" for r in eligible) or "a replica that may lead"
         sentences.append(f"nothing can be written or read until {awaited} is back")
     elif spare == 0:
+        minimum = str(min_insync_replicas)
+        if needed < min_insync_replicas:
+            minimum += f" (in effect {needed}, the number of replicas)"
         sentences.append(
             f"writes with acks=all are refused: {_count(len(in_sync), 'replica')} in sync, "
-            f"min.insync.replicas is {needed}; reads still work"
+            f"min.insync.replicas is {minimum}; reads still work"
         )
     else:
         sentences.append(_next_failure(spare, to_offline, needed, next_leader))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
@@ -195,16 +196,20 @@ def partition_problems(
 ) -> list[Problem]:
     """One problem for each kind, however many topics have it."""
     found: dict[str, list[tuple[str, PartitionDescription]]] = {kind: [] for kind in _KINDS}
+    internal: Counter[str] = Counter()
     for topic in sorted(topics, key=lambda one: one.is_internal):  # users' topics are named first
         wanted = minimum.get(topic.name, 1)
         for p in topic.partitions:
             if kind := _kind(topic.name, p, wanted, brokers):
                 found[kind].append((topic.name, p))
-    return [_problem(kind, having, brokers) for kind, having in found.items() if having]
+                internal[kind] += topic.is_internal
+    return [
+        _problem(kind, having, internal[kind], brokers) for kind, having in found.items() if having
+    ]
 
 
 def _problem(
-    kind: str, having: Sequence[tuple[str, PartitionDescription]], brokers: Brokers
+    kind: str, having: Sequence[tuple[str, PartitionDescription]], internal: int, brokers: Brokers
 ) -> Problem:
     health, one, several = _KINDS[kind]
     missing: dict[int, None] = {}
@@ -224,6 +229,8 @@ def _problem(
     if kind == "no leader":  # a replica that is behind is no cause
         causes.pop("behind", None)
     named = name_partitions(having)
+    if 0 < internal < len(having):  # the headline counts only the partitions of users' topics
+        named += f", including {counted(internal, 'internal partition')},"
     because = ", ".join(
         f"{name_brokers(ids)} {_MISSING[why][len(ids) > 1]}" for why, ids in causes.items()
     )
