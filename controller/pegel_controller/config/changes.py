@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import difflib
 from collections.abc import Mapping
 
 from pegel_controller.config.keys import InvalidConfigError, parse, recover
@@ -24,7 +25,9 @@ def validate_topic_configs(
     for name in sorted(configs):
         key = TOPIC_CONFIGS.get(name)
         if key is None:
-            raise InvalidConfigError(f"Topics have no setting {name}")
+            close = difflib.get_close_matches(name, TOPIC_CONFIGS, 1, 0.7)
+            meant = f" (did you mean {close[0]}?)" if close else ""
+            raise InvalidConfigError(f"Topics have no setting {name}{meant}")
         parse(key, configs[name])
     every = {**(kept or {}), **configs}
     if any(name in configs for name in _LAGS) and all(name in every for name in _LAGS):

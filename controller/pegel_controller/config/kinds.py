@@ -87,9 +87,11 @@ def _integer(kind: ConfigType, text: str) -> int:
     # Python refuses to parse numbers with thousands of digits; they are out of range anyway.
     if _INTEGER.fullmatch(text) and max(text) <= _FIRST_PLANE and len(text) < 1_000:
         number = int(text)
-        if -(1 << _BITS[kind] - 1) <= number < 1 << _BITS[kind] - 1:
+        limit = 1 << _BITS[kind] - 1
+        if -limit <= number < limit:
             return number
-    raise ValueError(f"write a whole number that fits the type {kind.name}")
+        raise ValueError(f"write a whole number from {-limit} to {limit - 1}")
+    raise ValueError("write a whole number in digits, without a unit")
 
 
 def _double(text: str) -> float:

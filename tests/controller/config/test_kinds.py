@@ -71,7 +71,7 @@ def test_an_integer_is_taken_within_its_bits(kind: ConfigType, number: int, blan
         assert read(kind, text) == number
         assert write(read(kind, text)) == str(number)
     else:
-        with pytest.raises(ValueError, match=kind.name):
+        with pytest.raises(ValueError, match=f"to {2 ** (INTEGERS[kind] - 1) - 1}$"):
             read(kind, text)
 
 
