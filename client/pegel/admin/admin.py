@@ -10,7 +10,7 @@ import asyncio
 import uuid
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Protocol, TypeVar
+from typing import Protocol, SupportsIndex, TypeVar
 
 from pegel.admin import events
 from pegel.admin.base import brokers_share_ms, soon_known
@@ -166,6 +166,9 @@ class Admin(
             InvalidTopicError, BrokerError: the topic was not created.
         """
         wait = self._timeout(timeout)
+        if not assignment:
+            _check_count("partitions", partitions)
+            _check_count("replication", replication)
         topic = CreatableTopic(
             name=name,
             num_partitions=-1 if assignment else partitions,
@@ -695,6 +698,14 @@ class Admin(
         """Return each partition's eligible leader replicas, which may lead too (KIP-966)."""
         wait = self._timeout(timeout)
         return await events.eligible_leader_replicas(self._cluster, topic, timeout=wait)
+
+
+def _check_count(name: str, value: object) -> None:
+    """Raise ValueError, as encoding the request would, but with the name of the argument."""
+    if not isinstance(value, SupportsIndex):
+        raise ValueError(
+            f"{name} must be a whole number, not {type(value).__name__}: {value!r:.200}"
+        )
 
 
 def _of_topic(name: str, results: Sequence[R], *, needs: str) -> R:

@@ -157,3 +157,10 @@ async def test_without_a_cluster_a_call_fails_within_its_timeout() -> None:
             await client.admin.list_topics(timeout=0.1)
     with pytest.raises(ClosedError):
         client.producer()
+
+
+@pytest.mark.parametrize("argument", ["partitions", "replication"])
+async def test_a_count_that_is_not_a_number_is_named(argument: str) -> None:
+    async with connected() as (_, client):
+        with pytest.raises(ValueError, match=f"{argument} must be a whole number, not str: '3'"):
+            await client.create_topic("z", **{argument: "3"})
