@@ -528,7 +528,9 @@ class Sender:
         if what in {BatchAction.FAILED, BatchAction.TOO_LARGE}:
             queue.on_answered(batch)
             for record in answer.record_errors[:3]:
-                error.add_note(f"record {record.batch_index}: {record.batch_index_error_message}")
+                why = record.batch_index_error_message
+                if why != answer.error_message:
+                    error.add_note(f"record {record.batch_index}: {why}")
             self._fail(batch, error, refused=True)
             return
         queue.last_error = error

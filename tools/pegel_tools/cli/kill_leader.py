@@ -53,8 +53,8 @@ async def kill_leader(
         here = local_nodes(cluster.cluster_id, Path(data_dir))
         if not here.roles:
             raise click.ClickException(
-                f"the cluster at {bootstrap} is not the one in {data_dir}: run this where you ran "
-                "`pegel up`, or give its --data-dir"
+                f"{_why_not_local(bootstrap, Path(data_dir))}: run this where you ran `pegel up`, "
+                "or give its --data-dir"
             )
         leader = await _leader(client, topic, partition, timeout)
         if leader < 0:
@@ -83,6 +83,12 @@ async def kill_leader(
                 "majority of the controllers"
             ) from None
         echo(f"broker {now} leads {name} now")
+
+
+def _why_not_local(bootstrap: str, data_dir: Path) -> str:
+    if not data_dir.is_dir():
+        return f"there is no directory {data_dir.absolute()}"
+    return f"the cluster at {bootstrap} is not the one in {data_dir}"
 
 
 async def _is_needed_for_majority(

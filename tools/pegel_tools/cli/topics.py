@@ -117,13 +117,22 @@ async def create(
             if not if_not_exists:
                 raise
             created = False
-        alone = created and replication is None and await _has_one_replica(client, name)
+        replicas = (replication or await _replication(client, name)) if created else None
     if as_json:
         print_json({"topic": name, "created": created})
     else:
         echo(f"created topic {name}" if created else f"topic {name} already exists")
-    if alone:
+    if replication is None and replicas == 1:
         echo(_ONE_REPLICA, err=True)
+    minimum = settings.get("min.insync.replicas", "").strip()
+    if replicas and minimum.isdecimal() and int(minimum) > replicas:
+        echo(
+            f"pegel: min.insync.replicas is {minimum}, but the topic has only "
+            f"{counted(replicas, 'replica')}: writes with acks=all need every replica in sync; "
+            f"to change the setting, run `pegel topics configs {name} --set "
+            "min.insync.replicas=N`",
+            err=True,
+        )
 
 
 _ONE_REPLICA = (
@@ -132,13 +141,13 @@ _ONE_REPLICA = (
 )
 
 
-async def _has_one_replica(client: AsyncClient, name: str) -> bool:
+async def _replication(client: AsyncClient, name: str) -> int | None:
     from pegel.errors import PegelError
 
     try:
-        return (await client.admin.describe_topic(name)).replication == 1
+        return (await client.admin.describe_topic(name)).replication
     except PegelError:  # the topic was created, which is what the command is for
-        return False
+        return None
 
 
 @topics.command()
