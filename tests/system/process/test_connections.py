@@ -3,12 +3,13 @@ resources are released, and other clients are served."""
 
 from __future__ import annotations
 
-import os
 import resource
 import socket
 import struct
 import sys
 from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
 
 import pytest
 
@@ -41,6 +42,15 @@ def _connect(address: tuple[str, int], sent: bytes) -> socket.socket:
     return connection
 
 
+def _open_files(pid: int) -> list[Path]:
+    """What the descriptors refer to; each socket has a name of its own."""
+    found = []
+    for descriptor in Path(f"/proc/{pid}/fd").iterdir():
+        with suppress(FileNotFoundError):  # closed meanwhile
+            found.append(descriptor.readlink())
+    return found
+
+
 def _is_answered(connection: socket.socket) -> bool:
     size = struct.unpack(">i", connection.recv(4, socket.MSG_WAITALL))[0]
     return len(connection.recv(size, socket.MSG_WAITALL)) == size
@@ -53,14 +63,11 @@ def test_idle_connections_use_little_memory_and_bursts_leave_nothing_behind() ->
         (node,) = cluster.nodes.values()
         host, _, port = node.client.rpartition(":")
         address = host, int(port)
-
-        def open_files() -> int:
-            return len(os.listdir(f"/proc/{node.pid}/fd"))
-
-        files, before = open_files(), resident_mb(node.pid)
+        files, before = _open_files(node.pid), resident_mb(node.pid)
         idle = [_connect(address, API_VERSIONS) for _ in range(IDLE)]
         assert all(map(_is_answered, idle))
-        assert open_files() >= files + IDLE
+        # Some of the earlier files belong to the start, and may have been closed by now.
+        assert len(set(_open_files(node.pid)) - set(files)) >= IDLE
         each = (resident_mb(node.pid) - before) * 1024 / IDLE
         assert each <= IDLE_KIB_MAX
         for _ in range(STORMS):  # complete requests, incomplete ones, and none at all
@@ -71,4 +78,7 @@ def test_idle_connections_use_little_memory_and_bursts_leave_nothing_behind() ->
         assert _is_answered(idle[0])
         for connection in idle:
             connection.close()
-        wait_until(lambda: open_files() <= files, "the broker closes what its clients closed")
+        wait_until(
+            lambda: len(_open_files(node.pid)) <= len(files),
+            "the broker closes what its clients closed",
+        )
