@@ -155,6 +155,9 @@ MOVED = {
     "pegel_broker.replication.hosting": "pegel_broker.replication.metadata.apply_metadata",
     "pegel_broker.replication.isr": "pegel_broker.replication.partition.isr",
     "pegel_broker.replication.isr_sync": "pegel_broker.replication.partition.alter_partition",
+    "pegel_broker.replication.leader.compression_queue": (
+        "pegel_broker.replication.leader.validation_queue"
+    ),
     "pegel_broker.replication.leader.follower_progress": "pegel_broker.replication.leader.reading",
     "pegel_broker.replication.leader.lock_owners": "pegel_broker.addons.locks.lock_owners",
     "pegel_broker.replication.lease": "pegel_broker.replication.partition.lease",
@@ -163,7 +166,7 @@ MOVED = {
     "pegel_broker.replication.partition.high_watermark": (
         "pegel_broker.replication.partition.partition"
     ),
-    "pegel_broker.replication.preparing": "pegel_broker.replication.leader.compression_queue",
+    "pegel_broker.replication.preparing": "pegel_broker.replication.leader.validation_queue",
     "pegel_broker.replication.producing": "pegel_broker.replication.leader.producing",
     "pegel_broker.replication.reading": "pegel_broker.replication.leader.reading",
     "pegel_broker.replication.roles": "pegel_broker.replication.metadata.leader_or_follower",

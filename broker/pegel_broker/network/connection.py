@@ -333,7 +333,7 @@ class ClientConnection(FrameProtocol):
         if self._crowded:
             return
         replicas = self._broker.replicas
-        unchecked = replicas.compression_queue
+        unchecked = replicas.validation_queue
         assert isinstance(message, ProduceRequest)
         peer = "" if message.transactional_id else self.peer
         if replicas.logs.await_room(self._on_room) or (

@@ -21,13 +21,13 @@ from pegel_broker.replication.follower.fetchers import ReplicaFetchers
 from pegel_broker.replication.leader import consumer_fetch, list_offsets
 from pegel_broker.replication.leader.appending import Appender
 from pegel_broker.replication.leader.authority import Authority
-from pegel_broker.replication.leader.compression_queue import CompressionQueue
 from pegel_broker.replication.leader.delete_records import RecordDeletion
 from pegel_broker.replication.leader.follower_fetch import FollowerFetches
 from pegel_broker.replication.leader.producing import ProduceRequests
 from pegel_broker.replication.leader.reading import ReadContext
 from pegel_broker.replication.leader.retried_batches import RetriedBatches
 from pegel_broker.replication.leader.succession import Succession
+from pegel_broker.replication.leader.validation_queue import ValidationQueue
 from pegel_broker.replication.leader.without_lease import AskBroker, WithoutLease, ask_nobody
 from pegel_broker.replication.metadata.apply_metadata import MetadataApplier
 from pegel_broker.replication.metadata.configs import TopicConfigs
@@ -156,9 +156,9 @@ class ReplicaManager:
             check=self.append_check,
             stats=self.stats,
         )
-        self.compression_queue = CompressionQueue(world, purgatory, appender, retried_batches)
+        self.validation_queue = ValidationQueue(world, purgatory, appender, retried_batches)
         self._producing = ProduceRequests(
-            clock, metadata, partitions, appender, self.compression_queue, retried_batches
+            clock, metadata, partitions, appender, self.validation_queue, retried_batches
         )
         self._record_deletion = RecordDeletion(clock, metadata, partitions, lease)
         self._source = ReadContext(
@@ -316,7 +316,7 @@ class ReplicaManager:
 
     def is_checking(self, replica: LocalReplica) -> bool:
         """Whether a batch for this partition is being checked in a thread before its append."""
-        return replica in self.compression_queue.lines
+        return replica in self.validation_queue.lines
 
     def end_transaction(
         self,
@@ -433,7 +433,7 @@ class ReplicaManager:
         for replica in self.all_replicas():
             replica.fail_waiting(ErrorCode.NOT_LEADER_OR_FOLLOWER)
         self.follower_fetches.close()
-        self.compression_queue.close()
+        self.validation_queue.close()
         self._pace.close()
         await self._without_lease.close()
         await self._isr.close()

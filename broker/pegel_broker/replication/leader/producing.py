@@ -16,8 +16,8 @@ from pegel_broker.log.validation import (
 )
 from pegel_broker.replication.leader.appending import Appender
 from pegel_broker.replication.leader.check_budget import CheckBudget
-from pegel_broker.replication.leader.compression_queue import CompressionQueue
 from pegel_broker.replication.leader.retried_batches import RetriedBatches
+from pegel_broker.replication.leader.validation_queue import ValidationQueue
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.replica import LocalReplica
@@ -44,14 +44,14 @@ class ProduceRequests:
         metadata: MetadataCache,
         partitions: LocalReplicas,
         appender: Appender,
-        preparations: CompressionQueue,
+        validation_queue: ValidationQueue,
         retried_batches: RetriedBatches,
     ) -> None:
         self._clock = clock
         self._metadata = metadata
         self._partitions = partitions
         self._appender = appender
-        self._compression_queue = preparations
+        self._validation_queue = validation_queue
         self._retried_batches = retried_batches
         self._budget = CheckBudget()
 
@@ -85,13 +85,13 @@ class ProduceRequests:
         if size >= _TIMED_BYTES or (size > ATTRIBUTES_AT and records[ATTRIBUTES_AT] & CODEC_MASK):
             checked = self._check_if_quick(replica, records)
         now = self._clock.monotonic()
-        if checked is None or replica in self._compression_queue.lines:
+        if checked is None or replica in self._validation_queue.lines:
             # If the append would be refused, refuse the batch now instead of queueing it. A
             # producer with acks=0 learns of an error only when its connection is closed, and
             # everything that it sends until then is lost.
             if acks == ACKS_NONE and not self._appender.accepts_writes(replica, now):
                 return PartitionProduceResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-            return self._compression_queue.add(replica, records, checked, acks, timeout_ms, peer)
+            return self._validation_queue.add(replica, records, checked, acks, timeout_ms, peer)
         if acks == ACKS_LEADER:
             acks = self._appender.acks_instead_of_one(replica, now)
         appended = self._appender.append(replica, checked, acks, now)
@@ -122,7 +122,7 @@ class ProduceRequests:
     ) -> PartitionProduceResult | DelayedProduce:
         """Append batches from a backup at their original offsets, as with acks=all."""
         try:
-            await Forwarded(self._compression_queue.check_restored(records))
+            await Forwarded(self._validation_queue.check_restored(records))
         except LogError as error:
             return PartitionProduceResult(error.code, message=error.message)
         replica = self._partitions.get(topic, partition)

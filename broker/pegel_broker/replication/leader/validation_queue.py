@@ -73,7 +73,7 @@ class _Waiting(NamedTuple):
     peer: str
 
 
-class CompressionQueue:
+class ValidationQueue:
     """Checks batches on a thread, and appends them in order.
 
     Attributes:

@@ -15,7 +15,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.record_batch import Codec, decode_batch, encode_batch, iter_batches
 from pegel.protocol.record_batch.batch import HEADER_SIZE
-from pegel_broker.replication.leader import compression_queue
+from pegel_broker.replication.leader import validation_queue
 from pegel_broker.replication.leader.check_budget import TURN_SECONDS, CheckBudget
 
 LARGE = b"many bytes " * 3000
@@ -41,7 +41,7 @@ async def test_a_producers_batches_keep_their_order() -> None:
         data = await replicas.until_identical(1, 2)
         stored = [(decode_batch(data, at).values, h.codec) for at, h in iter_batches(data)]
         assert stored == [([value], Codec.GZIP) for value in values]
-        assert not replicas.members[1].manager.compression_queue.lines
+        assert not replicas.members[1].manager.validation_queue.lines
 
 
 async def test_a_rejected_batch_in_the_queue_delays_nothing() -> None:
@@ -65,7 +65,7 @@ async def test_the_queue_has_a_size_limit(monkeypatch: pytest.MonkeyPatch) -> No
     async with Replicas(1) as replicas:
         replicas.create(1, compression_type="zstd")
         replicas.tell()
-        monkeypatch.setattr(compression_queue, "WAITING_BYTES_MAX", 2 * len(LARGE) + 200)
+        monkeypatch.setattr(validation_queue, "WAITING_BYTES_MAX", 2 * len(LARGE) + 200)
         answers = await asyncio.gather(*(replicas.produce(1, LARGE) for _ in range(3)))
         assert [a.error for a in answers] == [0, 0, ErrorCode.REQUEST_TIMED_OUT]
         assert not (await replicas.produce(1, LARGE)).error
@@ -76,8 +76,8 @@ async def test_a_producer_that_waits_for_nothing_is_slowed_down(
 ) -> None:
     """With acks=0, a full queue would drop its batches."""
     large = encode_batch([bytes(1 << 20)], timestamps=1, codec=Codec.ZSTD)
-    monkeypatch.setattr(compression_queue, "CROWDED_BYTES", 2 * len(large))
-    monkeypatch.setattr(compression_queue, "WAITING_BYTES_MAX", 8 * len(large))
+    monkeypatch.setattr(validation_queue, "CROWDED_BYTES", 2 * len(large))
+    monkeypatch.setattr(validation_queue, "WAITING_BYTES_MAX", 8 * len(large))
 
     async with running_node() as node:
         await node.create("t")
@@ -94,11 +94,11 @@ async def test_costly_batches_do_not_hold_up_other_producers(
 ) -> None:
     large = encode_batch([bytes(1 << 20)], timestamps=1, codec=Codec.ZSTD)
     plain = encode_batch([b"x"] * records, timestamps=1)
-    is_stuck, thread_of = asyncio.Event(), compression_queue.CompressionQueue._thread
+    is_stuck, thread_of = asyncio.Event(), validation_queue.ValidationQueue._thread
     stuck = SimpleNamespace(run=lambda *_: is_stuck.set())
-    monkeypatch.setattr(compression_queue, "CROWDED_BYTES", 1)
+    monkeypatch.setattr(validation_queue, "CROWDED_BYTES", 1)
     monkeypatch.setattr(
-        compression_queue.CompressionQueue,
+        validation_queue.ValidationQueue,
         "_thread",
         lambda queue, name: stuck if name == "log-codec" else thread_of(queue, name),
     )
@@ -231,13 +231,13 @@ async def test_connections_take_turns_at_the_thread(monkeypatch: pytest.MonkeyPa
         return memoryview(encode_batch([bytes(1 << 20)], timestamps=1, codec=Codec.ZSTD))
 
     few = large()
-    checked, check = [], compression_queue.check_client_batch
+    checked, check = [], validation_queue.check_client_batch
 
     def note(records, *args, **options):
         checked.append(records is few)
         return check(records, *args, **options)
 
-    monkeypatch.setattr(compression_queue, "check_client_batch", note)
+    monkeypatch.setattr(validation_queue, "check_client_batch", note)
 
     async with running_node() as node:
         await node.create("t", 11)
@@ -250,4 +250,4 @@ async def test_connections_take_turns_at_the_thread(monkeypatch: pytest.MonkeyPa
         while not all(operation.done for operation in waiting):
             await asyncio.sleep(0.005)
         assert [operation.result.error for operation in waiting] == [0] * 11
-        assert checked.index(True) == compression_queue.BATCHES_PER_TURN
+        assert checked.index(True) == validation_queue.BATCHES_PER_TURN
