@@ -154,7 +154,7 @@ def _short(how: str) -> str:
     how = re.sub(r"\bepochs(-\d+)+\b", "a member", how)  # as in ``epochs.Group``
     how = re.sub(r"\b[a-z]+(-\d+)+\b", "a partition", how).removeprefix("a partition: ")
     how = re.sub(r"\b(node|broker) \d+", r"a \1", how)
-    return how.split(": ", maxsplit=1)[0].replace("|", "/")[:60]
+    return re.split(r": | \(", how, maxsplit=1)[0].replace("|", "/")[:60]
 
 
 def main() -> int:
