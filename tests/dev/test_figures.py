@@ -65,7 +65,7 @@ def test_the_pages_include_every_table():
 
 def test_the_result_file_has_five_rounds_of_whole_tables_from_a_quiet_machine():
     result = Result.read()
-    assert result.figures.keys() <= BY_KEY.keys()
+    assert result.figures.keys() == BY_KEY.keys()
     for run in result.runs:
         assert all(len({f.key in run.figures for f in table}) == 1 for table in TABLES.values())
         assert run.rounds >= 5
