@@ -124,7 +124,8 @@ def test_alerts_use_existing_series(stack: Stack) -> None:
         "pegel_slow_broker_held_up_seconds",
     }
     absent |= names & {metric.name for metric in MIRROR}
-    assert {name for name in names if not stack.query(name)} == absent
+    # Some series come and go: a group has no time to catch up while its lag does not shrink.
+    assert {name for name in names if not stack.query(f"last_over_time({name}[1h])")} == absent
 
 
 def test_variables_of_the_dashboards_have_values(stack: Stack) -> None:
