@@ -124,8 +124,10 @@ def test_alerts_use_existing_series(stack: Stack) -> None:
         "pegel_slow_broker_held_up_seconds",
     }
     absent |= names & {metric.name for metric in MIRROR}
-    # Some series come and go: a group has no time to catch up while its lag does not shrink.
-    assert {name for name in names if not stack.query(f"last_over_time({name}[1h])")} == absent
+    # This series is absent while a group's lag does not shrink.
+    catch_up = "pegel_group_catch_up_seconds"
+    assert stack.query(f"last_over_time({catch_up}[1h])")
+    assert {name for name in names - {catch_up} if not stack.query(name)} == absent
 
 
 def test_variables_of_the_dashboards_have_values(stack: Stack) -> None:
