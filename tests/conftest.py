@@ -35,6 +35,9 @@ settings.load_profile("suite")
 sys.dont_write_bytecode = False
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
+# These options are meant for this run, not for the runs of pytest that tests start.
+os.environ.pop("PYTEST_ADDOPTS", None)
+
 # Shells make background processes ignore Ctrl-C, and children inherit that: tests that interrupt a
 # command would wait for ever.
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
