@@ -201,7 +201,6 @@ class Campaign:
         self._say = say
         self._status = status
         self.outcome = CampaignResult(options)
-        self._busy = Busy()
         faults = self._faults = options.catalogue
         wanted = options.faults or sorted(faults)
         self._names = [name for name in wanted if not faults[name].missing]
@@ -234,7 +233,6 @@ class Campaign:
                     self._start(cluster)
         finally:
             cluster.stop(keep=self.outcome.kept == str(cluster.data_dir))
-            self._busy.close()
         return self.outcome
 
     def _start(self, cluster: Cluster) -> None:
@@ -296,7 +294,8 @@ class Campaign:
         load.start()
         copying.start()
         try:
-            self._play(Scene(cluster, topic, random), names, load, one)
+            with contextlib.closing(Busy()) as busy:
+                self._play(Scene(cluster, topic, random), names, load, one, busy)
             self._judge_transactions(copying, one)
             if sharing is not None:
                 self._judge_jobs(sharing, load, one)
@@ -312,7 +311,7 @@ class Campaign:
         self._tell(one)
         return one
 
-    def _play(self, scene: Scene, names: Sequence[str], load: Load, one: Round) -> None:
+    def _play(self, scene: Scene, names: Sequence[str], load: Load, one: Round, busy: Busy) -> None:
         """Inject the faults one after the other, and record what became of the load."""
         cluster, topic, number = scene.cluster, scene.topic, one.number
         try:
@@ -349,7 +348,7 @@ class Campaign:
         self._status(f"round {number}: judging")
         self._judge(cluster, load, one, topic)
         if recovery is not None:
-            one.findings += recovery.findings(self._busy)
+            one.findings += recovery.findings(busy)
             one.findings += lost_aside(cluster.bootstrap, scene.aside)
 
     # -- the cluster

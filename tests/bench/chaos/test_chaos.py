@@ -7,6 +7,7 @@ import json
 import re
 import signal
 import socket
+import threading
 from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
@@ -52,6 +53,12 @@ def _sigterm() -> Iterator[None]:
 
 def _campaign(**options: object) -> Campaign:
     return Campaign(Options(**options), lambda _: None, lambda _: None)  # type: ignore[arg-type]
+
+
+def test_a_campaign_that_does_not_run_leaves_no_thread() -> None:
+    before = set(threading.enumerate())
+    _campaign().draw(0)
+    assert set(threading.enumerate()) <= before
 
 
 def test_a_seed_determines_the_faults() -> None:
