@@ -52,7 +52,7 @@ class Progress:
 
 
 async def _ask_pegel(wanted: Sequence[Conversation], brokers: int, *, authorizer: bool) -> Answers:
-    """Runs each area with its own cluster, like ``make test``."""
+    """Runs each area with its own cluster, as the tests do."""
     answers: Answers = {}
     told = Progress("Pegel", wanted)
     for area in dict.fromkeys(c.area for c in wanted):

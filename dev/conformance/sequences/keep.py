@@ -1,4 +1,4 @@
-"""Writes a sequence as a conversation, to be read and to be included in ``make test``."""
+"""Writes a sequence as a conversation, to be read and to be included in the tests."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def text(conversation: Conversation) -> str:
 
 
 def keep(found: Iterable[Compared], version: str) -> None:
-    """Adds them, and the responses of Apache Kafka, to what ``make test`` runs."""
+    """Adds them, and the responses of Apache Kafka, to what the tests run."""
     before: Mapping[str, Any] = load(PATH) if PATH.exists() else {}
     sections = {name: dict(said) for name, said in before.items()}
     answers = {}

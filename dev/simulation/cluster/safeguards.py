@@ -1277,7 +1277,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
 ]
 
-# Detected by the cluster simulation within a few seeds from this one on. Every ``make test`` checks
+# Detected by the cluster simulation within a few seeds from this one on. Every run of CI checks
 # those that no test in ``BY_TESTS`` detects, the long run checks all.
 QUICK = {
     "a leader needs its lease if an unclean election could replace it": 0,

@@ -51,7 +51,7 @@ def write_rows(path: str | Path, new: Iterable[Row]) -> None:
 
 
 def summary(rows: Sequence[Row]) -> str:
-    """The paragraph below the table: its totals, and what each ``make test`` repeats."""
+    """The paragraph below the table: its totals, and what CI repeats."""
     seeds = sum(row.seeds.startswith("seed ") for row in rows)
     tests = sum(bool(row.test) for row in rows)
     both = sum(row.seeds.startswith("seed ") and bool(row.test) for row in rows)
