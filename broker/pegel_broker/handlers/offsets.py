@@ -112,6 +112,7 @@ def offset_for_leader_epoch(request: Request) -> OffsetForLeaderEpochResponse:
             result = replicas.end_offset_for_epoch(
                 topic.topic, p.partition, p.current_leader_epoch, p.leader_epoch
             )
+            note_refused(request, result.error)
             answers.append(
                 EpochEndOffset(
                     error_code=result.error,

@@ -399,7 +399,12 @@ class ReplicaManager:
     ) -> EpochEndResult:
         """Where ``leader_epoch`` ends in the leader's log (KIP-101, KIP-279)."""
         return list_offsets.end_offset_for_epoch(
-            self._partitions, topic, partition, current_leader_epoch, leader_epoch
+            self._partitions,
+            self._without_lease,
+            topic,
+            partition,
+            current_leader_epoch,
+            leader_epoch,
         )
 
     def delete_records(

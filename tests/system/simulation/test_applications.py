@@ -9,7 +9,7 @@ from dev.simulation.cluster.applications.safeguards import ROWS
 from dev.simulation.cluster.safeguards import SAFEGUARDS, without
 
 
-@pytest.mark.parametrize("seed", [11, 131, 166, 186, 641])
+@pytest.mark.parametrize("seed", [11, 131, 166, 186, 641, 1798561996])
 def test_a_group_processes_every_record(seed):
     assert run_applications(seed) == []
 

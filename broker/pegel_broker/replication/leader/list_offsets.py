@@ -102,6 +102,7 @@ def _below(
 
 def end_offset_for_epoch(
     partitions: LocalReplicas,
+    without_lease: WithoutLease,
     topic: str,
     partition: int,
     current_leader_epoch: int,
@@ -115,5 +116,7 @@ def end_offset_for_epoch(
         return EpochEndResult(error)
     if replica.log.offline is not None:
         return EpochEndResult(ErrorCode.KAFKA_STORAGE_ERROR)
+    if leader_epoch > replica.core.state.epoch and without_lease.may_have_successor(replica):
+        return EpochEndResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     epoch, end = replica.log.end_offset_for_epoch(leader_epoch)
     return EpochEndResult(ErrorCode.NONE, epoch, end)

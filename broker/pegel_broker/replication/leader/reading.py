@@ -195,6 +195,13 @@ class ConsumerReader(FetchReader):
             # the offset exists until its high watermark gets there (KIP-392), so the fetch waits.
             result.error = ErrorCode.OFFSET_NOT_AVAILABLE
             return result
+        is_ahead = (
+            item.fetch_offset > log.state.log_end_offset
+            or item.last_fetched_epoch > core.state.epoch
+        )
+        if leads and is_ahead and without_lease.may_have_successor(replica):
+            self.urgent = True
+            return PartitionFetchResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
         held = replica.expedite_followers(min(plan.max_wait_ms / 1000, LONGEST_LOOK))
         if self._diverges(item, log.state, result):
             return result

@@ -117,6 +117,16 @@ class WithoutLease:
         leaders = set(state.replicas) if isinstance(state, Leader) else {replica.leader_hint[0]}
         return self._witnesses.doubt(leaders - self._witnesses.dead if trusts_ports else leaders)
 
+    def may_have_successor(self, replica: LocalReplica) -> bool:
+        """Whether neither a lease nor the ISR vouches that this replica still leads.
+
+        A position beyond this log may then be valid in a successor's log. A consumer that is told
+        otherwise resets its position, so a mere lack of doubts is not enough.
+        """
+        now = self._clock.monotonic()
+        has_lease = self._lease.may_write(replica.core.state, now) and not self._lease.is_in_doubt
+        return not (has_lease or self.is_confirmed(replica, now))
+
     def _is_replaced(self) -> bool:
         """Whether this broker knows that it is fenced or stopping, and so must not lead."""
         own = self._metadata.image.brokers.get(self._metadata.node_id)
