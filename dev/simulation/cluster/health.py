@@ -49,6 +49,16 @@ def out_of_reach(cluster: Cluster, but_for: int | None) -> set[tuple[str, int]]:
     }
 
 
+def rack_return_is_deferred(cluster: Cluster) -> bool:
+    """Whether replicas share a rack while a broker that failed repeatedly may not get them yet."""
+    states = (s for topic in cluster.image().topics_by_name.values() for s in topic.partitions)
+    return any(state.stand_ins for state in states) and any(
+        node.controller.controller.brokers.crash_loops.waiting(cluster.nodes[n].clock.monotonic())
+        for n, node in cluster.running()
+        if node.controller is not None and node.controller.active
+    )
+
+
 def unhealthy(cluster: Cluster, but_for: int | None = None, *, quiet: bool = True) -> str | None:
     """Why the cluster is not healthy after the faults have ended; None if it is.
 

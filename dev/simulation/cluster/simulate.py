@@ -24,7 +24,12 @@ from dev.simulation.cluster.device_faults import LostDisk, RestoredDisk
 from dev.simulation.cluster.disasters import disaster_of, run_disaster
 from dev.simulation.cluster.epochs import Group, has_epochs
 from dev.simulation.cluster.faults import Fault
-from dev.simulation.cluster.health import compare_files, out_of_reach, unhealthy
+from dev.simulation.cluster.health import (
+    compare_files,
+    out_of_reach,
+    rack_return_is_deferred,
+    unhealthy,
+)
 from dev.simulation.cluster.idle import check_full_follower, check_quiet, has_full_follower
 from dev.simulation.cluster.jobs import LETTERS, Jobs, has_jobs
 from dev.simulation.cluster.kernel import SpinningError, Trace, running_loops_are_known
@@ -75,6 +80,7 @@ from dev.simulation.cluster.workload import (
 from pegel.testing.delivery import Place, judge
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
 from pegel_broker.replication.leader import follower_fetch
+from pegel_controller.control.crash_loops import STABLE_AFTER
 
 READY_WITHIN = 20.0
 HEALTHY_WITHIN = 30.0
@@ -233,7 +239,10 @@ class _Run:
 
     def _become_healthy(self) -> None:
         cluster, began = self.cluster, self.cluster.now
+        probations_end = began + 2 * STABLE_AFTER  # at the latest
         while reason := unhealthy(cluster, self.broken, quiet=cluster.work_ends):
+            if cluster.now < probations_end and rack_return_is_deferred(cluster):
+                began = cluster.now
             if cluster.now > began + HEALTHY_WITHIN:
                 cluster.fail(f"not healthy {HEALTHY_WITHIN:g} s after the faults: {reason}")
                 return
