@@ -12,6 +12,7 @@ from dev.simulation.cluster.faults import cut_for
 from dev.simulation.cluster.story import story
 from dev.simulation.cluster.transport import ANY_PORT
 from pegel.protocol.errors import ErrorCode
+from pegel_broker.replication.leader.list_offsets import LATEST
 from pegel_broker.replication.results import FetchItem, FetchPlan
 
 
@@ -35,22 +36,46 @@ def errors_for_later_positions(told, node):
     return told.cluster.complete(machine.loop, ask(), 1.0)
 
 
+def end_offset(told, node):
+    machine = told.cluster.nodes[node]
+
+    async def ask():
+        return machine.node.replicas.list_offset("t", 0, LATEST)
+
+    return told.cluster.complete(machine.loop, ask(), 1.0)
+
+
 def cut_links(told, nodes, port):
     everyone = told.cluster.nodes
     ways = [(f"n{a}", f"n{b}") for a in everyone for b in everyone if a != b and {a, b} & nodes]
     cut_for(told.cluster, ways, 1e6, port)
 
 
+def replace_leader_unnoticed(told):
+    told.write(b"first")
+    old = told.leader
+    told.cluster.nodes[old].pause()
+    cut_links(told, {old}, ANY_PORT)
+    told.write(b"second")  # also reaches the old leader when it wakes up
+    told.write(b"third")
+    told.cluster.nodes[old].resume()
+    return old
+
+
+def test_a_replaced_leader_never_reports_its_old_end():
+    with story() as told:
+        old = replace_leader_unnoticed(told)
+        errors = set()
+        for _ in range(60):
+            errors.add(end_offset(told, old).error)
+            told.pass_time(0.05)
+        assert errors == {ErrorCode.OFFSET_NOT_AVAILABLE, ErrorCode.NOT_LEADER_OR_FOLLOWER}
+
+
 @pytest.mark.parametrize("awake_for", [0.0, 3.0])
 def test_a_replaced_leader_does_not_judge_later_positions(awake_for):
     with story() as told:
-        told.write(b"first")
-        old = told.leader
-        told.cluster.nodes[old].pause()
-        cut_links(told, {old}, ANY_PORT)
-        told.write(b"second")  # also reaches the old leader when it wakes up
-        told.write(b"third")
-        told.cluster.nodes[old].resume()
+        old = replace_leader_unnoticed(told)
         told.pass_time(awake_for)
         assert errors_for_later_positions(told, old) == [ErrorCode.NOT_LEADER_OR_FOLLOWER] * 3
 
@@ -62,5 +87,7 @@ def test_a_confirmed_leader_judges_positions_without_a_controller():
         verdicts = [ErrorCode.NONE, ErrorCode.OFFSET_OUT_OF_RANGE, ErrorCode.OFFSET_OUT_OF_RANGE]
         assert errors_for_later_positions(told, leader) == verdicts
         cut_links(told, set(told.cluster.nodes), CONTROLLER_PORT)
-        told.pass_time(5.0)
+        for _ in range(100):
+            told.pass_time(0.05)
+            assert end_offset(told, leader).offset == 1
         assert errors_for_later_positions(told, leader) == verdicts

@@ -127,6 +127,18 @@ class WithoutLease:
         has_lease = self._lease.may_write(replica.core.state, now) and not self._lease.is_in_doubt
         return not (has_lease or self.is_confirmed(replica, now))
 
+    def awaits_witnesses(self, replica: LocalReplica) -> bool:
+        """Whether the lease has ended, and ``may_be_outdated`` cannot tell yet what that means.
+
+        After a pause, this lasts until each other replica has answered or counts as silent.
+        """
+        state, now = replica.core.state, self._clock.monotonic()
+        if self._lease.holds(now) or not isinstance(state, Leader):
+            return False
+        self.begin_asking()
+        awaited = set(state.replicas).intersection(self._live_others()) - self._witnesses.silent
+        return not self._witnesses.have_confirmed_recently(awaited, now)
+
     def _is_replaced(self) -> bool:
         """Whether this broker knows that it is fenced or stopping, and so must not lead."""
         own = self._metadata.image.brokers.get(self._metadata.node_id)
