@@ -59,10 +59,13 @@ def rack_return_is_deferred(cluster: Cluster) -> bool:
     )
 
 
-def unhealthy(cluster: Cluster, but_for: int | None = None, *, quiet: bool = True) -> str | None:
+def unhealthy(
+    cluster: Cluster, but_for: int | None = None, *, quiet: bool = True, racks: bool = True
+) -> str | None:
     """Why the cluster is not healthy after the faults have ended; None if it is.
 
     ``quiet``: nobody is writing, so replicas must be identical.
+    ``racks``: replicas must be back on separate racks.
     """
     active = cluster.active_controller()
     if active is None:
@@ -93,7 +96,7 @@ def unhealthy(cluster: Cluster, but_for: int | None = None, *, quiet: bool = Tru
                 continue
             if (state.adding or state.removing) and but_for not in state.replicas:
                 return f"{name}-{number} is still moved ({state.adding}, {state.removing})"
-            if state.stand_ins and but_for is None and not damaged:
+            if racks and state.stand_ins and but_for is None and not damaged:
                 return f"{name}-{number} has two replicas on one rack: {state.replicas}"
             if state.leader < 0:
                 return f"{name}-{number} has no leader (ISR {state.isr}, ELR {state.elr})"

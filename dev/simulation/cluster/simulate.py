@@ -238,10 +238,15 @@ class _Run:
             self.advance(cluster.now + 0.05)
 
     def _become_healthy(self) -> None:
+        """Wait for health; the time starts again while only a broker's probation is in the way."""
         cluster, began = self.cluster, self.cluster.now
         probations_end = began + 2 * STABLE_AFTER  # at the latest
         while reason := unhealthy(cluster, self.broken, quiet=cluster.work_ends):
-            if cluster.now < probations_end and rack_return_is_deferred(cluster):
+            if (
+                cluster.now < probations_end
+                and rack_return_is_deferred(cluster)
+                and not unhealthy(cluster, self.broken, quiet=cluster.work_ends, racks=False)
+            ):
                 began = cluster.now
             if cluster.now > began + HEALTHY_WITHIN:
                 cluster.fail(f"not healthy {HEALTHY_WITHIN:g} s after the faults: {reason}")
