@@ -21,6 +21,7 @@ from dev.simulation.cluster.faults import (
     node_choice,
 )
 from dev.simulation.cluster.machine import NodeMachine
+from dev.simulation.cluster.transport import ANY_PORT
 
 # What may happen to a leader meanwhile.
 _MEANWHILE = ("nothing", "nothing", "isolate", "cut-controllers", "pause", "kill")
@@ -70,6 +71,12 @@ class SlowBroker(Impairment):
         machine = find_node(cluster, arguments["node"])
         stutter(cluster, machine, arguments["seconds"], stopped=arguments["stopped"])
         super().apply(cluster, arguments)
+
+
+def cut_off(cluster: Cluster, node: int, port: int = ANY_PORT, seconds: float = 1e6) -> None:
+    """Cut the paths between this node and all other nodes. Clients still reach the node."""
+    ways = [(f"n{a}", f"n{b}") for a, b in permutations(cluster.nodes, 2) if node in {a, b}]
+    cut_for(cluster, ways, seconds, port)
 
 
 def separate_controllers(cluster: Cluster, seconds: float) -> None:

@@ -29,6 +29,7 @@ _STANDING = "tests/broker/replication/test_follower_fetch.py"
 _CUTS = "tests/system/simulation/test_links.py"
 _NO_LEASE = "tests/system/simulation/test_without_controllers.py"
 _NEEDS_LEASE = "test_a_leader_needs_its_lease_if_a_replica_outside_the_isr_could_be_elected"
+_REPLACED = "tests/system/simulation/test_replaced_leaders.py"
 _SLOW = "tests/system/simulation/test_slow_brokers.py"
 _HOLD_UPS = "tests/broker/replication/test_hold_ups.py"
 _STORIES = "tests/system/simulation/test_scripted.py"
@@ -559,6 +560,15 @@ BY_TESTS = {
     "a broker that may have been replaced sends its consumers away": (
         "tests/system/simulation/test_without_controllers.py::"
         "test_an_isolated_leader_sends_its_consumers_away[all]"
+    ),
+    "an unconfirmed leader does not reject positions beyond its log": (
+        f"{_REPLACED}::test_a_replaced_leader_does_not_judge_later_positions[0.0]"
+    ),
+    "a leader reports no end offset right after a pause": (
+        f"{_REPLACED}::test_a_replaced_leader_never_reports_its_old_end"
+    ),
+    "a leader that has handed over reports no end offset": (
+        f"{_REPLACED}::test_a_leader_that_has_handed_over_never_reports_its_old_end[False]"
     ),
     "a controller does not count its own pause against brokers": (
         "tests/system/simulation/test_stalls.py::"

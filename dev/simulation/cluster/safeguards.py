@@ -415,6 +415,24 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "if True or",
     ),
     (
+        "an unconfirmed leader does not reject positions beyond its log",
+        "pegel_broker.replication.leader.without_lease:WithoutLease.may_have_successor",
+        "return not (",
+        "return False and not (",
+    ),
+    (
+        "a leader reports no end offset right after a pause",
+        "pegel_broker.replication.leader.without_lease:WithoutLease.awaits_witnesses",
+        "return not self._witnesses",
+        "return False and not self._witnesses",
+    ),
+    (
+        "a leader that has handed over reports no end offset",
+        "pegel_broker.replication.leader.without_lease:WithoutLease.awaits_witnesses",
+        "if state.resigned:",
+        "if False:",
+    ),
+    (
         "a controller does not count its own pause against brokers",
         "pegel_controller.node.leadership:Leadership._puts_off",
         "return times <= PUT_OFF_MAX",

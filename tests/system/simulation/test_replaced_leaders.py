@@ -7,13 +7,21 @@ from uuid import UUID
 
 import pytest
 
-from dev.simulation.cluster.cluster import CONTROLLER_PORT
-from dev.simulation.cluster.faults import cut_for
+from dev.simulation.cluster.cluster import CLIENT_PORT, CONTROLLER_PORT, Shape
+from dev.simulation.cluster.impairments import cut_off, separate_controllers
 from dev.simulation.cluster.story import story
-from dev.simulation.cluster.transport import ANY_PORT
+from pegel import TopicPartition
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.offset_for_leader_epoch import (
+    OffsetForLeaderEpochRequest,
+    OffsetForLeaderPartition,
+    OffsetForLeaderTopic,
+)
+from pegel.protocol.schema import Message
 from pegel_broker.replication.leader.list_offsets import LATEST
 from pegel_broker.replication.results import FetchItem, FetchPlan
+
+LATER_EPOCH = 100
 
 
 def fetch(replicas, offset, last_epoch=-1):
@@ -28,9 +36,9 @@ def errors_for_later_positions(told, node):
     async def ask():
         replicas = machine.node.replicas
         return [
-            replicas.end_offset_for_epoch("t", 0, 0, 1).error,
+            replicas.end_offset_for_epoch("t", 0, -1, LATER_EPOCH).error,
             fetch(replicas, 3).error,
-            fetch(replicas, 1, last_epoch=1).error,
+            fetch(replicas, 1, last_epoch=LATER_EPOCH).error,
         ]
 
     return told.cluster.complete(machine.loop, ask(), 1.0)
@@ -45,21 +53,92 @@ def end_offset(told, node):
     return told.cluster.complete(machine.loop, ask(), 1.0)
 
 
-def cut_links(told, nodes, port):
-    everyone = told.cluster.nodes
-    ways = [(f"n{a}", f"n{b}") for a in everyone for b in everyone if a != b and {a, b} & nodes]
-    cut_for(told.cluster, ways, 1e6, port)
-
-
 def replace_leader_unnoticed(told):
     told.write(b"first")
     old = told.leader
     told.cluster.nodes[old].pause()
-    cut_links(told, {old}, ANY_PORT)
+    cut_off(told.cluster, old)
     told.write(b"second")  # also reaches the old leader when it wakes up
     told.write(b"third")
     told.cluster.nodes[old].resume()
     return old
+
+
+def move_to(told, replicas):
+    told.run(told.client.admin.alter_reassignments({TopicPartition("t", 0): replicas}))
+
+
+def lead_at_a_plain_broker(told):
+    """Make broker 4, which is no controller, the leader, and write one record."""
+    for replicas in [4], [4, 5, 1]:
+        move_to(told, replicas)
+        told.until_healthy()
+    told.write(b"first")
+
+
+def hand_over_unnoticed(told):
+    lead_at_a_plain_broker(told)
+    old = told.cluster.nodes[4].node
+    move_to(told, [5, 1])
+    while not old.replicas.replica("t", 0).core.state.resigned:
+        told.pass_time(0.0001)
+    old.session._adopt = lambda _image: None  # the election's metadata does not arrive
+    while told.leader == 4:
+        told.pass_time(0.001)
+    told.pass_time(0.01)
+
+
+@pytest.mark.parametrize("is_cut_off", [False, True])
+def test_a_leader_that_has_handed_over_never_reports_its_old_end(is_cut_off):
+    with story(shape=Shape(nodes=5)) as told:
+        hand_over_unnoticed(told)
+        if is_cut_off:
+            cut_off(told.cluster, 4)
+        else:
+            separate_controllers(told.cluster, 1e6)
+        for _ in range(60):
+            assert end_offset(told, 4).error
+            told.pass_time(0.05)
+
+
+def test_the_last_running_broker_reports_its_end_even_if_it_has_handed_over():
+    with story(shape=Shape(nodes=5)) as told:
+        hand_over_unnoticed(told)
+        for node in 1, 2, 3, 5:
+            told.cluster.nodes[node].down = 1
+            told.cluster.nodes[node].kill()
+        told.pass_time(3.0)
+        assert end_offset(told, 4).offset == 1
+
+
+def test_a_lease_that_is_in_doubt_does_not_let_a_leader_judge_later_positions():
+    """A firewall that rejects connections makes the controller take the leader for dead."""
+    with story(shape=Shape(nodes=5)) as told:
+        lead_at_a_plain_broker(told)
+        network, controller = told.cluster.network, f"n{told.cluster.active_controller()}"
+        cut_off(told.cluster, 4, CONTROLLER_PORT)
+        del network.listeners["n4", CLIENT_PORT]
+        for _ in range(20):
+            network.reset_one("n4", controller, both=True)
+        told.checker._one_writer = lambda: None  # both leases are valid, but only one is used
+        told.pass_time(0.1)
+        assert told.leader != 4
+        assert errors_for_later_positions(told, 4) == [ErrorCode.NOT_LEADER_OR_FOLLOWER] * 3
+
+
+def test_a_client_that_validates_its_position_at_a_replaced_leader_is_disconnected(caplog):
+    with story() as told:
+        old = told.leader
+        cut_off(told.cluster, old)
+        told.pass_time(4.0)
+        assert "of clients: no controller answers" not in caplog.text
+        position = OffsetForLeaderPartition(partition=0, leader_epoch=LATER_EPOCH)
+        request = OffsetForLeaderEpochRequest(
+            topics=[OffsetForLeaderTopic(topic="t", partitions=[position])]
+        )
+        told.run(told.client.admin._ask_broker(old, request, Message, 1.0))
+        told.pass_time(4.0)
+        assert "of clients: no controller answers" in caplog.text
 
 
 def test_a_replaced_leader_never_reports_its_old_end():
@@ -86,7 +165,7 @@ def test_a_confirmed_leader_judges_positions_without_a_controller():
         leader = told.leader
         verdicts = [ErrorCode.NONE, ErrorCode.OFFSET_OUT_OF_RANGE, ErrorCode.OFFSET_OUT_OF_RANGE]
         assert errors_for_later_positions(told, leader) == verdicts
-        cut_links(told, set(told.cluster.nodes), CONTROLLER_PORT)
+        separate_controllers(told.cluster, 1e6)
         for _ in range(100):
             told.pass_time(0.05)
             assert end_offset(told, leader).offset == 1

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import json
-from itertools import product
 
 import pytest
 
 from dev.simulation.cluster.cluster import CLIENT_PORT, CONTROLLER_PORT, Shape
-from dev.simulation.cluster.faults import cut_for
-from dev.simulation.cluster.impairments import separate_controllers
+from dev.simulation.cluster.impairments import cut_off, separate_controllers
 from dev.simulation.cluster.story import story
 from dev.simulation.cluster.transport import ANY_PORT
 from dev.support.replicas import batch
@@ -41,12 +39,6 @@ FOR_EVER = 1e6
 NO_CONTROLLER = "brokers do not answer this request while no controller is active"
 MAY_TAKE_EFFECT = "the change may still take effect"
 PORTS = {"all": ANY_PORT, "controllers": CONTROLLER_PORT}
-
-
-def cut_off(told, node, port=ANY_PORT, seconds=FOR_EVER):
-    others = [f"n{n}" for n in told.cluster.nodes if n != node]
-    ways = [*product([f"n{node}"], others), *product(others, [f"n{node}"])]
-    cut_for(told.cluster, ways, seconds, port)
 
 
 def note_of(told, failing_call):
@@ -124,7 +116,7 @@ def test_groups_and_transactions_go_on_without_a_majority():
 @pytest.mark.parametrize("outage", [6.0, 6.5, 7.0, 7.5])
 def test_a_controller_that_stays_away_does_not_keep_brokers_from_the_new_one(outage):
     with story(shape=Shape(nodes=5)) as told:
-        cut_off(told, 3)
+        cut_off(told.cluster, 3)
         told.pass_time(3.0)
         separate_controllers(told.cluster, outage)
         told.pass_time(outage + 5.0)
@@ -149,7 +141,7 @@ def test_a_leader_that_has_stalled_for_longer_than_its_lease_refuses_nothing():
 def test_a_change_that_times_out_names_the_controller_as_a_possible_cause():
     with story() as told:
         for node in told.cluster.nodes:
-            cut_off(told, node, CONTROLLER_PORT)
+            cut_off(told.cluster, node, CONTROLLER_PORT)
         told.pass_time(3.0)
         admin = told.client.admin
         for change in (
@@ -186,7 +178,7 @@ def test_a_leader_that_was_replaced_while_it_stalled_acknowledges_nothing():
     with story() as told:
         old = told.leader
         told.cluster.nodes[old].pause()
-        cut_off(told, old)
+        cut_off(told.cluster, old)
         told.pass_time(4.0)
         assert told.leader != old
         told.cluster.nodes[old].resume()
@@ -201,7 +193,7 @@ def test_an_isolated_leader_sends_its_producers_away(cut, acks):
     with story() as told:
         told.waits_for_writes(2.5, acks=acks)
         old = told.leader
-        cut_off(told, old, PORTS[cut])
+        cut_off(told.cluster, old, PORTS[cut])
         assert max(told.waits_for_writes(6.0, acks=acks)) < 3.5
         assert told.leader != old
 
@@ -227,7 +219,7 @@ def test_an_isolated_leader_sends_its_consumers_away(cut):
         read = keep_reading(told, "t")
         written = len(told.waits_for_writes(2.5))
         old = told.leader
-        cut_off(told, old, PORTS[cut])
+        cut_off(told.cluster, old, PORTS[cut])
         written += len(told.waits_for_writes(6.0))
         told.pass_time(0.5)
         assert read == list(range(written))
@@ -248,7 +240,7 @@ def test_a_leader_that_hears_of_its_fencing_but_not_of_its_successor_sends_clien
         old.resume()
         while not old.node.session.fenced:
             told.pass_time(0.001)
-        cut_off(told, 4)
+        cut_off(told.cluster, 4)
         written += len(told.waits_for_writes(6.0, topic="u"))
         told.pass_time(0.5)
         assert read == list(range(written))
@@ -268,7 +260,7 @@ def test_a_client_leaves_an_isolated_leader_for_brokers_that_it_once_could_not_r
             told.pass_time(0.5)
             told.until_healthy()
             assert cluster.pool.is_failing(cluster.metadata.view.brokers[n])
-        cut_off(told, old)
+        cut_off(told.cluster, old)
         assert max(told.waits_for_writes(6.0)) < 10.0
 
 
@@ -337,7 +329,7 @@ def test_a_leader_whose_connections_are_reset_acknowledges_nothing_alone():
         told.run(told.client.admin.create_topic("u", assignment={0: [4, 5, 1]}))
         told.waits_for_writes(0.5, topic="u")
         network, controller = told.cluster.network, f"n{told.cluster.active_controller()}"
-        cut_off(told, 4, CONTROLLER_PORT)
+        cut_off(told.cluster, 4, CONTROLLER_PORT)
         del network.listeners["n4", CLIENT_PORT]
         for _ in range(20):
             network.reset_one("n4", controller, both=True)
@@ -388,7 +380,7 @@ def test_a_coordinator_without_producer_ids_commits_transactions_without_a_major
 def test_a_leader_stops_as_soon_as_another_broker_knows_that_it_is_fenced():
     with story() as told:
         old = told.leader
-        cut_off(told, old, CONTROLLER_PORT)
+        cut_off(told.cluster, old, CONTROLLER_PORT)
         while told.leader == old:
             told.pass_time(0.05)
         told.pass_time(0.3)
@@ -479,7 +471,7 @@ def test_the_only_replica_goes_on_alone():
     with story() as told:
         told.run(told.client.create_topic("alone", partitions=1, replication=1))
         told.waits_for_writes(2.5, topic="alone")
-        cut_off(told, told.cluster.image().partition("alone", 0).leader)
+        cut_off(told.cluster, told.cluster.image().partition("alone", 0).leader)
         assert max(told.waits_for_writes(6.0, topic="alone", acks=1)) < 0.1
 
 
@@ -495,7 +487,7 @@ def test_a_replaced_coordinator_tells_no_outdated_offsets(cut):
         old = _coordinator(told)
         machine = told.cluster.nodes[old]
         machine.pause()
-        cut_off(told, old, PORTS[cut])
+        cut_off(told.cluster, old, PORTS[cut])
         told.pass_time(4.0)
         assert _coordinator(told) != old
         machine.resume()

@@ -60,7 +60,7 @@ def list_offset(
         limit = log.last_stable_offset(limit)
     # A new leader does not know yet how far the previous leader's high watermark had advanced. The
     # new leader's high watermark may therefore be below offsets that consumers have already read
-    # (KIP-207). So may that of a leader that was replaced during a pause.
+    # (KIP-207). So may that of a leader that was replaced during a pause, or that has handed over.
     settled = debugging or (core.is_settled and not without_lease.awaits_witnesses(replica))
     if timestamp == LATEST:
         if not settled:

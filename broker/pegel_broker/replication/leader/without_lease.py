@@ -121,22 +121,30 @@ class WithoutLease:
         """Whether neither a lease nor the ISR vouches that this replica still leads.
 
         A position beyond this log may then be valid in a successor's log. A consumer that is told
-        otherwise resets its position, so a mere lack of doubts is not enough.
+        otherwise resets its position, so a mere lack of doubts is not enough. Unlike
+        ``Authority.may_act``, this does not count a lease that is in doubt.
         """
         now = self._clock.monotonic()
         has_lease = self._lease.may_write(replica.core.state, now) and not self._lease.is_in_doubt
         return not (has_lease or self.is_confirmed(replica, now))
 
     def awaits_witnesses(self, replica: LocalReplica) -> bool:
-        """Whether the lease has ended, and ``may_be_outdated`` cannot tell yet what that means.
+        """Whether no lease covers this leader, and ``may_be_outdated`` cannot tell who leads.
 
-        After a pause, this lasts until each other replica has answered or counts as silent.
+        After a pause, this lasts until each other replica has answered or counts as silent. After
+        a hand-over, answers prove nothing, because the successor still lists this broker as live.
+
+        A lease that is in doubt counts here: behind a firewall that rejects connections, the other
+        replicas would look dead anyway.
         """
         state, now = replica.core.state, self._clock.monotonic()
-        if self._lease.holds(now) or not isinstance(state, Leader):
+        if not isinstance(state, Leader) or (self._lease.holds(now) and not state.resigned):
             return False
         self.begin_asking()
-        awaited = set(state.replicas).intersection(self._live_others()) - self._witnesses.silent
+        silent, _ = self._doubted
+        awaited = set(state.replicas).intersection(self._live_others()) - silent
+        if state.resigned:
+            return bool(awaited)
         return not self._witnesses.have_confirmed_recently(awaited, now)
 
     def _is_replaced(self) -> bool:
