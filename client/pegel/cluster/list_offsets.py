@@ -119,14 +119,19 @@ async def find_offsets(
     isolation_level: int = 0,
 ) -> dict[TopicPartition, int]:
     """Like ``list_offsets``, but only offsets; the end if no record is that recent."""
-    level = isolation_level
-    found = await list_offsets(cluster, times, timeout=timeout, isolation_level=level)
-    late = [tp for tp, answer in found.items() if answer.offset < 0]
-    if late:
-        found |= await list_offsets(
-            cluster, dict.fromkeys(late, LATEST), timeout=timeout, isolation_level=level
+
+    async def ask(wanted: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
+        answers = await list_offsets(
+            cluster, wanted, timeout=timeout, isolation_level=isolation_level
         )
-    return {tp: answer.offset for tp, answer in found.items()}
+        return {tp: answer.offset for tp, answer in answers.items()}
+
+    found = await ask(times)
+    if late := {tp: times[tp] for tp, offset in found.items() if offset < 0}:
+        found |= await ask(dict.fromkeys(late, LATEST))
+        # Records that have arrived since the first search lie before that end.
+        found |= {tp: offset for tp, offset in (await ask(late)).items() if offset >= 0}
+    return found
 
 
 async def ask_while_leading(

@@ -10,7 +10,6 @@ from pegel.testing.suite.names import Names
 from pegel.types import TopicPartition
 
 _MINUTE = 60.0
-_ALL = -1
 
 
 async def let_time_pass(client: AsyncClient, names: Names, seconds: float) -> tuple[int, int]:
@@ -33,14 +32,16 @@ async def let_time_pass(client: AsyncClient, names: Names, seconds: float) -> tu
             continue
         places = [TopicPartition(topic.name, one.partition) for one in topic.partitions]
         starts = await admin.list_offsets(dict.fromkeys(places, -2))
+        # The ends are read first, so that records which arrive after the search are kept.
+        ends = await admin.list_offsets(dict.fromkeys(places, -1))
         young = await admin.list_offsets(dict.fromkeys(places, max(0, oldest)))
         old = {
-            place: _ALL if found.offset < 0 else found.offset
+            place: ends[place].offset if found.offset < 0 else found.offset
             for place, found in young.items()
             if found.offset != starts[place].offset
         }
-        ends = await admin.delete_records(old) if old else {}
-        emptied += any(end > starts[place].offset for place, end in ends.items())
+        new_starts = await admin.delete_records(old) if old else {}
+        emptied += any(start > starts[place].offset for place, start in new_starts.items())
     return emptied, await _forget_groups(client, names, seconds)
 
 

@@ -37,6 +37,7 @@ from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.delayed_operations import FetchWaiter, WakeUrgency
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
+from pegel_broker.replication.results import OffsetResult
 
 _log = logging.getLogger("pegel.broker")
 
@@ -241,16 +242,16 @@ class ShareLeader:
     async def _beginning(self) -> int:
         """Where the group begins; -1 if that cannot be said yet."""
         begin_ms = self._options().begin_ms
-        if begin_ms not in (LATEST, EARLIEST):
-            begin_ms = max(self._replicas.clock.wall_ms() - begin_ms, 0)
-        for timestamp in (begin_ms, LATEST):
-            found = self._replicas.list_offset(*self._replica.key, timestamp)
-            result = await found if isinstance(found, asyncio.Future) else found
-            if result.error:
-                return -1
-            if result.offset >= 0:
-                return result.offset
-        return -1
+        if begin_ms in (LATEST, EARLIEST):
+            return (await self._list_offset(begin_ms)).offset
+        # The end is read first, so that records which arrive during the search are not skipped.
+        end = await self._list_offset(LATEST)
+        found = await self._list_offset(max(self._replicas.clock.wall_ms() - begin_ms, 0))
+        return found.offset if found.error or found.offset >= 0 else end.offset
+
+    async def _list_offset(self, timestamp: int) -> OffsetResult:
+        found = self._replicas.list_offset(*self._replica.key, timestamp)
+        return await found if isinstance(found, asyncio.Future) else found
 
     def end(self, error: ErrorCode) -> None:
         """Tell everybody who is waiting; members have to ask the next leader."""
