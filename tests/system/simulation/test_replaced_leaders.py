@@ -3,6 +3,7 @@
 The consumer would reset its position, which skips records or reads the whole log again.
 """
 
+import asyncio
 from uuid import UUID
 
 import pytest
@@ -18,7 +19,7 @@ from pegel.protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderTopic,
 )
 from pegel.protocol.schema import Message
-from pegel_broker.replication.leader.list_offsets import LATEST
+from pegel_broker.replication.leader.list_offsets import LATEST, MAX_TIMESTAMP
 from pegel_broker.replication.results import FetchItem, FetchPlan
 
 LATER_EPOCH = 100
@@ -44,11 +45,12 @@ def errors_for_later_positions(told, node):
     return told.cluster.complete(machine.loop, ask(), 1.0)
 
 
-def end_offset(told, node):
+def list_offset(told, node, timestamp=LATEST):
     machine = told.cluster.nodes[node]
 
     async def ask():
-        return machine.node.replicas.list_offset("t", 0, LATEST)
+        found = machine.node.replicas.list_offset("t", 0, timestamp)
+        return await found if isinstance(found, asyncio.Future) else found
 
     return told.cluster.complete(machine.loop, ask(), 1.0)
 
@@ -76,6 +78,16 @@ def lead_at_a_plain_broker(told):
     told.write(b"first")
 
 
+def kill_the_others(told):
+    """Kill all nodes but broker 4, wait until it has noticed, and return their machines."""
+    others = [machine for node, machine in told.cluster.nodes.items() if node != 4]
+    for machine in others:
+        machine.down = 1
+        machine.kill()
+    told.pass_time(3.0)
+    return others
+
+
 def hand_over_unnoticed(told):
     lead_at_a_plain_broker(told)
     old = told.cluster.nodes[4].node
@@ -97,18 +109,15 @@ def test_a_leader_that_has_handed_over_never_reports_its_old_end(is_cut_off):
         else:
             separate_controllers(told.cluster, 1e6)
         for _ in range(60):
-            assert end_offset(told, 4).error
+            assert list_offset(told, 4).error
             told.pass_time(0.05)
 
 
 def test_the_last_running_broker_reports_its_end_even_if_it_has_handed_over():
     with story(shape=Shape(nodes=5)) as told:
         hand_over_unnoticed(told)
-        for node in 1, 2, 3, 5:
-            told.cluster.nodes[node].down = 1
-            told.cluster.nodes[node].kill()
-        told.pass_time(3.0)
-        assert end_offset(told, 4).offset == 1
+        kill_the_others(told)
+        assert list_offset(told, 4).offset == 1
 
 
 def test_a_lease_that_is_in_doubt_does_not_let_a_leader_judge_later_positions():
@@ -146,7 +155,7 @@ def test_a_replaced_leader_never_reports_its_old_end():
         old = replace_leader_unnoticed(told)
         errors = set()
         for _ in range(60):
-            errors.add(end_offset(told, old).error)
+            errors.add(list_offset(told, old).error)
             told.pass_time(0.05)
         assert errors == {ErrorCode.OFFSET_NOT_AVAILABLE, ErrorCode.NOT_LEADER_OR_FOLLOWER}
 
@@ -168,5 +177,38 @@ def test_a_confirmed_leader_judges_positions_without_a_controller():
         separate_controllers(told.cluster, 1e6)
         for _ in range(100):
             told.pass_time(0.05)
-            assert end_offset(told, leader).offset == 1
+            assert list_offset(told, leader).offset == 1
         assert errors_for_later_positions(told, leader) == verdicts
+
+
+@pytest.mark.parametrize("timestamp", [MAX_TIMESTAMP, 2**62])
+def test_a_replaced_leader_does_not_search_its_old_log_by_time(timestamp):
+    with story(shape=Shape(nodes=5)) as told:
+        hand_over_unnoticed(told)
+        assert list_offset(told, 4, timestamp).error is ErrorCode.OFFSET_NOT_AVAILABLE
+
+
+def test_brokers_that_were_dead_before_a_pause_may_have_taken_over():
+    with story(shape=Shape(nodes=5)) as told:
+        lead_at_a_plain_broker(told)
+        others = kill_the_others(told)
+        told.cluster.nodes[4].pause()
+        cut_off(told.cluster, 4)
+        for machine in others:
+            machine.down = 0
+            machine.start()
+        told.pass_time(20.0)
+        told.write(b"second")
+        told.cluster.nodes[4].resume()
+        for _ in range(60):
+            assert list_offset(told, 4).error
+            told.pass_time(0.05)
+
+
+def test_a_stopping_broker_keeps_reporting_the_end_of_an_only_replica():
+    with story(shape=Shape(nodes=5)) as told:
+        told.write(b"first")
+        move_to(told, [4])
+        told.until_healthy()
+        told.cluster.nodes[4].node.replicas.authority.retire()
+        assert [list_offset(told, 4).offset for _ in range(2)] == [1, 1]

@@ -474,7 +474,7 @@ def _sum_up(unread: Collection[Unread], *, complete: bool) -> Lag | None:
 def readable_here(replica: LocalReplica | None) -> Readable | None:
     """What consumers can read of a partition, if its local replica can tell; otherwise None.
 
-    A leader can if it would also respond to ListOffsets. A follower in the ISR is behind by one
+    A leader can once its high watermark has settled. A follower in the ISR is behind by one
     fetch, which does not count as lag; one outside the ISR may be behind by any number of records.
     """
     if replica is None or replica.log.offline is not None:

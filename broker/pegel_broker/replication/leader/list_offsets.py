@@ -53,6 +53,10 @@ def list_offset(
     # The last running broker still tells its offsets, so that its records can be read or backed up.
     if not debugging and without_lease.may_be_outdated(replica, trusts_ports=True):
         return OffsetResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    # A leader that was replaced during a pause, or that has handed over, lacks the newest records.
+    needs_newest = timestamp in {LATEST, MAX_TIMESTAMP} or timestamp >= 0
+    if not debugging and needs_newest and without_lease.awaits_witnesses(replica):
+        return OffsetResult(ErrorCode.OFFSET_NOT_AVAILABLE)
     limit = core.high_watermark
     if debugging:
         limit = log.log_end_offset
@@ -60,8 +64,8 @@ def list_offset(
         limit = log.last_stable_offset(limit)
     # A new leader does not know yet how far the previous leader's high watermark had advanced. The
     # new leader's high watermark may therefore be below offsets that consumers have already read
-    # (KIP-207). So may that of a leader that was replaced during a pause, or that has handed over.
-    settled = debugging or (core.is_settled and not without_lease.awaits_witnesses(replica))
+    # (KIP-207).
+    settled = debugging or core.is_settled
     if timestamp == LATEST:
         if not settled:
             return OffsetResult(ErrorCode.OFFSET_NOT_AVAILABLE)

@@ -140,9 +140,13 @@ class WithoutLease:
         state, now = replica.core.state, self._clock.monotonic()
         if not isinstance(state, Leader) or (self._lease.holds(now) and not state.resigned):
             return False
+        if self._is_replaced():
+            return len(state.replicas) > 1
         self.begin_asking()
-        silent, _ = self._doubted
-        awaited = set(state.replicas).intersection(self._live_others()) - silent
+        awaited = set(state.replicas).intersection(self._live_others())
+        if not self._witnesses.may_have_paused(now):
+            silent, _ = self._doubted
+            awaited -= silent
         if state.resigned:
             return bool(awaited)
         return not self._witnesses.have_confirmed_recently(awaited, now)

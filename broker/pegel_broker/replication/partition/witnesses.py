@@ -55,6 +55,8 @@ class Witnesses:
         # This broker confirms itself too, but after a pause it first reads the waiting requests.
         if not paused_for(now, self._last_round_at + ROUND_SECONDS, RECENT_SECONDS - ROUND_SECONDS):
             self._confirmed_at[self._node_id] = now
+        else:
+            self.dead.clear()  # these brokers may have returned during the pause
         self._last_round_at = now
 
     def on_answer(self, broker: int, question: int, asked_at: float, *, is_live: bool) -> None:
@@ -82,6 +84,10 @@ class Witnesses:
     def doubt(self, brokers: Collection[int]) -> bool:
         """Whether one of these brokers is silent, or any broker says that this broker is fenced."""
         return bool(self.objecting) or not self.silent.isdisjoint(brokers)
+
+    def may_have_paused(self, now: float) -> bool:
+        """Whether no recent round has begun on time, so that ``dead`` may be outdated."""
+        return not self.have_confirmed_recently([self._node_id], now)
 
     def have_confirmed(self, brokers: Iterable[int], question: int) -> bool:
         """Whether each of these brokers has confirmed that this broker is live.
