@@ -62,6 +62,11 @@ def test_kept_clients_work_in_every_test(folder: Path, library: str) -> None:
     assert "discarded" not in run_pytest(folder, "kept_clients.py", "-k", library, *STABLE)
 
 
+def test_a_late_commit_of_a_kept_member_stays_out_of_the_next_test(folder: Path) -> None:
+    chosen = "-p", "late_commits", "-k", "aiokafka and classic"
+    assert "5 passed" in run_pytest(folder, "kept_clients.py", *chosen, *STABLE)
+
+
 def test_nothing_reaches_the_next_test_and_surprises_are_reported(folder: Path) -> None:
     said = run_pytest(folder, "isolation.py", *STABLE)
     assert "records for 'orders' were discarded" in said

@@ -114,6 +114,7 @@ class Members:
             await route.turn.provide(topic)
         member.is_dismissed = True
         route.turn.rejoined.add((route.client_id, group))
+        route.turn.rejoining.add((route.client_id, group))
 
     def on_response(self, route: Route, request: Message, response: Any) -> None:
         """Notice members that join, change their subscriptions, or leave."""
@@ -139,6 +140,7 @@ class Members:
         else:
             is_new = (route.client_id, key[0]) not in turn.rejoined
         self._members[key] = _Member(turn.prefix, route.client_id, topics, now, is_new)
+        turn.rejoining.discard((route.client_id, key[0]))
 
 
 def _unchanged(heartbeat: Message) -> Message:

@@ -166,7 +166,10 @@ class Positions:
 
     def _commits_old_positions(self, route: Route, request: OffsetCommitRequest) -> bool:
         """Whether a consumer without membership commits before it has read in this test."""
-        return not request.member_id and all(
+        if request.member_id:
+            return False
+        # aiokafka commits once more after its dismissal, when a fetch may have been rewound.
+        return (route.client_id, request.group_id) in route.turn.rejoining or all(
             part.committed_offset <= self._old_end(route, (topic.name, part.partition_index))
             for topic in request.topics
             for part in topic.partitions

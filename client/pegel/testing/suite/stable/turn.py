@@ -72,6 +72,8 @@ class Turn:
     # Client ids with the groups that they had to join again, and the positions that they lost.
     rejoined: set[tuple[str, str]] = field(default_factory=set)
     rewound: list[tuple[str, Place]] = field(default_factory=list)
+    # The entries of ``rejoined`` whose JoinGroup has not succeeded yet.
+    rejoining: set[tuple[str, str]] = field(default_factory=set)
     _filled: set[str] = field(default_factory=set)
 
     def on_metadata(self, response: MetadataResponse) -> None:
