@@ -562,13 +562,13 @@ BY_TESTS = {
         "test_an_isolated_leader_sends_its_consumers_away[all]"
     ),
     "an unconfirmed leader does not reject positions beyond its log": (
-        f"{_REPLACED}::test_a_replaced_leader_does_not_judge_later_positions[0.0]"
+        f"{_REPLACED}::test_a_replaced_leader_does_not_judge_later_positions"
     ),
     "a leader reports no end offset right after a pause": (
         f"{_REPLACED}::test_a_replaced_leader_never_reports_its_old_end"
     ),
     "a leader that has handed over reports no end offset": (
-        f"{_REPLACED}::test_a_leader_that_has_handed_over_never_reports_its_old_end[False]"
+        f"{_REPLACED}::test_a_leader_that_has_handed_over_never_reports_its_old_end[controllers]"
     ),
     "a controller does not count its own pause against brokers": (
         "tests/system/simulation/test_stalls.py::"

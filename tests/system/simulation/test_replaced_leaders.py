@@ -100,11 +100,11 @@ def hand_over_unnoticed(told):
     told.pass_time(0.01)
 
 
-@pytest.mark.parametrize("is_cut_off", [False, True])
-def test_a_leader_that_has_handed_over_never_reports_its_old_end(is_cut_off):
+@pytest.mark.parametrize("cut", ["controllers", "all"])
+def test_a_leader_that_has_handed_over_never_reports_its_old_end(cut):
     with story(shape=Shape(nodes=5)) as told:
         hand_over_unnoticed(told)
-        if is_cut_off:
+        if cut == "all":
             cut_off(told.cluster, 4)
         else:
             separate_controllers(told.cluster, 1e6)
@@ -160,12 +160,12 @@ def test_a_replaced_leader_never_reports_its_old_end():
         assert errors == {ErrorCode.OFFSET_NOT_AVAILABLE, ErrorCode.NOT_LEADER_OR_FOLLOWER}
 
 
-@pytest.mark.parametrize("awake_for", [0.0, 3.0])
-def test_a_replaced_leader_does_not_judge_later_positions(awake_for):
+def test_a_replaced_leader_does_not_judge_later_positions():
     with story() as told:
         old = replace_leader_unnoticed(told)
-        told.pass_time(awake_for)
-        assert errors_for_later_positions(told, old) == [ErrorCode.NOT_LEADER_OR_FOLLOWER] * 3
+        for seconds in 0.0, 3.0:
+            told.pass_time(seconds)
+            assert errors_for_later_positions(told, old) == [ErrorCode.NOT_LEADER_OR_FOLLOWER] * 3
 
 
 def test_a_confirmed_leader_judges_positions_without_a_controller():
