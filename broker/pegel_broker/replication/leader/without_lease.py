@@ -138,7 +138,7 @@ class WithoutLease:
         replicas would look dead anyway.
         """
         state, now = replica.core.state, self._clock.monotonic()
-        if not isinstance(state, Leader) or (self._lease.holds(now) and not state.resigned):
+        if not isinstance(state, Leader) or self._lease.may_write(state, now):
             return False
         if self._is_replaced():
             return len(state.replicas) > 1
