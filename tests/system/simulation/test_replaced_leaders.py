@@ -22,8 +22,6 @@ from pegel.protocol.schema import Message
 from pegel_broker.replication.leader.list_offsets import LATEST, MAX_TIMESTAMP
 from pegel_broker.replication.results import FetchItem, FetchPlan
 
-LATER_EPOCH = 100
-
 
 def fetch(replicas, offset, last_epoch=-1):
     item = FetchItem("t", UUID(int=0), 0, offset, 1000, last_fetched_epoch=last_epoch)
@@ -36,10 +34,11 @@ def errors_for_later_positions(told, node):
 
     async def ask():
         replicas = machine.node.replicas
+        epoch = replicas.replica("t", 0).core.state.epoch
         return [
-            replicas.end_offset_for_epoch("t", 0, -1, LATER_EPOCH).error,
+            replicas.end_offset_for_epoch("t", 0, epoch, epoch + 1).error,
             fetch(replicas, 3).error,
-            fetch(replicas, 1, last_epoch=LATER_EPOCH).error,
+            fetch(replicas, 1, last_epoch=epoch + 1).error,
         ]
 
     return told.cluster.complete(machine.loop, ask(), 1.0)
@@ -141,7 +140,7 @@ def test_a_client_that_validates_its_position_at_a_replaced_leader_is_disconnect
         cut_off(told.cluster, old)
         told.pass_time(4.0)
         assert "of clients: no controller answers" not in caplog.text
-        position = OffsetForLeaderPartition(partition=0, leader_epoch=LATER_EPOCH)
+        position = OffsetForLeaderPartition(partition=0, leader_epoch=1)
         request = OffsetForLeaderEpochRequest(
             topics=[OffsetForLeaderTopic(topic="t", partitions=[position])]
         )
