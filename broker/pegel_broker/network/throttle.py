@@ -25,10 +25,10 @@ class Throttle:
 
     def pause(self, seconds: float, on_over: Callable[[], None]) -> None:
         """Begin a pause, or extend the current one; call ``on_over`` when the pause ends."""
-        loop = asyncio.get_running_loop()
+        now, loop = self._now(), asyncio.get_running_loop()
         until = loop.time() + seconds
         if self.timer is None:
-            self.began_at = self._now()
+            self.began_at = now
         elif self._until >= until:
             return
         else:
