@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from copy import deepcopy
 from random import Random
 
 import pytest
@@ -64,6 +65,28 @@ def test_reads_do_not_keep_a_leader_that_no_voter_answers() -> None:
     assert leader.role != "leader"
 
 
+def test_a_copy_of_the_leader_gets_no_vote_during_the_lease():
+    """A campaign under the leader's id does not prove that the leader has stepped down."""
+    wire = Wire(lambda _: HardState(1, None, 0))
+    leader, now = wire.nodes[1], 10.0
+    wire.tick(1, now)
+    wire.deliver_among((1, 2, 3), now)
+    clone = deepcopy(leader)
+    clone.step_down(now)
+    for _ in range(5):
+        now += 0.25
+        wire.tick(1, now)
+        wire.deliver_among((1, 2, 3), now)
+
+    wire.nodes[1] = clone
+    wire.tick(1, now)
+    assert any(isinstance(message, VoteRequest) for _, _, message in wire.sent)
+    wire.deliver_among((1, 2), now)
+
+    assert leader.lease_valid(now)
+    assert clone.role != "leader"
+
+
 class _Soonest(Random):
     def uniform(self, a: float, _: float) -> float:
         return a
@@ -79,19 +102,15 @@ def test_a_lease_ends_first_by_slower_clocks_too(rate: float) -> None:
             node_id, (1, 2, 3), rng, RaftOptions(), 0.0, hard_state=state
         )
 
-    def deliver(among: tuple[int, ...], now: float) -> None:
-        while found := [m for m in wire.sent if m[0] in among and m[1] in among]:
-            wire.deliver(*found[0][:2], now)
-
     leader, rival = wire.nodes[1], wire.nodes[2]
     for now in (10.0, 10.2):  # the election, and the last heartbeat that arrives
         wire.tick(1, now)
-        deliver((1, 2, 3), now)
+        wire.deliver_among((1, 2, 3), now)
     assert leader.lease_valid(10.7)
     elapsed = 0.0
     while rival.role != "leader":
         elapsed += 0.001
         wire.tick(2, 10.2 + elapsed * rate)
-        deliver((2, 3), 10.2 + elapsed * rate)
+        wire.deliver_among((2, 3), 10.2 + elapsed * rate)
     assert elapsed < 0.61
     assert not leader.lease_valid(10.2 + elapsed)

@@ -45,6 +45,11 @@ class Wire:
             self.nodes[to].step(sender, message, now)
             self.pump()
 
+    def deliver_among(self, nodes: tuple[int, ...], now: float) -> None:
+        """Delivers the messages between these nodes, until they send no more."""
+        while found := [m for m in self.sent if m[0] in nodes and m[1] in nodes]:
+            self.deliver(*found[0][:2], now)
+
     def form(self, leader: int, voter: int, now: float) -> None:
         """All answer the pre-vote of ``leader``, as a new cluster needs; only ``voter`` votes."""
         (third,) = self.nodes.keys() - {leader, voter}
