@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from enum import Enum
 
 from pegel.cluster.cluster import Cluster
@@ -283,6 +284,8 @@ async def ask_identity(
                     f"`{allowing('write TOPIC')}`",
                     ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
                 )
+            if response.error_code == ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
+                await _connect_to_another_broker(cluster)
             if response.error_code:
                 raise broker_error(response.error_code, "producer id")
             return ProducerIdentity(response.producer_id, response.producer_epoch)
@@ -300,3 +303,16 @@ async def ask_identity(
         await asyncio.sleep(cluster.retry_pause(attempts))
         attempts += 1
         turn = min(2 * turn, options.request_timeout)
+
+
+async def _connect_to_another_broker(cluster: Cluster) -> None:
+    """Let retries reach one more broker, because ``ask_any`` chooses among the connected ones.
+
+    While no controller is active, only some brokers may have producer ids left. A slow attempt to
+    connect continues in the background, so a broker that hangs does not hold up the retries.
+    """
+    for broker in cluster.metadata.endpoints():
+        if broker.node_id >= 0 and cluster.pool.ready(broker) is None:
+            with suppress(PegelError):
+                await cluster.pool.reach(broker, timeout=cluster.options.retry_backoff)
+            return

@@ -66,6 +66,8 @@ REGRESSIONS = (
     # A flipped bit in the id of the metadata log stopped all voters; one in a coordinator's log
     # left its clients without a coordinator.
     312, 461,
+    # Without an active controller, a new producer kept asking a broker that had no producer ids.
+    1798575956,
     # Bugs in the simulation and its rules.
     629, 900003, 601876, 840743, 912840, 913157, 1200369, 1202083, 1202281, 1301050, 1403436,
     1798561997,

@@ -377,6 +377,22 @@ def test_a_coordinator_without_producer_ids_commits_transactions_without_a_major
         assert replicas.list_offset("t", 0, LATEST, read_committed=True).offset == 4
 
 
+@pytest.mark.parametrize("stocked", [1, 2, 3])
+def test_a_new_producer_finds_the_only_broker_that_has_producer_ids(stocked):
+    with story() as told:
+        cluster = told.cluster
+        machine = cluster.nodes[stocked]
+        cluster.complete(machine.loop, machine.node.broker.producer_ids.prepare(), 5.0)
+        assert sum(not node.broker.producer_ids.is_empty for _, node in cluster.running()) == 1
+        separate_controllers(cluster, FOR_EVER)
+        told.pass_time(3.0)
+
+        for offset in range(3):
+            loop, client, _ = cluster.client(f"new-{offset}")
+            written = cluster.complete(loop, client.send("t", b"value", partition=0), 2.0)
+            assert written.offset == offset
+
+
 def test_a_leader_stops_as_soon_as_another_broker_knows_that_it_is_fenced():
     with story() as told:
         old = told.leader
