@@ -67,6 +67,10 @@ def test_a_late_commit_of_a_kept_member_stays_out_of_the_next_test(folder: Path)
     assert "5 passed" in run_pytest(folder, "kept_clients.py", *chosen, *STABLE)
 
 
+def test_a_commit_during_a_rewind_stays_out_of_the_next_test(folder: Path) -> None:
+    assert "4 passed" in run_pytest(folder, "rewound_commits.py", *STABLE)
+
+
 def test_nothing_reaches_the_next_test_and_surprises_are_reported(folder: Path) -> None:
     said = run_pytest(folder, "isolation.py", *STABLE)
     assert "records for 'orders' were discarded" in said

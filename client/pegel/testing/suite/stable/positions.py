@@ -110,6 +110,7 @@ class Positions:
                 return ErrorCode.NONE
             if offset > 0:
                 turn.rewound.append((route.client_id, place))
+                turn.rewound_from[route.client_id, place] = offset
                 positions.pop(owner, None)
                 return ErrorCode.OFFSET_OUT_OF_RANGE
         positions[connection] = _Position(turn.prefix, route.client_id, offset, offset)
@@ -148,6 +149,7 @@ class Positions:
                     for header in headers_in(part.records):
                         positions[connection].high = header.next_offset
                         route.turn.told.add((route.client_id, place, header.next_offset))
+                        route.turn.rewound_from.pop((route.client_id, place), None)
 
     async def _epoch_ends(self, route: Route, request: Message, version: int) -> Any:
         """Confirm old positions, or their consumers would truncate to the end of this log."""
@@ -170,10 +172,14 @@ class Positions:
             return False
         # aiokafka commits once more after its dismissal, when a fetch may have been rewound.
         return (route.client_id, request.group_id) in route.turn.rejoining or all(
-            part.committed_offset <= self._old_end(route, (topic.name, part.partition_index))
+            self._is_old(route, (topic.name, part.partition_index), part.committed_offset)
             for topic in request.topics
             for part in topic.partitions
         )
+
+    def _is_old(self, route: Route, place: Place, offset: int) -> bool:
+        rewound_from = route.turn.rewound_from.get((route.client_id, place), -1)
+        return offset <= max(rewound_from, self._old_end(route, place))
 
 
 def _empty(partition: int, offset: int, code: ErrorCode) -> PartitionData:

@@ -74,6 +74,8 @@ class Turn:
     rewound: list[tuple[str, Place]] = field(default_factory=list)
     # The entries of ``rejoined`` whose JoinGroup has not succeeded yet.
     rejoining: set[tuple[str, str]] = field(default_factory=set)
+    # The old positions of rewound client ids, until they have fetched records in this turn.
+    rewound_from: dict[tuple[str, Place], int] = field(default_factory=dict)
     _filled: set[str] = field(default_factory=set)
 
     def on_metadata(self, response: MetadataResponse) -> None:
