@@ -27,8 +27,9 @@ class Paths:
         cuts: (from, to, port) of hosts whose packets are lost, with the number of causes; the port
             is that of the listener, in both directions, or ``ANY_PORT``.
         slow: maximum extra delay in seconds for a (from, to) pair.
-        discarding: hosts whose programs can make the kernel discard unsent data. Elsewhere such
-            data still arrives, as it does from other clients, so that brokers get late requests.
+        discarding: names of the hosts and processes that can make the kernel discard unsent data.
+            Elsewhere such data still arrives, as it does from other clients, so that brokers get
+            late requests.
     """
 
     def __init__(self, scheduler: Scheduler, random: Random) -> None:
@@ -194,7 +195,7 @@ class SimTransport(asyncio.Transport):
         self._network = network
         self.peer: SimTransport  # the other end
         self._peer_name = ("", 0)
-        self._socket = _Socket() if host in network.discarding else None
+        self._socket = _Socket() if {host, loop.name} & network.discarding else None
         self._protocol: Any = None
         self._fills_buffers = False  # whether it is a BufferedProtocol
         self._read_entry = [self._read, ()]

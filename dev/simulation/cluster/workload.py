@@ -13,6 +13,7 @@ from typing import Any
 
 import pegel
 from dev.simulation.cluster.cluster import Cluster
+from dev.simulation.cluster.kernel import SimLoop
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
 from pegel.protocol.partitioning import partition_for
@@ -185,6 +186,9 @@ async def restarting_consumer(
 async def _join(cluster: Cluster, client: pegel.AsyncClient, name: str, r: Random) -> None:
     """A group member that reads its assigned partitions and commits from time to time."""
     loop, history = asyncio.get_running_loop(), cluster.history
+    assert isinstance(loop, SimLoop)
+    # Brokers cannot tell a member's late commit from a new one, so the client must withdraw it.
+    cluster.network.discarding.add(loop.name)
     for partition in range(PARTITIONS):
         history.group_reads[MAIN, partition]  # the group exists, whether or not it reads anything
     while not cluster.work_ends:

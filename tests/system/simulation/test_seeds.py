@@ -70,7 +70,7 @@ REGRESSIONS = (
     1798575956,
     # Bugs in the simulation and its rules.
     629, 900003, 601876, 840743, 912840, 913157, 1200369, 1202083, 1202281, 1301050, 1403436,
-    1798561997,
+    1798561997, 1798590568,
 )  # fmt: skip
 ASKED = (*range(SEEDS), *(seed for seed in REGRESSIONS if seed >= SEEDS))
 CHUNKS = [
