@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import selectors
 import socket
 import time
 from collections.abc import Sequence
@@ -226,6 +227,8 @@ class BlockingClient:
         return decode_response(response_type, version, self._exchange(address, frame))
 
     def _exchange(self, address: Address, frame: bytes) -> memoryview:
+        if address in self._links and _is_closed_by_broker(self._links[address]):
+            self._links.pop(address).close()
         link = self._links.get(address)
         try:
             if link is None:
@@ -244,6 +247,13 @@ class BlockingClient:
         for link in self._links.values():
             link.close()
         self._links.clear()
+
+
+def _is_closed_by_broker(link: socket.socket) -> bool:
+    """Brokers send nothing unasked, so an idle connection is readable only once it has ended."""
+    with selectors.DefaultSelector() as selector:
+        selector.register(link, selectors.EVENT_READ)
+        return bool(selector.select(0))
 
 
 def _about(topic: str | None) -> MetadataRequest:
