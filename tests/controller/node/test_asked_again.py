@@ -5,11 +5,14 @@ from __future__ import annotations
 import asyncio
 from pathlib import Path
 
+import pytest
+
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.change import Change
 from pegel_controller.rpc.credential_messages import AlterCredentialsRequest, CredentialChange
+from pegel_controller.rpc.framing import RpcRefusedError
 from pegel_controller.rpc.quorum_messages import ChangeVoterResponse, RemoveVoterRequest
 from pegel_controller.rpc.reassignment_messages import (
     AlterReassignmentsRequest,
@@ -80,6 +83,19 @@ async def test_a_change_that_failed_has_no_effect_when_it_arrives_again(tmp_path
         assert not any(_errors(await active.requests.dispatch(CREATE.under(b"create"))))
         assert await active.requests.dispatch(delete) == answer
         assert "t" in active.image.topics_by_name
+
+
+@pytest.mark.parametrize("first", [CREATE, m.UnregisterBrokerRequest(99)], ids=["made", "failed"])
+async def test_an_id_whose_response_does_not_fit_the_request_is_refused(tmp_path, first):
+    async with running_cluster(tmp_path) as cluster:
+        await cluster.broker(7)
+        active = await cluster.active()
+        answer = await active.requests.dispatch(first.under(b"one"))
+        other = AlterCredentialsRequest((CredentialChange("u", 2),))
+        with pytest.raises(RpcRefusedError, match="another kind of request") as refused:
+            await active.requests.dispatch(other.under(b"one"))
+        assert refused.value.code == ErrorCode.INVALID_REQUEST
+        assert await active.requests.dispatch(first.under(b"one")) == answer
 
 
 async def test_a_retry_during_the_change_waits_for_the_same_response(tmp_path: Path) -> None:
