@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from typing import Any
 from uuid import UUID
 
-from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.protocol.error_responses import refusal
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import (
@@ -23,6 +22,7 @@ from pegel.protocol.messages.offset_for_leader_epoch import OffsetForLeaderEpoch
 from pegel.protocol.messages.share_fetch import ShareFetchRequest
 from pegel.protocol.schema import Buffer, Message
 from pegel.testing.suite.events import Place, headers_in
+from pegel.testing.suite.stable.lookups import committed_offsets, list_offsets
 from pegel.testing.suite.stable.members import IDLE_SECONDS, Members
 from pegel.testing.suite.stable.route import Route
 
@@ -64,13 +64,13 @@ class Positions:
             case ShareFetchRequest():
                 return await _without_foreign_ids(route, request, version)
             case ListOffsetsRequest():
-                return await _list_offsets(route, request, version)
+                return await list_offsets(route, request, version)
             case OffsetFetchRequest():
-                return await _committed_offsets(route, request, version)
+                return await committed_offsets(route, request, version)
             case OffsetForLeaderEpochRequest():
                 return await self._epoch_ends(route, request, version)
-            case OffsetCommitRequest() if self._commits_old_positions(route, request):
-                return refusal(request, ErrorCode.NONE)
+            case OffsetCommitRequest() if not request.member_id:
+                return await self._commit(route, request, version)
         return await route.ask(request, version)
 
     async def _fetch(
@@ -149,6 +149,7 @@ class Positions:
                     for header in headers_in(part.records):
                         positions[connection].high = header.next_offset
                         route.turn.told.add((route.client_id, place, header.next_offset))
+                        route.turn.fetched.add((route.client_id, place))
                         route.turn.rewound_from.pop((route.client_id, place), None)
 
     async def _epoch_ends(self, route: Route, request: Message, version: int) -> Any:
@@ -166,20 +167,43 @@ class Positions:
             return -1
         return max((old.high for old in self._old(route, place).values()), default=-1)
 
-    def _commits_old_positions(self, route: Route, request: OffsetCommitRequest) -> bool:
-        """Whether a consumer without membership commits before it has read in this test."""
-        if request.member_id:
-            return False
-        # aiokafka commits once more after its dismissal, when a fetch may have been rewound.
-        return (route.client_id, request.group_id) in route.turn.rejoining or all(
-            self._is_old(route, (topic.name, part.partition_index), part.committed_offset)
+    async def _commit(self, route: Route, request: OffsetCommitRequest, version: int) -> Any:
+        """Commit for a consumer without membership, once it has a position in this test.
+
+        Its old positions in other partitions are committed as 0, where it will start to read.
+        """
+        turn = route.turn
+        parts = {
+            (topic.name or turn.known.name(topic.topic_id), part.partition_index): part
             for topic in request.topics
             for part in topic.partitions
-        )
+        }
+        old = {
+            place
+            for place, part in parts.items()
+            if self._is_old(route, place, part.committed_offset)
+        }
+        # aiokafka commits once more after its dismissal, when a fetch may have been rewound.
+        if old == parts.keys() or (route.client_id, request.group_id) in turn.rejoining:
+            return refusal(request, ErrorCode.NONE)
+        for place in old:
+            parts[place].committed_offset, parts[place].committed_leader_epoch = 0, -1
+        response = await route.ask(request, version)
+        for result in response.topics:
+            for found in result.partitions:
+                if (result.name or turn.known.name(result.topic_id), found.partition_index) in old:
+                    found.error_code = ErrorCode.NONE  # this test need not have the topic
+        return response
 
     def _is_old(self, route: Route, place: Place, offset: int) -> bool:
-        rewound_from = route.turn.rewound_from.get((route.client_id, place), -1)
-        return offset <= max(rewound_from, self._old_end(route, place))
+        """Whether the client can have this offset only from an earlier test."""
+        turn, reader = route.turn, (route.client_id, place)
+        if (*reader, offset) in turn.told:
+            return False
+        if reader in turn.rewound_from and offset <= turn.rewound_from[reader]:
+            return True
+        olds = self._old(route, place).values()
+        return reader not in turn.fetched and any(offset <= old.high for old in olds)
 
 
 def _empty(partition: int, offset: int, code: ErrorCode) -> PartitionData:
@@ -205,40 +229,4 @@ async def _without_foreign_ids(
     response = await route.ask(request, version)
     for result in response.responses:
         result.topic_id = originals.get(result.topic_id, result.topic_id)
-    return response
-
-
-async def _list_offsets(route: Route, request: ListOffsetsRequest, version: int) -> Any:
-    """A consumer that was reading before the test began must not skip to the log's end."""
-    turn = route.turn
-    for topic in request.topics:
-        for part in topic.partitions:
-            reader = route.client_id, (topic.name, part.partition_index)
-            if part.timestamp == LATEST and reader in turn.rewound:
-                part.timestamp = EARLIEST
-    response = await route.ask(request, version)
-    for result in response.topics:
-        for found in result.partitions:
-            reader = route.client_id, (result.name, found.partition_index)
-            if found.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER and reader in turn.rewound:
-                # aiokafka would ask this broker for ever: only a fetch makes it find the leader.
-                found.error_code, found.offset = ErrorCode.NONE, 0
-            if not found.error_code:
-                turn.told.add((*reader, found.offset))
-                if reader in turn.rewound:
-                    turn.rewound.remove(reader)
-    return response
-
-
-async def _committed_offsets(route: Route, request: OffsetFetchRequest, version: int) -> Any:
-    """A group that was reading before the test began starts with the test's first record."""
-    response = await route.ask(request, version)
-    groups = [(group.group_id, group.topics) for group in response.groups]
-    for group, topics in groups or [(request.group_id, response.topics)]:
-        for topic in topics:
-            for part in topic.partitions:
-                if (route.client_id, group) in route.turn.rejoined and not part.error_code:
-                    part.committed_offset = max(part.committed_offset, 0)
-                place = topic.name, part.partition_index
-                route.turn.told.add((route.client_id, place, part.committed_offset))
     return response

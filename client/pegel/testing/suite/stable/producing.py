@@ -12,8 +12,6 @@ from copy import copy
 from pegel.protocol.error_responses import refusal
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.metadata import (
-    MetadataRequest,
-    MetadataRequestTopic,
     MetadataResponseTopic,
 )
 from pegel.protocol.messages.produce import (
@@ -29,8 +27,6 @@ from pegel.protocol.schema import NULL_UUID, Buffer, Message
 from pegel.testing.suite.stable.batches import Batches
 from pegel.testing.suite.stable.route import Route
 from pegel.testing.suite.stable.turn import Turn
-
-_METADATA_VERSION = 10  # the first one with topic ids
 
 
 def discarded(turn: Turn, request: ProduceRequest) -> Message | None:
@@ -118,11 +114,8 @@ async def _described(route: Route, name: str) -> MetadataResponseTopic:
     turn = route.turn
     if name not in turn.topics:
         await turn.provide(name)
-        request = MetadataRequest(
-            topics=[MetadataRequestTopic(name=name)], allow_auto_topic_creation=False
-        )
-        turn.on_metadata(await route.ask(request, _METADATA_VERSION))
-    return turn.topics.get(name) or MetadataResponseTopic(name=name)
+        return await route.describe(name)
+    return turn.topics[name]
 
 
 def _leader(route: Route, topic: MetadataResponseTopic, partition: int) -> int:

@@ -10,11 +10,18 @@ from typing import Any
 from pegel.protocol.codec import decode_response, encode_request
 from pegel.protocol.framing import FrameProtocol
 from pegel.protocol.messages import RESPONSES
+from pegel.protocol.messages.metadata import (
+    MetadataRequest,
+    MetadataRequestTopic,
+    MetadataResponseTopic,
+)
 from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.schema import Buffer, Message
 from pegel.testing.suite.stable.turn import Turn
 
 Address = tuple[str, int]
+
+_METADATA_VERSION = 10  # the first one with topic ids
 
 
 class _Upstream(FrameProtocol):
@@ -63,6 +70,14 @@ class Route:
         if isinstance(request, ProduceRequest) and request.acks == 0:
             return None
         return decode_response(RESPONSES[request.api_key], version, await upstream.responses.get())
+
+    async def describe(self, topic: str) -> MetadataResponseTopic:
+        """Refresh the turn's description of a topic, and return it. Raises OSError."""
+        request = MetadataRequest(
+            topics=[MetadataRequestTopic(name=topic)], allow_auto_topic_creation=False
+        )
+        self.turn.on_metadata(await self.ask(request, _METADATA_VERSION))
+        return self.turn.topics.get(topic) or MetadataResponseTopic(name=topic)
 
     async def relay(self, request: Sequence[Buffer]) -> memoryview:
         """Like ``ask``, without decoding anything."""

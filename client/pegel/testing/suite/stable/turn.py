@@ -76,6 +76,8 @@ class Turn:
     rejoining: set[tuple[str, str]] = field(default_factory=set)
     # The old positions of rewound client ids, until they have fetched records in this turn.
     rewound_from: dict[tuple[str, Place], int] = field(default_factory=dict)
+    # The client ids and partitions for which a fetch has returned records in this turn.
+    fetched: set[tuple[str, Place]] = field(default_factory=set)
     _filled: set[str] = field(default_factory=set)
 
     def on_metadata(self, response: MetadataResponse) -> None:
