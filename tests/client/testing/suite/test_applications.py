@@ -72,7 +72,7 @@ def test_a_commit_during_a_rewind_stays_out_of_the_next_test(folder: Path) -> No
 
 
 def test_old_and_new_positions_in_one_commit_are_told_apart(folder: Path) -> None:
-    assert "7 passed" in run_pytest(folder, "assigned_commits.py", *STABLE)
+    assert "8 passed" in run_pytest(folder, "assigned_commits.py", *STABLE)
 
 
 def test_nothing_reaches_the_next_test_and_surprises_are_reported(folder: Path) -> None:

@@ -183,8 +183,12 @@ class Positions:
             for place, part in parts.items()
             if self._is_old(route, place, part.committed_offset)
         }
+        is_late = all(
+            place in old or self._may_be_old(route, place, part.committed_offset)
+            for place, part in parts.items()
+        )
         # aiokafka commits once more after its dismissal, when a fetch may have been rewound.
-        if old == parts.keys() or (route.client_id, request.group_id) in turn.rejoining:
+        if is_late or (route.client_id, request.group_id) in turn.rejoining:
             return refusal(request, ErrorCode.NONE)
         for place in old:
             parts[place].committed_offset, parts[place].committed_leader_epoch = 0, -1
@@ -196,14 +200,18 @@ class Positions:
         return response
 
     def _is_old(self, route: Route, place: Place, offset: int) -> bool:
-        """Whether the client can have this offset only from an earlier test."""
+        """Whether this is exactly where the client stopped in an earlier test."""
         turn, reader = route.turn, (route.client_id, place)
-        if (*reader, offset) in turn.told:
+        if reader in turn.fetched or (*reader, offset) in turn.told:
             return False
-        if reader in turn.rewound_from and offset <= turn.rewound_from[reader]:
-            return True
-        olds = self._old(route, place).values()
-        return reader not in turn.fetched and any(offset <= old.high for old in olds)
+        ends = [old.high for old in self._old(route, place).values()]
+        return offset in ends or offset == turn.rewound_from.get(reader)
+
+    def _may_be_old(self, route: Route, place: Place, offset: int) -> bool:
+        """Whether the client passed this offset in an earlier test, and has not learned it anew."""
+        turn, reader = route.turn, (route.client_id, place)
+        reached = max(turn.rewound_from.get(reader, -1), self._old_end(route, place))
+        return offset <= reached and (*reader, offset) not in turn.told
 
 
 def _empty(partition: int, offset: int, code: ErrorCode) -> PartitionData:

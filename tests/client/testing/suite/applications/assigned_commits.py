@@ -56,6 +56,14 @@ class TestTwoTopics:
         with pytest.raises(OffsetMetadataTooLargeError):
             consumer.commit({PAYMENTS: old, ORDERS: new})
 
+    def test_an_offset_of_the_users_choice_is_stored(self, kafka, consumer):
+        kafka.write("orders", b"1", b"2", b"3")
+        kafka.write("payments", b"1", b"2", b"3")
+        consumer.commit(dict.fromkeys([ORDERS, PAYMENTS], OffsetAndMetadata(2, "", -1)))
+        assert consumer.committed(PAYMENTS) == 2
+        consumer.commit({PAYMENTS: OffsetAndMetadata(1, "", -1)})
+        assert consumer.committed(PAYMENTS) == 1
+
 
 class TestSkipping:
     def test_the_consumer_gets_a_position(self, kafka, consumer):
