@@ -67,7 +67,7 @@ MOVED = {
     "pegel.operations.live_page.desk": "pegel_tools.addons.page.shared_client",
     "pegel.operations.live_page.look": "pegel_tools.addons.page.poller",
     "pegel.operations.live_page.news": "pegel_tools.addons.page.event_summaries",
-    "pegel.operations.live_page.pulse": "pegel_tools.addons.page.stalls",
+    "pegel.operations.live_page.pulse": "pegel_tools.health.stalls",
     "pegel.operations.live_page.wanted": "pegel_tools.addons.page.search_filter",
     "pegel.operations.local_nodes": "pegel_tools.health.local_nodes",
     "pegel.operations.lock_queues": "pegel_tools.addons.locks.waiting",

@@ -176,3 +176,17 @@ def test_a_follower_that_confirms_nothing_is_noticed_before_it_leaves_the_isr() 
         (problem,) = (p for p in found.problems if p.kind == "acks=all waits")
         assert [*problem.about["causes"].values()] == [[follower]]
         assert found.can_lose == [follower]
+
+
+@pytest.mark.parametrize("has_topic", [True, False])
+def test_a_disk_that_hangs_in_an_idle_cluster_leaves_no_other_node_to_lose(has_topic: bool) -> None:
+    """Without a topic, the controllers still need that disk for their majority."""
+    with story() as told:
+        if not has_topic:
+            told.run(told.client.delete_topic("t"))
+        told.pass_time(KNOWN_AFTER)
+        hung = _others(told)[0]
+        told.cluster.nodes[hung].disk.slow = 1_000.0
+        found = _ask(told)
+        assert [p.about["broker"] for p in found.problems if p.kind == "disk stuck"] == [hung]
+        assert found.can_lose == [hung]

@@ -25,6 +25,7 @@ from pegel import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import PegelError
 from pegel_tools.addons.page.live import Live
+from pegel_tools.health.diagnosis import examine
 from pegel_tools.health.health import REBALANCE_SECONDS, UNREAD_SECONDS
 
 TRUE_AFTER = 2
@@ -225,6 +226,20 @@ def test_the_first_screen_describes_failures_correctly(failure: Callable[[Story]
                 if second - TRUE_AFTER <= at - began < second + 0.5
             ]
             assert claims in lately, second
+
+
+@pytest.mark.parametrize("failure", [a_disk_that_hangs, a_full_disk, two_dead_brokers])
+def test_the_command_and_the_page_agree(failure: Callable[[Story], str]) -> None:
+    with story(shape=Shape(nodes=5)) as told:
+        _create(told)
+        screen = Screen(told)
+        told.pass_time(1.0)
+        failure(told)
+        told.pass_time(3.0)
+        found = told.run(examine(told.client, 3.0))
+        assert found.problems
+        assert [p.kind for p in found.problems] == [p["kind"] for p in screen.verdict["problems"]]
+        assert found.verdict.headline.about == screen.verdict["headline"]["about"]
 
 
 class Reader:

@@ -15,8 +15,9 @@ from pegel.admin.types import (
 )
 from pegel.client import AsyncClient
 from pegel.errors import PegelError, RequestTimeoutError
-from pegel_tools.health.diagnosis import NO_CONTROLLER, diagnose_group, find_all_problems
+from pegel_tools.health.diagnosis import diagnose_group, find_all_problems
 from pegel_tools.health.health import Health
+from pegel_tools.health.reading import NO_CONTROLLER
 
 
 class _LastBroker:

@@ -93,7 +93,7 @@ async def describe(bootstrap: str, timeout: float, as_json: bool) -> None:
     pegel cluster describe --json | jq '.brokers | length'
     """
 
-    from pegel_tools.health.diagnosis import fresh_cluster
+    from pegel_tools.health.reading import fresh_cluster
     from pegel_tools.health.versions import difference, versions_of
 
     async with connect(bootstrap, timeout) as client:

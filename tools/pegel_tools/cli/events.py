@@ -88,7 +88,8 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
     topic whose min.insync.replicas equals its number of replicas, which cannot be written while one
     is missing. In every state, --json lists the nodes and the racks that could fail now, one at a
     time, without stopping anything ("can_lose", "can_lose_racks"). Events of the last five seconds
-    may be missing.
+    may be missing. If a node is only a controller, a disk that hangs is noticed only when the
+    metadata changes.
 
     \b
     0  healthy

@@ -160,8 +160,9 @@ async def describe(names: tuple[str, ...], bootstrap: str, timeout: float, as_js
     \b
     pegel topics describe orders
     """
-    from pegel_tools.health.diagnosis import describe_without_controller, fresh_cluster, read_damage
+    from pegel_tools.health.diagnosis import describe_without_controller
     from pegel_tools.health.health import under_replicated
+    from pegel_tools.health.reading import fresh_cluster, read_damage
 
     async with connect(bootstrap, timeout) as client:
         _, undecided = await fresh_cluster(client, timeout)

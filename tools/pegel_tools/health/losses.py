@@ -107,6 +107,7 @@ def foresee(
     nodes: Sequence[NodeDescription] = (),
     full: Collection[int] = (),
     *,
+    stuck: Collection[int] = (),
     by_rack: bool = False,
 ) -> list[Loss]:
     """What the loss of each live node would stop, one node at a time.
@@ -119,6 +120,7 @@ def foresee(
         min_insync_replicas: by topic; 1 if missing.
         nodes: reports about broken links.
         full: brokers whose disks are so full that they reject records as leaders.
+        stuck: nodes whose disks do not respond. Their controllers cannot store a vote or an entry.
         by_rack: one rack at a time instead. Controllers that are not brokers report no rack, so
             they are taken to be elsewhere.
     """
@@ -129,6 +131,7 @@ def foresee(
     if quorum is not None:
         voters = {v.node_id for v in quorum.voters}
         able = voters - {v.node_id for v in silent_voters(quorum)} - lagging_voters(quorum).keys()
+        able.difference_update(stuck)
     failures = _racks(cluster) if by_rack else [(Loss(n), {n}) for n in sorted(live | able)]
     failure_of = {node_id: place for place, (_, gone) in enumerate(failures) for node_id in gone}
     # After the loss of the active controller, any of these may be the next one.

@@ -53,11 +53,13 @@ class ClusterFacts:
 
     Attributes:
         min_insync_replicas: by topic; 1 if missing.
+        knows_minimum: whether the last request for min.insync.replicas was answered.
         undecided: the problem that there is no active controller, if so.
         writable: while there is none, the partitions whose leaders say that they accept writes.
         silent: live brokers that do not respond.
         stuck: brokers that respond, but whose disks do not.
         slow: brokers whose disks respond late.
+        unknown_disks: brokers that have not described their disks, for an unknown reason.
         waiting: by partition, the replica that has not confirmed its newest records for a while.
         stalled: leaders, and followers that have stopped copying from them.
         damage: by partition and broker, the problem with each damaged replica.
@@ -93,6 +95,18 @@ class ClusterFacts:
     settings: Mapping[int, Settings] = field(default_factory=dict)
     addon_problems: Sequence[Problem] = ()
     writable: Collection[tuple[str, int]] = ()
+    unknown_disks: Collection[int] = ()
+    knows_minimum: bool = True
+
+    @property
+    def answering(self) -> set[int]:
+        """The live brokers that respond."""
+        return {b.node_id for b in self.cluster.brokers if not b.fenced}.difference(self.silent)
+
+    @property
+    def can_foresee(self) -> bool:
+        """Whether enough is known to promise that a node may fail."""
+        return self.undecided is None and self.knows_minimum and not self.unknown_disks
 
     @property
     def full_dirs(self) -> list[LogDir]:
@@ -113,12 +127,19 @@ class ClusterFacts:
         ]
         minimum, full = self.min_insync_replicas, {d.node_id for d in self.full_dirs}
         return foresee(
-            self.cluster, self.quorum, topics, minimum, self.live_nodes, full, by_rack=by_rack
+            self.cluster,
+            self.quorum,
+            topics,
+            minimum,
+            self.live_nodes,
+            full,
+            stuck=self.stuck,
+            by_rack=by_rack,
         )
 
     def _with_working_isr(self, topic: str, p: PartitionDescription) -> PartitionDescription:
         """Without the replicas that are about to leave its ISR."""
-        failing = {*self.silent, self.waiting.get((topic, p.partition))}
+        failing = {*self.silent, *self.stuck, self.waiting.get((topic, p.partition))}
         working = tuple(replica for replica in p.isr if replica not in failing)
         return p if working == p.isr else replace(p, isr=working)
 
@@ -170,7 +191,7 @@ def judge(facts: ClusterFacts) -> HealthVerdict:
         found += clock_problems([node for node in facts.nodes if node.node_id in known])
         found += late_clock_problems(facts.nodes)
         found += [*shared_rack_problems(cluster, topics), *settings_problems(facts.settings)]
-        found += facts.addon_problems
+        found += [*_unknown_disk_problems(facts), *facts.addon_problems]
         # Without a controller, a coordinator may be missing: no reason to abort a transaction.
         found += [*hanging_problems(facts.held), *group_problems(facts.groups)]
     found += facts.others
@@ -181,6 +202,14 @@ def judge(facts: ClusterFacts) -> HealthVerdict:
     return HealthVerdict(
         headline, writes, tuple(sorted(found, key=lambda problem: -problem.health))
     )
+
+
+def _unknown_disk_problems(facts: ClusterFacts) -> list[Problem]:
+    if not (brokers := sorted(facts.answering.intersection(facts.unknown_disks))):
+        return []
+    text = f"the state of the disks is unknown: {name_brokers(brokers)} did not respond in time"
+    command = "pegel cluster events --last 20"
+    return [Problem(Health.DEGRADED, text, command, "some silent", {"brokers": brokers})]
 
 
 def _brokers(facts: ClusterFacts, topics: Sequence[TopicDescription]) -> Brokers:

@@ -69,10 +69,3 @@ async def test_the_controller_is_whom_brokers_name_only_where_that_is_right() ->
         look = ClusterPoller(cast(AsyncClient, _Kafka(answer)))
         await look.at_cluster()
         assert look.view.controller == shown
-
-
-async def test_a_broker_that_leads_nothing_may_be_as_far_away_as_the_others() -> None:
-    """Otherwise its disk would count as slow, as only that is asked."""
-    look = ClusterPoller(cast(AsyncClient, _Kafka(2)))
-    await look.at_cluster()
-    assert look.took(3) == look.took(1) > 0

@@ -15,13 +15,8 @@ from pegel.admin.types import (
 )
 from pegel.types import TopicPartition
 from pegel_tools.addons.page.event_summaries import tell
-from pegel_tools.addons.page.view import (
-    View,
-    difference,
-    document,
-    view_of,
-    with_levels,
-)
+from pegel_tools.addons.page.view import difference, document
+from pegel_tools.health.view import View, view_of, with_levels
 
 CLUSTER = ClusterDescription(
     "c", 1, tuple(BrokerDescription(n, "h", 9090 + n, None, False) for n in (1, 2, 3))

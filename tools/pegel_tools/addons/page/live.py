@@ -26,7 +26,8 @@ from pegel.runtime.timeouts import end_tasks
 from pegel_tools.addons.page.checks import Checks
 from pegel_tools.addons.page.event_summaries import EventSummary, tell
 from pegel_tools.addons.page.poller import ClusterPoller
-from pegel_tools.addons.page.view import View, difference, document
+from pegel_tools.addons.page.view import difference, document
+from pegel_tools.health.view import View
 
 _log = logging.getLogger("pegel.page")
 

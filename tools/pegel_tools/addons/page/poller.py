@@ -16,7 +16,7 @@ from pegel.client import AsyncClient
 from pegel.errors import PegelError, UnsupportedFeatureError
 from pegel.types import TopicPartition
 from pegel_tools.addons.page.any_kafka import AnyKafka
-from pegel_tools.addons.page.view import View, view_of, with_levels
+from pegel_tools.health.view import View, newest_levels, view_of, with_levels
 
 # Seconds for a broker to report its log positions: one that hangs must not delay the page.
 LEVELS_TIMEOUT = 0.8
@@ -33,21 +33,9 @@ class ClusterPoller:
         self.view = View()
         self.cluster: ClusterDescription | None = None
         self.topics: list[TopicDescription] = []
-        self._took: dict[int, float] = {}  # seconds, by broker
         self._client = client
         self._levels: dict[TopicPartition, PartitionLevel] = {}
         self._others: AnyKafka | None = None  # used if brokers lack Pegel's API
-
-    def took(self, broker: int) -> float:
-        """Seconds that it needed for its last response, which needs no disk.
-
-        Those of the slowest other broker if this one was not asked: it may be as far away.
-        """
-        return self._took.get(broker, max(self._took.values(), default=0.0))
-
-    async def responds(self, broker: int) -> bool:
-        """Whether it answers a request that needs no disk, now."""
-        return await self._levels_of(broker) is not None
 
     async def at_cluster(self) -> None:
         """Refresh brokers, topics, leaders and log positions. Raises PegelError: no response."""
@@ -81,30 +69,16 @@ class ClusterPoller:
         """Store the brokers' log positions; returns the brokers that responded."""
         asked = list(brokers)
         answers = await asyncio.gather(*map(self._levels_of, asked))
-        levels: dict[TopicPartition, PartitionLevel] = {}
-        for answer in answers:
-            for level in answer or ():
-                key = TopicPartition(level.topic, level.partition)
-                other = levels.get(key)
-                if other is None or other.leader_epoch < level.leader_epoch:
-                    levels[key] = level
-        self._levels = levels
+        self._levels = newest_levels(level for answer in answers for level in answer or ())
         return {b for b, answer in zip(asked, answers, strict=True) if answer is not None}
 
     async def _levels_of(self, broker: int) -> list[PartitionLevel] | None:
         """None if it does not respond."""
-        now = asyncio.get_running_loop().time
-        began, was_asked = now(), True
         try:
             return await self._client.admin.levels(broker, timeout=LEVELS_TIMEOUT)
         except UnsupportedFeatureError:
             if self._others is None:
                 self._others = AnyKafka(self._client)
-            found = await self._others.levels(broker, self.topics)
-            was_asked = found != []
-            return found
+            return await self._others.levels(broker, self.topics)
         except PegelError:
             return None
-        finally:
-            if was_asked:
-                self._took[broker] = now() - began

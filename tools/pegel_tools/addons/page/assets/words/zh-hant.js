@@ -111,6 +111,7 @@ export const zh = {
   "problem.broker down": ({ broker, address, why }) => `broker ${broker}（${address}）${GONE[why] ?? "被隔離：停止、當掉或斷線"}`,
   "problem.broker silent": ({ broker, address }) => `broker ${broker}（${address}）沒有回應`,
   "problem.disk stuck": ({ broker, address }) => `broker ${broker}（${address}）的磁碟沒有回應`,
+  "problem.some silent": ({ brokers }) => `磁碟的狀態不明：broker ${brokers.join("、")} 沒有及時回應`,
   "problem.disk slow": ({ broker, address }) => `broker ${broker}（${address}）的磁碟很慢`,
   "problem.broker slow": ({ broker, address, evidence }) => `broker ${broker}（${address}）很慢，一再拖延寫入（${evidence}）`,
   "problem.directory offline": ({ broker, path, error }) => `broker ${broker} 的資料目錄 ${path} 離線（${error}）`,

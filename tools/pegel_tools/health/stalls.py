@@ -8,12 +8,10 @@ from typing import NamedTuple
 
 from pegel.admin.types import QuorumDescription
 from pegel.types import CommittedOffset
-from pegel_tools.addons.page.view import Row, View
 from pegel_tools.health.health import GroupState
+from pegel_tools.health.view import Row, View
 from pegel_tools.health.writes import awaited_replica
 
-# Healthy replicas confirm records within milliseconds. Two looks at the cluster are enough.
-WAITING_SECONDS = 0.55
 # The active controller hears from a majority several times a second. Without one, leases run out
 # after 1.2 s, and nothing is decided any more.
 LEASE_SECONDS = 1.3
@@ -36,15 +34,24 @@ class Stalls(NamedTuple):
 
 
 class Replication:
-    """Finds partitions with records that are not committed, though their ISR should have them."""
+    """Finds partitions with records that are not committed, though their ISR should have them.
 
-    def __init__(self) -> None:
+    The metadata does not show this: a replica that cannot write stays in the ISR for a while.
+    An offset that stays behind for ``seconds`` stands still.
+    """
+
+    def __init__(self, seconds: float) -> None:
+        self._seconds = seconds
         # The high watermark of a partition that lags behind its log, or the end of a follower that
         # does, and since when it has been the same.
         self._since: dict[tuple[str, int, int], tuple[int, float]] = {}
         self._topics: Mapping[str, Mapping[int, Row]] = {}  # as they were at the last look
         # By leader and follower: when any of their partitions was last seen to be copied.
         self._copied: dict[tuple[int, int], float] = {}
+
+    def has_stood_since(self, time: float) -> bool:
+        """Whether an offset was behind at that time, and has not moved since."""
+        return any(since <= time for _, since in self._since.values())
 
     def look(self, view: View, now: float) -> Stalls:
         last, self._since = self._since, {}
@@ -54,7 +61,7 @@ class Replication:
             known = last.get(key)
             since = known[1] if known is not None and known[0] == offset else now
             self._since[key] = offset, since
-            return now - since >= WAITING_SECONDS
+            return now - since >= self._seconds
 
         live = {b.id for b in view.brokers if b.answers and not b.fenced}
         waiting: dict[tuple[str, int], int] = {}

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 from pegel.admin.types import PartitionLag
 from pegel.types import CommittedOffset
-from pegel_tools.addons.page.stalls import Majority, Rebalances, Replication
-from pegel_tools.addons.page.view import BrokerSeen, Row, View
 from pegel_tools.health.health import GroupState
+from pegel_tools.health.stalls import Majority, Rebalances, Replication
+from pegel_tools.health.view import BrokerSeen, Row, View
 from tests.tools.health.descriptions import NOW, quorum, voter
 
 
@@ -19,7 +19,7 @@ def _view(high_watermark: int, *ends: int, isr: tuple[int, ...] = (1, 2, 3)) -> 
 
 
 def test_a_partition_waits_for_the_replica_that_does_not_confirm() -> None:
-    seen = Replication()
+    seen = Replication(0.55)
     assert seen.look(_view(5, 9, 9, 5), 0.0).waiting == {}
     assert seen.look(_view(7, 9, 9, 7), 0.8).waiting == {}, "it moves"
     assert seen.look(_view(7, 9, 9, 7), 1.8).waiting == {("t", 0): 3}
@@ -29,7 +29,7 @@ def test_a_partition_waits_for_the_replica_that_does_not_confirm() -> None:
 
 
 def test_a_follower_that_stops_copying_is_told_from_one_that_catches_up() -> None:
-    seen = Replication()
+    seen = Replication(0.55)
     seen.look(_view(5, 9, 9, 5), 0.0)
     assert seen.look(_view(5, 9, 9, 5), 1.0).stalled == {(1, 3)}
     behind = {"isr": (1, 2)}
@@ -39,7 +39,7 @@ def test_a_follower_that_stops_copying_is_told_from_one_that_catches_up() -> Non
 
 
 def test_a_single_replica_that_stands_still_does_not_mean_that_its_broker_copies_nothing() -> None:
-    seen = Replication()
+    seen = Replication(0.55)
 
     def look(now: float, *ends: tuple[int, int]) -> frozenset[tuple[int, int]]:
         rows = {

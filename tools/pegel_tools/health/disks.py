@@ -1,0 +1,86 @@
+"""Asks a broker about its disks, and tells a disk that hangs from a broker that is busy."""
+
+from __future__ import annotations
+
+import asyncio
+from enum import Enum, auto
+from typing import NamedTuple
+
+from pegel.admin.types import ConfigResourceType, LogDir
+from pegel.client import AsyncClient
+from pegel.errors import AuthorizationError, PegelError, RequestTimeoutError
+from pegel_tools.health.optional_apis import if_supported
+
+# A disk is to blame if it takes this many times as long as a response that needs no disk.
+_BUSY = 4
+# After a time-out, the second attempt gets this share of the time.
+_SECOND_CHANCE = 1 / 3
+
+
+class DiskState(Enum):
+    """``UNKNOWN``: there was no response, but the broker or the network may be the cause."""
+
+    WORKING = auto()
+    SLOW = auto()
+    STUCK = auto()
+    UNKNOWN = auto()
+
+
+class Disks(NamedTuple):
+    """``log_dirs`` is None if the broker has not described them."""
+
+    state: DiskState
+    log_dirs: list[LogDir] | None = None
+
+
+async def probe_disks(client: AsyncClient, broker: int, timeout: float, slow: float) -> Disks:
+    """Ask how much room the disks have. A response after ``slow`` seconds is late.
+
+    One late response is no proof, and neither are many of a broker that is busy. A disk is blamed
+    only if its broker answers another request promptly between two that are late.
+    """
+    try:
+        first, took = await _ask_disks(client, broker, timeout)
+        if first is not None and took < slow:
+            return Disks(DiskState.WORKING, first)
+        excused = _BUSY * await _time_without_disk(client, broker, timeout)
+        if first is not None and took < excused:
+            return Disks(DiskState.WORKING, first)
+        wait = timeout * _SECOND_CHANCE if first is None else timeout
+        second, took = await _ask_disks(client, broker, wait)
+    except AuthorizationError:
+        raise
+    except PegelError:
+        return Disks(DiskState.UNKNOWN)
+    if first is None and second is None:
+        return Disks(DiskState.STUCK if excused < wait else DiskState.UNKNOWN)
+    return Disks(
+        DiskState.WORKING if took < max(slow, excused) else DiskState.SLOW, second or first
+    )
+
+
+async def _ask_disks(
+    client: AsyncClient, broker: int, timeout: float
+) -> tuple[list[LogDir] | None, float]:
+    """Return the log directories, or None after a time-out, and the seconds that have passed."""
+    now = asyncio.get_running_loop().time
+    began = now()
+    try:
+        asking = client.admin.describe_log_dirs(brokers=[broker], timeout=timeout)
+        return await if_supported(asking, []), now() - began
+    except RequestTimeoutError:
+        return None, timeout
+
+
+async def _time_without_disk(client: AsyncClient, broker: int, timeout: float) -> float:
+    """Time a request that needs no disk. Raises PegelError."""
+    admin, now = client.admin, asyncio.get_running_loop().time
+
+    async def ask() -> None:
+        if await if_supported(admin.levels(broker, timeout=timeout), None) is None:  # not Pegel
+            await admin.describe_config(ConfigResourceType.BROKER, str(broker), timeout=timeout)
+
+    await ask()  # A time-out is followed by a new connection, whose handshake must not count.
+    began = now()
+    await ask()
+    return now() - began

@@ -1,0 +1,283 @@
+"""The requests behind health checks and explanations. Most return nothing if they fail."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
+
+from pegel.admin.events import ClusterEvent
+from pegel.admin.levels import PartitionLevel
+from pegel.admin.types import (
+    ClusterDescription,
+    ConfigResourceType,
+    GroupDescription,
+    HeldBack,
+    NodeDescription,
+    QuorumDescription,
+    Reassignment,
+    TopicDescription,
+)
+from pegel.client import AsyncClient
+from pegel.errors import (
+    AuthorizationError,
+    ConnectionFailedError,
+    NoControllerError,
+    PegelError,
+    RequestTimeoutError,
+    UnsupportedFeatureError,
+)
+from pegel.types import TopicPartition
+from pegel_tools.health.addon_checks import TOPIC_CHECKS
+from pegel_tools.health.config_mismatch import Settings
+from pegel_tools.health.explain import (
+    failed_replicas,
+)
+from pegel_tools.health.health import GroupState
+from pegel_tools.health.local_nodes import local_nodes
+from pegel_tools.health.optional_apis import if_supported
+from pegel_tools.health.problem import Health, Problem
+from pegel_tools.health.view import newest_levels
+
+# Groups whose lag is checked; each takes a few requests.
+GROUPS_MAX = 50
+NO_CONTROLLER = (
+    "no controller leads, so a broker that fails is not replaced, and topics, settings and locks "
+    "cannot change"
+)
+
+
+async def read_history(
+    client: AsyncClient, topic: str, partition: int, timeout: float
+) -> list[ClusterEvent]:
+    """All events of a partition (-1: of the topic; topic "": of the cluster), page by page."""
+    found: list[ClusterEvent] = []
+    after = 0
+    while True:
+        page = await client.admin.events(
+            after=after, topic=topic, partition=partition, timeout=timeout
+        )
+        found += page.events
+        if page.last == after or not page.events:
+            return found
+        after = page.last
+
+
+async def read_damage(
+    client: AsyncClient, topics: Iterable[TopicDescription], timeout: float
+) -> dict[tuple[str, int], dict[int, str]]:
+    """The cluster's ``failed_replicas``; reads the history only if a replica is offline."""
+
+    if not any(p.offline_replicas for topic in topics for p in topic.partitions):
+        return {}
+    try:
+        return failed_replicas(await read_history(client, "", -1, timeout))
+    except PegelError:  # not Pegel, or no controller responds, which is the more important problem
+        return {}
+
+
+async def nobody_decides(client: AsyncClient, timeout: float) -> Problem | None:
+    """A problem if there is no active controller."""
+    reason, command = "", "start the controllers that are down"
+    try:
+        await client.admin.describe_quorum(timeout=timeout)
+        return None
+    except NoControllerError as error:
+        reason = error.reason
+        commands = await _starts(client, error.silent, timeout)
+        command = " and, in another terminal, ".join(commands) or command
+        if not error.silent:  # an election takes less time than the brokers have waited for it
+            command = (
+                "read the controllers' logs, and check the network between them. Only if most of "
+                "them have lost their disks: pegel cluster quorum recover --help"
+            )
+    except PegelError:  # for example, an older release: the history also tells
+        try:
+            await client.admin.events(limit=1, timeout=timeout)
+            return None
+        except (UnsupportedFeatureError, AuthorizationError):  # not Pegel, or access denied
+            return None
+        except PegelError as error:
+            reason = str(error)
+    text = f"{NO_CONTROLLER}: {reason}"
+    return Problem(Health.UNAVAILABLE, text, command, "undecided", {"why": reason})
+
+
+async def fresh_cluster(
+    client: AsyncClient, timeout: float
+) -> tuple[ClusterDescription, Problem | None]:
+    """The cluster, and the problem that there is no active controller, if so.
+
+    Call this before other requests: they then go to a broker that is in contact with the active
+    controller, if there is one.
+
+    Raises:
+        PegelError: the cluster does not respond.
+    """
+    cluster = await client.admin.describe_cluster(timeout=timeout)
+    undecided = await nobody_decides(client, timeout / 3)
+    if undecided is None:  # the first answer may have come from a broker that is cut off
+        cluster = await client.admin.describe_cluster(timeout=timeout)
+    return cluster, undecided
+
+
+async def _starts(client: AsyncClient, nodes: Iterable[int], timeout: float) -> list[str]:
+    """Commands that resume or start these nodes, as far as they are known here."""
+    try:
+        cluster = await client.admin.describe_cluster(timeout=timeout)
+    except PegelError:
+        return []
+    here = local_nodes(cluster.cluster_id)
+    return [command for i in sorted(nodes) if (command := here.resume_or_start(i))]
+
+
+async def open_transactions(
+    client: AsyncClient, partitions: Sequence[tuple[str, int]], timeout: float
+) -> Mapping[TopicPartition, HeldBack]:
+    try:
+        return await client.admin.held_back(partitions, timeout=timeout) if partitions else {}
+    except PegelError:  # too old, or unhealthy: that is reported
+        return {}
+
+
+async def read_controllers(
+    client: AsyncClient, timeout: float
+) -> tuple[QuorumDescription | None, list[NodeDescription]]:
+    """The quorum, and the nodes' reports about each other, as far as this cluster has them."""
+    quorum: QuorumDescription | None = None
+    with suppress(PegelError):  # older systems have no quorum
+        quorum = await client.admin.describe_quorum(timeout=timeout)
+    return quorum, await read_nodes(client, timeout)
+
+
+async def read_nodes(client: AsyncClient, timeout: float) -> list[NodeDescription]:
+    """The nodes' reports about each other; empty if this cluster has none."""
+    try:
+        return await client.admin.describe_nodes(timeout=timeout)
+    except PegelError:  # only Pegel's brokers report this
+        return []
+
+
+async def read_minimum(
+    client: AsyncClient, topics: Sequence[TopicDescription], timeout: float
+) -> dict[str, int] | None:
+    """min.insync.replicas by topic; None if that cannot be found out.
+
+    Raises:
+        AuthorizationError: access denied, although a replica is missing, so that it matters.
+    """
+    try:
+        found = await client.admin.topic_settings(
+            "min.insync.replicas", [topic.name for topic in topics], timeout=timeout
+        )
+    except AuthorizationError:
+        if any(len(p.isr) < len(p.replicas) for topic in topics for p in topic.partitions):
+            raise
+        return None
+    except PegelError:
+        return None
+    return {name: int(value) for name, value in found.items()}
+
+
+async def find_addon_problems(
+    client: AsyncClient, topics: Sequence[TopicDescription], timeout: float
+) -> list[Problem]:
+    return [problem for check in TOPIC_CHECKS for problem in await check(client, topics, timeout)]
+
+
+async def held_back(
+    client: AsyncClient, topics: Sequence[TopicDescription], timeout: float
+) -> list[HeldBack]:
+    led = [(t.name, p.partition) for t in topics for p in t.partitions if p.leader >= 0]
+    return list((await open_transactions(client, led, timeout)).values())
+
+
+async def read_groups(client: AsyncClient, timeout: float) -> list[GroupState]:
+    """The first ``GROUPS_MAX`` consumer and share groups, as far as this user may see them."""
+    admin = client.admin
+
+    async def lag(group: GroupDescription) -> GroupState | None:
+        try:
+            lags = await admin.group_lag(group.group, seconds=True, timeout=timeout)
+        except PegelError:
+            return None
+        return GroupState(group.group, len(group.members), lags, group.state)
+
+    try:
+        listed = await admin.list_groups(timeout=timeout)
+        names = [g.group for g in listed if g.protocol_type in {"consumer", "share", ""}]
+        described = await admin.describe_groups(names[:GROUPS_MAX], timeout=timeout)
+    except PegelError:
+        return []
+    return [state for state in await asyncio.gather(*map(lag, described.values())) if state]
+
+
+async def moves_if_supported(client: AsyncClient, timeout: float) -> list[Reassignment]:
+    """Only controllers know these; if none responds, that is reported as a separate problem."""
+    try:
+        return await if_supported(client.admin.list_reassignments(timeout=timeout), [])
+    except AuthorizationError:
+        raise
+    except PegelError:
+        return []
+
+
+async def read_settings(
+    client: AsyncClient, brokers: Collection[int], timeout: float
+) -> dict[int, Settings]:
+    """The settings of those brokers that respond, and let this user see them."""
+
+    async def read(broker: int) -> tuple[int, Settings]:
+        try:
+            entries = await client.admin.describe_config(
+                ConfigResourceType.BROKER, str(broker), timeout=timeout
+            )
+        except PegelError:
+            return broker, {}
+        return broker, {entry.name: entry.value for entry in entries}
+
+    found = await asyncio.gather(*map(read, sorted(brokers)))
+    return {broker: settings for broker, settings in found if settings}
+
+
+async def read_reserved(client: AsyncClient, brokers: set[int], timeout: float) -> dict[int, int]:
+    """log.dir.reserved.bytes of the brokers that respond and have it; only Pegel's do."""
+    return reserved_bytes(await read_settings(client, brokers, timeout))
+
+
+def reserved_bytes(settings: Mapping[int, Settings]) -> dict[int, int]:
+    found = {broker: own.get("log.dir.reserved.bytes") for broker, own in settings.items()}
+    return {broker: int(value) for broker, value in found.items() if value is not None}
+
+
+async def read_levels(
+    client: AsyncClient, brokers: Collection[int], timeout: float
+) -> tuple[dict[TopicPartition, PartitionLevel], set[int]]:
+    """The partitions that these brokers lead, and the brokers that do not respond."""
+    levels: list[PartitionLevel] = []
+    silent: set[int] = set()
+
+    async def read(broker: int) -> None:
+        try:
+            levels.extend(await client.admin.levels(broker, timeout=timeout))
+        except (ConnectionFailedError, RequestTimeoutError):
+            silent.add(broker)
+        except PegelError:  # not Pegel, or access denied
+            pass
+
+    await asyncio.gather(*map(read, sorted(brokers)))
+    return newest_levels(levels), silent
+
+
+async def read_writable(
+    client: AsyncClient, brokers: Collection[int], timeout: float
+) -> set[tuple[str, int]]:
+    """The partitions for which these brokers say that they accept writes."""
+
+    async def read(broker: int) -> Collection[tuple[str, int]]:
+        try:
+            return await client.admin.writable_partitions(broker, timeout=timeout)
+        except PegelError:
+            return ()
+
+    return {key for found in await asyncio.gather(*map(read, sorted(brokers))) for key in found}
