@@ -8,15 +8,15 @@ from typing import NamedTuple
 from uuid import UUID
 
 from pegel.client import AsyncClient
+from pegel.cluster.intact_batches import explain_damage, intact_batches
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
 from pegel.cluster.network.pool import Endpoint
 from pegel.cluster.stored_batches import fetch_from
 from pegel.consumer.aborted import AbortedTransactions
-from pegel.errors import PegelError, RequestTimeoutError, broker_error
+from pegel.errors import CorruptResponseError, PegelError, RequestTimeoutError, broker_error
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchPartition, FetchRequest, PartitionData
-from pegel.protocol.record_batch import BatchHeader, CorruptBatchError, check_batch, iter_batches
-from pegel.protocol.record_batch.batch import MAGIC, MAGIC_AT
+from pegel.protocol.record_batch import BatchHeader, CorruptBatchError, iter_batches
 from pegel.types import TopicPartition
 
 _READ_COMMITTED = 1
@@ -191,6 +191,8 @@ class BatchFetcher:
             if end < at.offset or at.epoch >= 0:  # or else the log does not know the epoch
                 return Fetched(topic_id, at, Cursor(min(end, at.offset)), is_truncated=True)
             return Fetched(topic_id, at, at)
+        if data.error_code == ErrorCode.CORRUPT_MESSAGE:
+            raise CorruptResponseError(explain_damage(tp, at.offset))
         if data.error_code:
             raise broker_error(data.error_code, str(tp), needs="read", name=tp.topic)
         if (common_end := data.diverging_epoch.end_offset) >= 0:
@@ -198,22 +200,16 @@ class BatchFetcher:
         try:
             return _committed(topic_id, at, data)
         except CorruptBatchError as error:
-            raise PegelError(f"{tp} cannot be read from offset {at.offset} on: {error}") from None
+            raise CorruptResponseError(explain_damage(tp, at.offset, error.message)) from None
 
 
 def _committed(topic_id: UUID, at: Cursor, data: PartitionData) -> Fetched:
-    assert data.records is None or isinstance(data.records, bytes | bytearray | memoryview)
-    records = memoryview(data.records or b"")
-    if len(records) > MAGIC_AT and records[MAGIC_AT] != MAGIC:
-        raise CorruptBatchError(ErrorCode.INVALID_RECORD, "its format is older than Kafka 0.11")
+    records = intact_batches(data, at.offset)
     aborted = AbortedTransactions(data.aborted_transactions)
     batches, cursor, is_compacted, last = [], at, False, None
     for place, header in iter_batches(records):
         if header.next_offset <= cursor.offset:
             continue
-        if header.magic != MAGIC:
-            break  # the next fetch begins with it, and says so
-        check_batch(records, place, header)
         is_compacted |= header.base_offset > cursor.offset
         is_compacted |= header.record_count <= header.last_offset_delta
         cursor, last = Cursor(header.next_offset, header.partition_leader_epoch), header

@@ -31,7 +31,7 @@ from pegel.protocol.messages.produce import (
     ProduceResponse,
     TopicProduceData,
 )
-from pegel.protocol.record_batch.batch import MAX_SEQUENCE, read_header, write_header
+from pegel.protocol.record_batch.batch import MAX_SEQUENCE, check_crc, read_header, write_header
 from pegel.protocol.record_batch.compression import Buffer
 from pegel.types import TopicPartition
 
@@ -118,7 +118,13 @@ class BatchProducer:
 
         The offsets in each batch must have no gaps. A partition that refuses a batch takes none
         after it; the transaction can be committed all the same.
+
+        Raises:
+            ValueError: a batch has a wrong checksum. Nothing was sent.
         """
+        for some in batches.values():
+            for batch in some:  # Each batch gets a new checksum, which would hide any damage.
+                check_crc(batch, 0, read_header(batch))
         results = {tp: Appended() for tp in batches}
         await self._join(results)
         # A broker that does not know the producer yet accepts any sequence number, so it would take

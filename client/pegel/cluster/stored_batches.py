@@ -8,6 +8,7 @@ from typing import Protocol, TypeVar
 from uuid import UUID
 
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.intact_batches import explain_damage, intact_batches
 from pegel.cluster.list_offsets import EARLIEST, list_offsets
 from pegel.cluster.network.pool import FETCH, Endpoint
 from pegel.errors import (
@@ -66,6 +67,8 @@ async def read_partitions(
     *,
     timeout: float,
     committed: bool = True,
+    checked: bool = False,
+    failures: dict[TopicPartition, PegelError] | None = None,
 ) -> set[str]:
     """Pass on everything from the first to the second offset of each partition, in order.
 
@@ -73,11 +76,17 @@ async def read_partitions(
     leaders that move. Records that are deleted meanwhile are skipped. Returns the topics that are
     deleted meanwhile.
 
+    Args:
+        checked: ``see`` gets only intact batches. A damaged one is fetched again, because
+            another replica may take over.
+        failures: gets the partitions for which the last response had an error or damage.
+
     Raises:
         PegelError: a partition could not be read for ``timeout`` seconds.
     """
     gone: set[str] = set()
     left = dict(wanted)
+    failures = {} if failures is None else failures
     failing_since: float | None = None
     attempts = 0
     while left:
@@ -101,20 +110,31 @@ async def read_partitions(
         for found, failed in answers:
             error = failed or error
             for tp, data in found.items():
+                # A partition that has had its turn moves to the end: only the first partition of a
+                # request gets a batch larger than the limits.
                 start, end = left[tp]
                 outcome = await _read(
-                    cluster, tp, data, start=start, end=end, see=see, timeout=timeout
+                    cluster,
+                    tp,
+                    data,
+                    start=start,
+                    end=end,
+                    see=see,
+                    checked=checked,
+                    timeout=timeout,
                 )
                 if isinstance(outcome, PegelError):
-                    error = outcome
+                    error = failures[tp] = outcome
+                    left[tp] = left.pop(tp)
                 elif outcome.next_offset > start:
                     moved = True
+                    failures.pop(tp, None)
                     await take(tp, start, outcome)
-                    # Move the partition to the end: only the first partition of a request gets a
-                    # batch larger than the limits.
                     del left[tp]
                     if outcome.next_offset < end:
                         left[tp] = outcome.next_offset, end
+                elif data.records:  # If that lasts, the batch's length is damaged.
+                    failures[tp] = PegelError(explain_damage(tp, start, "a batch is incomplete"))
         if moved or not left:
             failing_since, attempts = None, 0
         elif error is None:  # a log that lost its tail never reaches the end offset
@@ -218,9 +238,11 @@ async def _read(
     cluster: Cluster,
     tp: TopicPartition,
     data: PartitionData,
+    *,
     start: int,
     end: int,
     see: See[S],
+    checked: bool,
     timeout: float,
 ) -> S | PegelError:
     code = to_error_code(data.error_code)
@@ -229,14 +251,17 @@ async def _read(
         if first <= start:
             return RequestTimeoutError(f"{tp} ends before offset {start}")
         return see(b"", None, min(first, end), end)
+    if code is ErrorCode.CORRUPT_MESSAGE:
+        return PegelError(explain_damage(tp, start), retriable=True)
     if code is not ErrorCode.NONE:
         return broker_error(data.error_code, str(tp), needs="read", name=tp.topic)
     records = data.records
     assert records is None or isinstance(records, bytes | bytearray | memoryview)
     try:
+        records = intact_batches(data, start) if checked else records
         return see(records or b"", data.aborted_transactions, start, end)
     except CorruptBatchError as error:
-        return PegelError(f"{tp} at offset {start}: {error}", retriable=True)
+        return PegelError(explain_damage(tp, start, error.message), retriable=True)
     except CorruptResponseError as error:
         raise CorruptResponseError(f"{tp}: {error}") from None
 

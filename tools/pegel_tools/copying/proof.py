@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Collection, Iterable, Mapping
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from enum import Enum
 from itertools import islice
 from typing import NamedTuple
@@ -21,18 +21,20 @@ from pegel.cluster.stored_batches import fetch_from
 from pegel.errors import PegelError, RequestTimeoutError, broker_error
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchPartition, FetchRequest, PartitionData
-from pegel.protocol.record_batch import BatchHeader, decode_batch, iter_batches
+from pegel.protocol.record_batch import BatchHeader, CorruptBatchError, decode_batch, iter_batches
+from pegel.protocol.record_batch.batch import compute_crc
 from pegel.types import TopicPartition
 
 PROBE_BYTES = 32 << 10
 _RESPONSE_BYTES = 8 << 20
 _PARTITIONS_AT_ONCE = 100
+_FINAL = {ErrorCode.NONE, ErrorCode.OFFSET_OUT_OF_RANGE, ErrorCode.CORRUPT_MESSAGE}
 _MARKER_BYTES = 78
 _COMMIT = b"\x00\x01"  # the type in the key of a marker, after its version
 
 
 class Proof(Enum):
-    """``UNKNOWN``: retention or compaction has removed or rewritten the batch."""
+    """``UNKNOWN``: retention or compaction has removed or rewritten the batch, or it is damaged."""
 
     SAME = "same"
     DIFFERENT = "different"
@@ -68,7 +70,7 @@ class Mark(NamedTuple):
         header, found = batch.header, Mark.of(batch.header)
         if found == self:
             return Proof.SAME
-        if not found.records:
+        if not found.records or compute_crc(batch.data, 0, header.size) != header.crc:
             return Proof.UNKNOWN
         # Compaction keeps the first and last offset of a batch, and its producer.
         if (found.start, found.end, found.producer_id) != (self.start, self.end, self.producer_id):
@@ -218,7 +220,7 @@ async def _fetch_once(
         # Only the first partition with records gets a batch that exceeds the limits (KIP-74).
         is_first = True
         for tp, data in answers.items():
-            if data.error_code not in {ErrorCode.NONE, ErrorCode.OFFSET_OUT_OF_RANGE}:
+            if data.error_code not in _FINAL:
                 error = broker_error(data.error_code, str(tp), needs="read", name=tp.topic)
                 if not error.retriable:
                     found[tp] = error
@@ -232,7 +234,8 @@ async def _fetch_once(
 def _first_batch(data: PartitionData, offset: int) -> Batch | None:
     assert data.records is None or isinstance(data.records, bytes | bytearray | memoryview)
     records = memoryview(data.records or b"")
-    for at, header in iter_batches(records):
-        if header.next_offset > offset:
-            return Batch(header, records[at : at + header.size])
+    with suppress(CorruptBatchError):
+        for at, header in iter_batches(records):
+            if header.next_offset > offset:
+                return Batch(header, records[at : at + header.size])
     return None

@@ -18,7 +18,6 @@ from pegel_tools.addons.backups.batches import (
     seen_by_readers,
     split,
 )
-from pegel_tools.addons.backups.format import BackupError
 
 T0 = 1_700_000_000_000
 
@@ -167,13 +166,6 @@ def test_aborted_transactions_do_not_stay_in_memory() -> None:
     fetched = aborted + encode_batch([b"10 euros"], timestamps=T0, base_offset=1)
     seen = seen_by_readers(fetched, [AbortedTransaction(producer_id=7, first_offset=0)], 0, 2)
     assert sum(len(kept.obj) for kept in seen.buffers) < 1000
-
-
-def test_an_old_format_is_rejected() -> None:
-    old = bytearray(encode_batch([b"x"], timestamps=T0))
-    old[16] = 1
-    with pytest.raises(BackupError, match=r"before Kafka 0\.11"):
-        seen_by_readers(old, None, 0, 1)
 
 
 def test_the_size_of_a_part_is_limited() -> None:

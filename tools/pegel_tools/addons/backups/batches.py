@@ -13,7 +13,6 @@ from pegel.protocol.record_batch.batch import (
     HEADER_SIZE,
     LENGTH_OVERHEAD,
     MAGIC,
-    MAGIC_AT,
     NO_PRODUCER_ID,
     NO_SEQUENCE,
     NO_TIMESTAMP,
@@ -25,7 +24,6 @@ from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError, c
 from pegel.protocol.record_batch.decode import records_section
 from pegel.protocol.record_batch.examine import check_records
 from pegel.protocol.record_batch.retain import empty_batch
-from pegel_tools.addons.backups.format import BackupError
 
 _TRANSACTIONAL = 0x10
 _DELTA_MAX = 2**31 - 1
@@ -44,12 +42,7 @@ def seen_by_readers(
     """What a fetch from ``position`` returned, up to ``end`` and without aborted transactions.
 
     The markers of transactions are kept: they tell when each was committed.
-
-    Raises:
-        BackupError: the records are in a format of Kafka before 0.11.
     """
-    if len(records) > MAGIC_AT and records[MAGIC_AT] != MAGIC:
-        raise BackupError("records in a format from before Kafka 0.11 cannot be backed up")
     view, transactions = memoryview(records), AbortedTransactions(aborted)
     found: list[memoryview] = []
     first = last = 0  # of the bytes that are kept, up to the next batch that is not

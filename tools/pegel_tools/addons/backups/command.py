@@ -100,7 +100,8 @@ def create(
     their owner can read them.
 
     Topics whose files are missing or known to be damaged are copied again. If partitions or groups
-    are unavailable, the command saves the rest, names them, and exits with 1.
+    are unavailable, or a batch in the cluster is damaged, the command saves the rest, names what is
+    missing, and exits with 1.
 
     \b
     pegel backup create /backup/pegel
@@ -121,6 +122,7 @@ def create(
                 with_topics=not without_topics,
                 limit=limit,
                 on_progress=_shown(as_json),
+                on_check=_shown(as_json, "of earlier backups checked"),
             )
         _report_created(done, as_json=as_json)
         if done.hidden:
@@ -131,7 +133,8 @@ def create(
         if not done.moment.is_complete:
             fail(
                 "this backup can be restored, but is incomplete because a part of the cluster is "
-                "unavailable: see `pegel cluster health`, and back up again after the repair"
+                "unavailable or damaged: see `pegel cluster health`, and back up again after the "
+                "repair"
             )
 
     _run_with(store, work)
@@ -195,9 +198,10 @@ def _report_created(done: Created, *, as_json: bool) -> None:
 def _kept_text(extent: Extent, complete_ms: int) -> str:
     from pegel_tools.addons.backups.format import PARTLY_LOST_MS, time_text
 
+    offsets = f"only its offsets {extent.start} to {extent.end - 1}"
     if complete_ms == PARTLY_LOST_MS:
-        return f"only its offsets {extent.start} to {extent.end - 1}, because files were lost"
-    return f"its records as of {time_text(complete_ms)}" if complete_ms else "nothing of it"
+        return f"{offsets}, and no file with the others"
+    return f"{offsets}, as of {time_text(complete_ms)}" if complete_ms else "nothing of it"
 
 
 @backup.command("list")
@@ -395,7 +399,7 @@ def restore(
     from pegel.errors import PegelError
     from pegel_tools.addons.backups.plan import RestoreRefusedError
     from pegel_tools.addons.backups.restore import carry_out, check
-    from pegel_tools.addons.backups.restore_report import report_plan, report_restored
+    from pegel_tools.addons.backups.restore_report import damage_text, report_plan, report_restored
 
     if new_name is not None and len(set(topics)) != 1:
         raise click.UsageError("--as needs exactly one --topic")
@@ -421,15 +425,17 @@ def restore(
                 raise PegelError("nothing was restored, and the cluster is unchanged") from None
             if dry_run:
                 report_plan(checked.plan, as_json=as_json)
-                return
-            try:
-                done = await carry_out(
-                    client, checked, timeout=timeout, limit=limit, on_progress=_shown(as_json)
-                )
-            except BaseException:  # also Ctrl-C
-                echo(_UNFINISHED, err=True)
-                raise
-        report_restored(done, checked.plan, as_json=as_json)
+            else:
+                try:
+                    done = await carry_out(
+                        client, checked, timeout=timeout, limit=limit, on_progress=_shown(as_json)
+                    )
+                except BaseException:  # also Ctrl-C
+                    echo(_UNFINISHED, err=True)
+                    raise
+                report_restored(done, checked.plan, as_json=as_json)
+        if checked.damaged:
+            fail(damage_text(checked.damaged))
 
     _run_with(store, work)
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 
 from pegel.batches import BatchFetcher
 from pegel.client import AsyncClient
-from pegel.errors import PegelError
+from pegel.errors import CorruptResponseError, PegelError
 from pegel.types import TopicPartition
 from pegel_tools.addons.backups.choice import Part
 from pegel_tools.addons.backups.copies import Copy
@@ -39,10 +39,13 @@ async def prove_copies(
     for tp, end in ends.items():
         # A backup leaves out aborted batches, so it has nothing for the offsets after its mark.
         after = marks[tp].end if tp in marks else extents[tp].start
-        if proofs[tp] is not Proof.DIFFERENT and await has_records(
-            BatchFetcher(client), tp, after, end
-        ):
-            proofs[tp] = Proof.DIFFERENT
+        if proofs[tp] is Proof.DIFFERENT:
+            continue
+        try:
+            if await has_records(BatchFetcher(client), tp, after, end):
+                proofs[tp] = Proof.DIFFERENT
+        except CorruptResponseError:
+            proofs[tp] = Proof.UNKNOWN
     return proofs
 
 

@@ -77,7 +77,7 @@ class Copying:
             elif proof is Proof.UNKNOWN:
                 # It may have been cut back too. A log is usually compacted when half of it is new,
                 # so this costs little more than reading on.
-                why = "the last batch that was backed up has been compacted"
+                why = "the last batch that was backed up has been compacted, or is damaged"
                 self.again.setdefault(tp.topic, why)
         continued = {name: copy for name, copy in continued.items() if name not in self.again}
         for name, copy in continued.items():

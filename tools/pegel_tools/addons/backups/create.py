@@ -16,7 +16,7 @@ from pegel_tools.addons.backups.batches import Seen, seen_by_readers, split
 from pegel_tools.addons.backups.choice import Coverage
 from pegel_tools.addons.backups.continuing import require_proofs
 from pegel_tools.addons.backups.copying import Copying
-from pegel_tools.addons.backups.earlier import Earlier, find_earlier
+from pegel_tools.addons.backups.earlier import Earlier, check_file, find_earlier
 from pegel_tools.addons.backups.format import BackupError, Moment, TopicBackup, encode
 from pegel_tools.addons.backups.inventory import Inventory
 from pegel_tools.addons.backups.shared_state import note_backup, values_of
@@ -63,6 +63,7 @@ async def create(
     with_topics: bool = True,
     limit: float | None = None,
     on_progress: Callable[[Progress], None] = lambda _: None,
+    on_check: Callable[[Progress], None] = lambda _: None,
     transaction_wait: float = TRANSACTION_WAIT,
     file_bytes: int = FILE_BYTES,
 ) -> Created:
@@ -70,13 +71,14 @@ async def create(
 
     The moment exists once everything is copied. If this fails or is interrupted before, the next
     call continues with what was written. Topics whose files are missing or known to be damaged are
-    copied again. If a part of the cluster is unavailable for ``timeout`` seconds, the rest is
-    saved, and the moment is not ``is_complete``.
+    copied again. If a part of the cluster is unavailable or damaged for ``timeout`` seconds, the
+    rest is saved, and the moment is not ``is_complete``.
 
     Args:
         with_topics: otherwise only users, ACLs, quotas, settings of groups and shared state, in a
             store that has no topics.
         limit: bytes per second.
+        on_check: the progress of checking what an earlier release has copied, which is done once.
         transaction_wait: seconds to wait for the end of open transactions.
 
     Raises:
@@ -92,6 +94,7 @@ async def create(
         with_topics=with_topics,
         pace=Pace(limit),
         on_progress=on_progress,
+        on_check=on_check,
         transaction_wait=transaction_wait,
         file_bytes=file_bytes,
     )
@@ -115,12 +118,15 @@ class _Backup:
     with_topics: bool
     pace: Pace
     on_progress: Callable[[Progress], None]
+    on_check: Callable[[Progress], None]
     transaction_wait: float
     file_bytes: int
     unavailable: dict[TopicPartition, str] = field(default_factory=dict)
     again: dict[str, str] = field(default_factory=dict)
     missed: dict[TopicPartition, int] = field(default_factory=dict)
     progress: Progress = field(default_factory=Progress)
+    failures: dict[TopicPartition, PegelError] = field(default_factory=dict)
+    has_checked: bool = False
 
     async def make(self) -> Created:
         """If partitions fail, continue without them, as after an interruption."""
@@ -130,14 +136,29 @@ class _Backup:
             except PegelError as error:
                 if not error.retriable:
                     raise
-                found = await find_unavailable(self.client, self.timeout)
+                found = {tp: str(why).removeprefix(f"{tp}: ") for tp, why in self.failures.items()}
+                found |= await find_unavailable(self.client, self.timeout)
                 if found.keys() <= self.unavailable.keys():
                     raise
                 self.unavailable |= found
 
+    async def _find_earlier(self) -> Earlier:
+        """Find what to build on, after checking the batches that were copied without a check."""
+        earlier = await asyncio.to_thread(find_earlier, self.store, self.cluster_id)
+        if self.has_checked or not earlier.unchecked:
+            return earlier
+        total, done = sum(earlier.unchecked.values()), 0
+        for number, size in earlier.unchecked.items():
+            await asyncio.to_thread(check_file, earlier.inventory, number)
+            done += size
+            self.on_check(Progress(total, done, done))
+            await asyncio.sleep(self.pace.pause(self.client._cluster.clock.monotonic(), size))
+        self.has_checked = True
+        return await asyncio.to_thread(find_earlier, self.store, self.cluster_id)
+
     async def _attempt(self) -> Created:
         client, timeout, clock = self.client, self.timeout, self.client._cluster.clock
-        earlier = await asyncio.to_thread(find_earlier, self.store, self.cluster_id)
+        earlier = await self._find_earlier()
         last = earlier.last
         last_topics = set() if last is None else {topic.name for topic in last.topics}
         if last_topics and not self.with_topics:
@@ -189,6 +210,7 @@ class _Backup:
             marks=tuple((*tp, one) for tp, one in made.marks.items() if tp.topic not in made.gone),
             behind=tuple((*tp, ms) for tp, ms in behind.items()),
             has_stale_groups=bool(groups.why_incomplete),
+            is_checked=True,
         )
         await asyncio.to_thread(self.store.create, moment.path, [encode(moment)])
         return Created(
@@ -227,7 +249,14 @@ class _Backup:
         progress.offsets_total = progress.offsets_done + left
         try:
             made.gone = await read_partitions(
-                cluster, wanted, made.ids, seen_by_readers, take, timeout=self.timeout
+                cluster,
+                wanted,
+                made.ids,
+                seen_by_readers,
+                take,
+                timeout=self.timeout,
+                checked=True,
+                failures=self.failures,
             )
         finally:
             await writer.flush()  # the next backup continues from there

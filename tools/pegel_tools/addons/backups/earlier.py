@@ -7,8 +7,9 @@ from dataclasses import dataclass
 from pegel_tools.addons.backups.choice import Coverage
 from pegel_tools.addons.backups.contents import data_files, moments, next_number
 from pegel_tools.addons.backups.copies import Copy, copies
-from pegel_tools.addons.backups.format import BackupError, Moment
+from pegel_tools.addons.backups.format import BackupError, DamagedFileError, Moment
 from pegel_tools.addons.backups.inventory import Inventory
+from pegel_tools.addons.backups.stored import description_of, read_whole
 from pegel_tools.addons.backups.stores import Store
 
 
@@ -18,7 +19,8 @@ class Earlier:
 
     ``last``: the newest moment that can be read. ``copies``: what was written, by topic.
     ``coverage``: what is still there. ``last_file``, ``next_file``: the numbers of the newest
-    complete data file, and for the next one.
+    complete data file, and for the next one. ``unchecked``: the sizes, by number, of the files in
+    which an earlier release may have stored damaged batches of these copies.
     """
 
     last: Moment | None
@@ -27,6 +29,7 @@ class Earlier:
     coverage: Coverage
     last_file: int
     next_file: int
+    unchecked: dict[int, int]
 
 
 def find_earlier(store: Store, cluster_id: str) -> Earlier:
@@ -41,11 +44,30 @@ def find_earlier(store: Store, cluster_id: str) -> Earlier:
     last_file = 0 if last is None else last.last_file
     inventory = Inventory(store)
     newer = data_files(store, last_file)
+    found, coverage, unchecked = copies(last, newer), Coverage(()), {}
+    current = {
+        (name, copy.began) for some in (found, copies(last, ())) for name, copy in some.items()
+    }
+    checked_until = last_file if last is not None and last.is_checked else 0
+    for file in inventory.sound_files():
+        coverage.add_file(file)
+        is_checked = file.is_checked or file.number <= checked_until
+        if not is_checked and any((piece.topic, piece.copy) in current for piece in file.pieces):
+            unchecked[file.number] = file.size
     return Earlier(
         last,
-        copies(last, newer),
+        found,
         inventory,
-        Coverage(inventory.sound_files()),
+        coverage,
+        unchecked=unchecked,
         last_file=newer[-1].number if newer else last_file,
         next_file=max(number, last_file + 1),  # pruning may have removed the newest files
     )
+
+
+def check_file(inventory: Inventory, number: int) -> None:
+    """Read a data file, and note it in the store if it is damaged. Raises BackupError."""
+    try:
+        read_whole(inventory.store, description_of(inventory.store, number))
+    except DamagedFileError:
+        inventory.note_damage(number)

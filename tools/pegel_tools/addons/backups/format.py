@@ -34,7 +34,7 @@ from pegel_tools.copying.proof import Mark
 # Format 2 added the settings that topics inherit.
 FORMAT, _OLDEST_FORMAT = 2, 1
 DATA, MOMENTS = "data", "moments"
-_ADDITIONS = ("marks", "behind", "has_stale_groups", "complete_ms", "crcs")
+_ADDITIONS = ("marks", "behind", "has_stale_groups", "complete_ms", "crcs", "is_checked")
 # The time at which a partition counts as complete if some of its stored records were lost. It is so
 # long ago that no backup of a compacted topic builds on the rest.
 PARTLY_LOST_MS = 1
@@ -84,6 +84,7 @@ class DataFile:
     """The description of one data file.
 
     ``complete_ms``: for pieces that were taken from an earlier copy, when that was complete.
+    ``is_checked``: each batch was checked before it was written, which 0.4.0 did not do.
     """
 
     number: int
@@ -91,6 +92,7 @@ class DataFile:
     sha256: str
     pieces: tuple[Piece, ...]
     complete_ms: int = 0
+    is_checked: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,6 +187,8 @@ class Moment:
     Exceptions are the partitions that were unavailable. ``behind`` has each of them with the time
     at which its records were complete, ``PARTLY_LOST_MS``, or 0 if there are none.
     ``has_stale_groups``: a coordinator was unavailable.
+
+    ``is_checked``: the batches of all its data files were checked, whichever release wrote them.
     """
 
     cluster_id: str
@@ -202,6 +206,7 @@ class Moment:
     marks: tuple[tuple[str, int, Mark], ...] = ()
     behind: tuple[tuple[str, int, int], ...] = ()
     has_stale_groups: bool = False
+    is_checked: bool = False
 
     @property
     def is_complete(self) -> bool:

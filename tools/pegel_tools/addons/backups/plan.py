@@ -215,7 +215,7 @@ def _gaps(moment: Moment, topics: Sequence[TopicPlan]) -> Iterator[str]:
     if behind := sorted({f"{name}-{n}" for name, n, _ in moment.behind if name in names}):
         yield (
             f"records of {some(behind)} may be missing: this backup could not read them, and has "
-            "only what earlier backups had copied"
+            "only what was copied before that"
         )
     if moment.has_stale_groups:
         yield "this backup could not read all groups: some may be missing, or have older offsets"

@@ -87,6 +87,12 @@ class CheckedRestore(NamedTuple):
     plan: Plan
     partitions: Mapping[TopicPartition, _Partition]
 
+    @property
+    def damaged(self) -> dict[str, list[tuple[int, int]]]:
+        """By partition, the first and last offsets of batches that the backup copied damaged."""
+        found = {str(tp): sorted(one.stored.damaged) for tp, one in self.partitions.items()}
+        return {name: offsets for name, offsets in found.items() if offsets}
+
 
 async def restore(
     client: AsyncClient,
@@ -284,9 +290,9 @@ async def carry_out(
     )
     done.bytes_written = written.bytes_done
     done.unreadable = {
-        str(tp): sorted(one.target.unreadable)
+        str(tp): sorted(offsets)
         for tp, one in checked.partitions.items()
-        if one.target.unreadable
+        if (offsets := one.target.unreadable | one.stored.damaged)
     }
     done.groups_left_out = await _restore_groups(client, checked, timeout)
     done.groups = len(plan.groups) + len(plan.share_groups) - len(done.groups_left_out)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from pegel.runtime.plurals import counted
 from pegel_tools.addons.backups.format import time_text
@@ -117,10 +117,24 @@ def _differences(done: Restored) -> Iterator[str]:
         left_out = counted(done.values_left_out, "value")
         yield f"{left_out} of shared state left out, because these brokers do not support it"
     for partition, batches in done.unreadable.items():
-        offsets = ", ".join(f"{first} to {last}" for first, last in batches[:_BATCHES_NAMED])
-        more = len(batches) - _BATCHES_NAMED
-        offsets += f" and {more} more (see --json)" if more > 0 else ""
+        offsets = _offsets_text(batches)
         yield f"{partition}: records that cannot be read were left out, at offsets {offsets}"
     if done.without_password:
         names = ", ".join(done.without_password)
         yield f"these users need a new password (pegel users add): {names}"
+
+
+def damage_text(damaged: Mapping[str, list[tuple[int, int]]]) -> str:
+    """Why a restore, or its dry run, exits with 1."""
+    where = "; ".join(f"{name} at offsets {_offsets_text(one)}" for name, one in damaged.items())
+    return (
+        f"the backup lacks records that were damaged when it copied them: {where}. No other "
+        "records are affected. If the original topic still exists, keep it, run `pegel topics "
+        "check`, and back up again"
+    )
+
+
+def _offsets_text(batches: list[tuple[int, int]]) -> str:
+    offsets = ", ".join(f"{first} to {last}" for first, last in batches[:_BATCHES_NAMED])
+    more = len(batches) - _BATCHES_NAMED
+    return f"{offsets} and {more} more (see --json)" if more > 0 else offsets

@@ -113,7 +113,8 @@ def _cuts_at(
     cuts = {}
     for key, tail in tails.items():
         one = chosen[key]
-        cuts[key] = cut_at(batches_of(store, tail, small), one.sure_until, one.end, until_ms)
+        batches = batches_of(store, tail, small, lambda *_: None)  # the restore names the damage
+        cuts[key] = cut_at(batches, one.sure_until, one.end, until_ms)
     return cuts
 
 

@@ -3,22 +3,46 @@
 from __future__ import annotations
 
 import zlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 
 from pegel.batches import Batch
 from pegel.protocol.record_batch.batch import check_batch
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel_tools.addons.backups.batches import Cut, at_their_offsets, split
 from pegel_tools.addons.backups.choice import Part
-from pegel_tools.addons.backups.format import DamagedFileError, DataFile, batches_path, checksum
+from pegel_tools.addons.backups.format import (
+    DamagedFileError,
+    DataFile,
+    batches_path,
+    checksum,
+    decode_data_file,
+    index_path,
+)
 from pegel_tools.addons.backups.small_pieces import SmallPieces
 from pegel_tools.addons.backups.stores import Store
 
 _SLICE_BYTES = 2 << 20
 
+# Called with the first and the last offset of batches that were damaged before they were copied.
+OnCopiedDamage = Callable[[int, int], None]
+
+
+def description_of(store: Store, number: int) -> DataFile:
+    """Raises BackupError."""
+    return decode_data_file(store.read(path := index_path(number)), path)
+
 
 def read_whole(store: Store, file: DataFile) -> bytes:
-    """The batches of a data file, checked. Raises BackupError."""
+    """The batches of a data file, with all the checks of a restore. Raises BackupError."""
+    data = _read_as_written(store, file)
+    for piece in file.pieces:
+        content = data[piece.position : piece.position + piece.size]
+        for _ in _intact_in(store, Part(file.number, piece), content, None):
+            pass
+    return data
+
+
+def _read_as_written(store: Store, file: DataFile) -> bytes:
     data = store.read(path := batches_path(file.number))
     if checksum([data]) != file.sha256:
         raise DamagedFileError(path, "its checksum is wrong")
@@ -26,16 +50,58 @@ def read_whole(store: Store, file: DataFile) -> bytes:
 
 
 def batches_of(
-    store: Store, parts: Iterable[Part], small: SmallPieces | None = None
+    store: Store,
+    parts: Iterable[Part],
+    small: SmallPieces | None = None,
+    on_copied_damage: OnCopiedDamage | None = None,
 ) -> Iterator[Batch]:
-    """Each batch of these pieces once, checked. Raises BackupError."""
+    """Each batch of these pieces once, checked. Raises BackupError.
+
+    Up to 0.4.0, backups copied damaged batches. With ``on_copied_damage``, those are left out.
+    """
     reached = 0
     for part, content in (small or SmallPieces(store, ())).contents(parts):
-        for batch in _batches_in(store, part, content):
+        for batch in _intact_in(store, part, content, on_copied_damage):
             # Pieces overlap if a lost file was copied again, and has then come back.
             if batch.header.next_offset > reached:
                 yield batch
         reached = part.piece.end
+
+
+def _intact_in(
+    store: Store, part: Part, content: bytes | None, on_copied_damage: OnCopiedDamage | None
+) -> Iterator[Batch]:
+    """A damaged batch's header cannot be trusted, so its neighbours tell which offsets are lost."""
+    piece, reached, is_after_damage = part.piece, 0, False
+    lost: list[tuple[int, int]] = []
+    for batch in _batches_in(store, part, content):
+        if batch.header.base_offset < reached or not _is_intact(batch):
+            if not (lost or is_after_damage):  # Raises if the file has changed since the backup.
+                _read_as_written(store, description_of(store, part.file))
+            is_after_damage = True
+            continue
+        if is_after_damage:
+            lost.append((max(reached, piece.start), batch.header.base_offset - 1))
+        reached, is_after_damage = batch.header.next_offset, False
+        yield batch
+    if is_after_damage:
+        lost.append((max(reached, piece.start), piece.end - 1))
+    for first, last in lost:
+        if on_copied_damage is None:
+            raise DamagedFileError(
+                batches_path(part.file),
+                f"offsets {first} to {last} of {piece.topic}-{piece.partition} were already "
+                "damaged in the cluster, and a restore leaves them out",
+            )
+        on_copied_damage(first, last)
+
+
+def _is_intact(batch: Batch) -> bool:
+    try:
+        check_batch(batch.data, 0, batch.header)
+    except CorruptBatchError:
+        return False
+    return True
 
 
 def _batches_in(store: Store, part: Part, content: bytes | None) -> Iterator[Batch]:
@@ -50,7 +116,6 @@ def _batches_in(store: Store, part: Part, content: bytes | None) -> Iterator[Bat
         used = 0
         try:
             for batch in split(data):
-                check_batch(data, used, batch.header)
                 used += len(batch.data)
                 yield batch
         except CorruptBatchError as error:
@@ -65,13 +130,18 @@ def _batches_in(store: Store, part: Part, content: bytes | None) -> Iterator[Bat
 
 
 class StoredPartition:
-    """What a partition had at the chosen time: its ``parts`` from ``start`` to the ``cut``."""
+    """What a partition had at the chosen time: its ``parts`` from ``start`` to the ``cut``.
+
+    Attributes:
+        damaged: the first and last offsets of the damaged batches that reading has left out.
+    """
 
     def __init__(
         self, store: Store, small: SmallPieces, number: int, parts: list[Part], start: int, cut: Cut
     ) -> None:
         self._store, self._small, self._parts = store, small, parts
         self.number, self.start, self.cut = number, start, cut
+        self.damaged: set[tuple[int, int]] = set()
 
     @property
     def end(self) -> int:
@@ -79,10 +149,14 @@ class StoredPartition:
 
     def batches(self) -> Iterator[Batch]:
         """Only the records that were there, without markers of transactions."""
-        for batch in batches_of(self._store, self._parts, self._small):
+        for batch in batches_of(self._store, self._parts, self._small, self._on_damage):
             header = batch.header
             if header.next_offset > self.start and not header.is_control and self.cut.has(header):
                 yield batch
+
+    def _on_damage(self, first: int, last: int) -> None:
+        if last >= self.start and first < self.end:
+            self.damaged.add((first, last))
 
     def log(self) -> Iterator[Batch]:
         """Batches for an empty log, in which each record keeps its offset."""

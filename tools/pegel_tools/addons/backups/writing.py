@@ -76,7 +76,7 @@ class DataWriter:
 def write_data_file(
     store: Store, number: int, contents: list[tuple[Piece, list[Buffer]]], complete_ms: int = 0
 ) -> None:
-    """Write pieces with their batches, which determine their positions and sizes. Blocks."""
+    """Write pieces with their checked batches, which determine positions and sizes. Blocks."""
     pieces, buffers, position = [], [], 0
     # In the order of a restore, which reads neighbours with one request.
     for piece, batches in sorted(contents, key=lambda one: (one[0].key, one[0].start)):
@@ -87,6 +87,8 @@ def write_data_file(
         pieces.append(replace(piece, position=position, size=size, crc=crc))
         buffers += batches
         position += size
-    file = DataFile(number, position, checksum(buffers), tuple(pieces), complete_ms)
+    file = DataFile(
+        number, position, checksum(buffers), tuple(pieces), complete_ms, is_checked=True
+    )
     store.create(batches_path(number), buffers)
     store.create(index_path(number), [encode(file)])

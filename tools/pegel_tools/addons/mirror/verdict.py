@@ -208,8 +208,8 @@ def copy_problem(
     if end.proof is Proof.UNKNOWN and was_cut:
         return Problem(position.problem, Cause.COPY_CUT_BACK)
     remedy = (
-        f"To copy the topic again, delete {topic} in {there}. In all its partitions, that loses "
-        f"what {route.source} no longer has, {_PRICE}"
+        f"To copy the topic again, delete {topic} in {there} once you have a verified backup. "
+        f"In all its partitions, that loses what {route.source} no longer has, {_PRICE}"
     )
     if end.bounds.end < ours or (end.proof is Proof.DIFFERENT and not end.has_more):
         text = f"the copy has lost records before its offset {ours}. {remedy}"
@@ -258,7 +258,7 @@ def _of_route(route: Route, seen: Seen) -> Iterator[Finding]:
     if unproven:
         text = (
             f"not compared: the ends of {counted(len(unproven), 'partition')}, such as "
-            f"{min(unproven)}; the last batch is deleted or compacted, or was copied by 0.2.0"
+            f"{min(unproven)}; the last batch is deleted, compacted, damaged or copied by 0.2.0"
         )
         yield Finding(Kind.NOTE, text)
 
