@@ -53,6 +53,7 @@ def test_the_rest_is_saved_and_the_backup_after_a_repair_is_whole(
         assert (first, second) == (whole[0][: len(first)], whole[1])
         assert (b"victim" in first) is is_backed_up
         assert done.moment.is_complete is (first == whole[0])
+        assert verify(site.store).is_last_incomplete is (first != whole[0])
         assert list(done.unavailable) == ([] if first == whole[0] else [("t", 0)])
         assert (await site.back_up()).moment.is_complete
         assert await site.restored() == whole

@@ -312,6 +312,8 @@ def verify(place: str, as_json: bool) -> None:
         show_progress("")
     if found.not_noted:
         echo(f"{_NOT_NOTED} ({found.not_noted})", err=True)
+    if found.is_last_incomplete:
+        echo("the last backup is incomplete: it could not read a part of the cluster", err=True)
     if as_json:
         print_json(
             {

@@ -129,8 +129,7 @@ def damage_text(damaged: Mapping[str, list[tuple[int, int]]]) -> str:
     where = "; ".join(f"{name} at offsets {_offsets_text(one)}" for name, one in damaged.items())
     return (
         f"the backup lacks records that were damaged when it copied them: {where}. No other "
-        "records are affected. If the original topic still exists, keep it, run `pegel topics "
-        "check`, and back up again"
+        "records are affected. If the original topic still exists, keep it, and back up again"
     )
 
 

@@ -25,6 +25,7 @@ class Verified:
     """``problems``: one line for each. ``is_last_sound``: none of them affects the last moment.
 
     ``not_noted``: why the next backup will not know of the damage.
+    ``is_last_incomplete``: the last backup could not read a part of the cluster.
     """
 
     moments: int = 0
@@ -33,6 +34,7 @@ class Verified:
     problems: list[str] = field(default_factory=list)
     is_last_sound: bool = False
     not_noted: str = ""
+    is_last_incomplete: bool = False
 
 
 def with_known_damage(store: Store) -> Iterator[tuple[Moment, bool]]:
@@ -81,6 +83,7 @@ def verify(store: Store, on_progress: Callable[[int, int], None] = lambda _a, _b
         done.moments += 1
         done.problems += [f"{moment.path}: {gap}" for gap in described.gaps(moment.topics)]
         if moment.path in last_paths:
+            done.is_last_incomplete = not moment.is_complete
             done.is_last_sound = not any(sound.gaps(moment.topics))
     done.problems += sorted(map(str, damaged))
     try:
