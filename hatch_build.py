@@ -69,6 +69,7 @@ _OF_BROKER = (
     "network/accounting",
     "replication/follower/fetcher_session",
     "replication/leader/appending",
+    "replication/leader/authority",
     "replication/leader/check_budget",
     "replication/leader/consumer_fetch",
     "replication/leader/fetch_session",

@@ -26,7 +26,9 @@ async def delete_records(request: Request) -> DeleteRecordsResponse:
     for topic in message.topics:
         offsets = {p.partition_index: p.offset for p in topic.partitions}
         wanted.setdefault(topic.name, {}).update(offsets)
-    await replicas.count_all((name, index) for name, found in wanted.items() for index in found)
+    asked = [(name, index) for name, found in wanted.items() for index in found]
+    await replicas.count_all(asked)
+    await replicas.await_standing(asked, lambda standing: standing.final)
     # Start all of them before waiting for any, so that one time-out covers the request.
     begun = [
         (

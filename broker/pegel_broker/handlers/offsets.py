@@ -49,12 +49,14 @@ async def list_offsets(request: Request) -> ListOffsetsResponse:
     debugging = message.replica_id == DEBUGGING_CONSUMER
     named = Counter((t.name, p.partition_index) for t in message.topics for p in t.partitions)
     if not debugging:
-        await replicas.count_all(
+        at_end = [
             (topic.name, p.partition_index)
             for topic in message.topics
             for p in topic.partitions
             if p.timestamp not in {EARLIEST, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD}
-        )
+        ]
+        await replicas.count_all(at_end)
+        await replicas.await_standing(at_end, lambda standing: standing.offsets)
 
     async def one(topic: str, p: ListOffsetsPartition) -> ListOffsetsPartitionResponse:
         refused = ErrorCode.NONE

@@ -13,6 +13,7 @@ from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.node.context import NodeContext
 from pegel_broker.node.storage_part import StoragePart
 from pegel_broker.replication.partition.partition import Leader
+from pegel_broker.replication.partition.standing import SERVE
 
 _log = logging.getLogger("pegel.broker")
 
@@ -85,7 +86,7 @@ class LogMaintenance:
         replica = self._broker.replicas.replica(log.topic, log.partition)
         if replica is None or not isinstance(replica.core.state, Leader):
             return False
-        return self._broker.replicas.authority.may_act(replica)
+        return self._broker.replicas.standing(replica).timers is SERVE
 
     def _save_time(self) -> None:
         time = self._clock.to_save()

@@ -47,6 +47,7 @@ from pegel_broker.replication.partition.replica import (
     followed_up_to,
 )
 from pegel_broker.replication.partition.replicas import LocalReplicas
+from pegel_broker.replication.partition.standing import WAIT, Rule, Standing
 from pegel_broker.replication.partition.throttle import ClientActivity, RateLimit
 from pegel_broker.replication.purgatory import Purgatory
 from pegel_broker.replication.results import (
@@ -66,6 +67,10 @@ from pegel_controller.rpc.recovery_messages import LogEnd, Wanted
 __all__ = ["ReplicaManager", "ReplicationOptions"]
 
 T = TypeVar("T")
+
+# A request waits for a replica's standing in so many steps of so many seconds, which is longer than
+# another broker takes to count as silent. Steps are counted, so that a pause does not end the wait.
+STANDING_STEPS, STANDING_STEP = 100, 0.02
 
 
 class ReplicaManager:
@@ -149,8 +154,7 @@ class ReplicaManager:
         self.append_check = new_append_check(metadata) if new_append_check else None
         appender = self._appender = Appender(
             clock=clock,
-            lease=lease,
-            without_lease=self._without_lease,
+            authority=self.authority,
             isr=isr,
             retried_batches=retried_batches,
             check=self.append_check,
@@ -160,7 +164,7 @@ class ReplicaManager:
         self._producing = ProduceRequests(
             clock, metadata, partitions, appender, self.validation_queue, retried_batches
         )
-        self._record_deletion = RecordDeletion(clock, metadata, partitions, lease)
+        self._record_deletion = RecordDeletion(clock, metadata, partitions, self.authority)
         self._source = ReadContext(
             clock,
             metadata,
@@ -169,7 +173,7 @@ class ReplicaManager:
             self._record_deletion,
             self.leader_limit,
             self.sending,
-            self._without_lease,
+            self.authority,
         )
         self.follower_fetches = FollowerFetches(self._source, purgatory, self.stats)
         # These components serve this broker's follower replicas, and apply metadata updates.
@@ -236,6 +240,23 @@ class ReplicaManager:
         found = [self._partitions.get(*key) for key in asked]
         ends = [(replica, replica.alone_until) for replica in found if replica is not None]
         await followed_up_to(ends, self.clock.monotonic() + COUNTED_WITHIN)
+
+    def standing(self, replica: LocalReplica) -> Standing:
+        """Return which operations this replica may serve now."""
+        return self.authority.standing(replica, self.clock.monotonic())
+
+    async def await_standing(
+        self, asked: Iterable[tuple[str, int]], rule: Callable[[Standing], Rule]
+    ) -> None:
+        """Wait briefly while an operation's ``rule`` says so for one of these partitions."""
+        steps = 0
+        for key in asked:
+            while steps < STANDING_STEPS:
+                replica = self._partitions.get(*key)
+                if replica is None or rule(self.standing(replica)) is not WAIT:
+                    break
+                steps += 1
+                await asyncio.sleep(STANDING_STEP)
 
     def accepts_writes(self, replica: LocalReplica) -> bool:
         """Whether this replica leads, and either has a lease or may continue without one."""
@@ -385,7 +406,8 @@ class ReplicaManager:
         """The offset for a timestamp in ms, or for one of Kafka's special timestamps."""
         return list_offsets.list_offset(
             self._partitions,
-            self._without_lease,
+            self.authority,
+            self.clock.monotonic(),
             topic,
             partition,
             timestamp,
@@ -400,7 +422,8 @@ class ReplicaManager:
         """Where ``leader_epoch`` ends in the leader's log (KIP-101, KIP-279)."""
         return list_offsets.end_offset_for_epoch(
             self._partitions,
-            self._without_lease,
+            self.authority,
+            self.clock.monotonic(),
             topic,
             partition,
             current_leader_epoch,

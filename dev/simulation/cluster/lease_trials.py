@@ -29,6 +29,7 @@ from pegel.protocol.messages.offset_fetch import (
 from pegel_broker.handlers.confirmed import UnconfirmedError
 from pegel_broker.handlers.registry import answer_here
 from pegel_broker.node.node import Node
+from pegel_broker.replication.partition.standing import SERVE
 from pegel_broker.replication.results import DeleteRecordsResult
 
 # Of so many seeds in a row, one has each trial.
@@ -91,7 +92,7 @@ def _coordinator_wakes_up(told: Story, random: Random) -> None:
         assert broker is not None
         replica = broker.replicas.replica(*coordinator_of("g"))
         assert replica is not None
-        if broker.replicas.authority.may_act(replica):
+        if broker.replicas.standing(replica).timers is SERVE:
             cluster.fail("a replaced coordinator runs its timers")
         request = OffsetFetchRequest(groups=[OffsetFetchRequestGroup(group_id="g", topics=None)])
         with suppress(UnconfirmedError):

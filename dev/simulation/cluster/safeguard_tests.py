@@ -147,7 +147,7 @@ BY_TESTS = {
         f"{_NO_LEASE}::{_NEEDS_LEASE}[unclean elections]"
     ),
     "a leader that was asked to resign does not go on without a lease": (
-        f"{_WRITERS}::test_a_leader_that_was_asked_to_resign_rejects_writes"
+        f"{_REPLACED}::test_a_leader_that_has_handed_over_never_reports_its_old_end[controllers]"
     ),
     "DeleteRecords needs a lease": f"{_NO_LEASE}::test_deleting_records_needs_the_lease",
     "fenced topics need a lease": (f"{_NO_LEASE}::test_a_fenced_topic_needs_the_lease"),

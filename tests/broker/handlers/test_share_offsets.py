@@ -23,7 +23,8 @@ from pegel_broker.addons.queues.leader.persister import Persister
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
-from pegel_broker.replication.leader.authority import Authority
+from pegel_broker.replication.manager import ReplicaManager
+from pegel_broker.replication.partition.standing import UNCONFIRMED
 from tests.broker.handlers.share_group_requests import (
     ACCEPT,
     RELEASE,
@@ -277,7 +278,7 @@ async def test_a_group_is_deleted_and_opens_again_although_its_coordinator_had_n
         with monkeypatch.context() as patch:
 
             async def lose_the_lease(_self: Persister, _key: SharePartitionKey) -> ErrorCode:
-                patch.setattr(Authority, "may_act", lambda *_: False)
+                patch.setattr(ReplicaManager, "standing", lambda *_: UNCONFIRMED)
                 return ErrorCode.NONE
 
             patch.setattr(Persister, "delete", lose_the_lease)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from uuid import UUID
 
 from pegel_broker.replication.partition.lease import Lease
-from pegel_broker.replication.partition.partition import Follower, Idle, Partition
+from pegel_broker.replication.partition.partition import Partition
 from pegel_controller.metadata import PartitionState
 
 TOPIC_ID = UUID(int=1)
@@ -18,26 +18,23 @@ def leading(number: int = 0, epoch: int = 3) -> Partition:
 
 
 def test_a_leader_accepts_writes_until_its_lease_expires() -> None:
-    lease, state = Lease(), leading().state
-    assert not lease.may_write(state, 0.0)
+    lease = Lease()
+    assert not lease.holds(0.0)
     lease.renew(10.0)
     lease.renew(9.0)  # a late response does not shorten the lease
-    assert [lease.may_write(state, now) for now in (0.0, 9.5, 10.0)] == [True, True, False]
     assert [lease.holds(now) for now in (0.0, 9.5, 10.0)] == [True, True, False]
-    assert not lease.may_write(Follower(2, 3), 0.0)
-    assert not lease.may_write(Idle(), 0.0)
 
 
 def test_a_leader_that_resigned_may_write_again_and_a_stopped_one_may_not() -> None:
-    lease, state = Lease(), leading().state
+    lease = Lease()
     lease.renew(10.0)
     lease.resign()
-    assert not lease.may_write(state, 0.0)
+    assert not lease.holds(0.0)
     lease.renew(10.0)
-    assert lease.may_write(state, 0.0)
+    assert lease.holds(0.0)
     lease.retire()
     lease.renew(20.0)
-    assert not lease.may_write(state, 0.0)
+    assert not lease.holds(0.0)
 
 
 def test_an_expired_lease_is_reported_and_a_revoked_one_is_not() -> None:
@@ -53,13 +50,13 @@ def test_a_handover_is_reported_until_another_broker_leads() -> None:
     lease, one, two = Lease(), leading(0), leading(1)
     lease.renew(10.0)
     lease.hand_over(TOPIC_ID, one, 2)  # requested in an earlier epoch
-    assert lease.may_write(one.state, 0.0)
+    assert not one.state.resigned
     lease.hand_over(TOPIC_ID, one, 3)
     lease.hand_over(TOPIC_ID, two, 3)
-    assert not lease.may_write(one.state, 0.0)
+    assert one.state.resigned
     assert lease.handed_over() == ((TOPIC_ID, 0, 3), (TOPIC_ID, 1, 3))
     one.update(1.0, PartitionState((1, 2), (1, 2), leader=1, leader_epoch=4), 0, 0)
-    assert lease.may_write(one.state, 0.0)
+    assert not one.state.resigned
     assert lease.handed_over() == ((TOPIC_ID, 1, 3),)
     two.on_dropped()
     assert lease.handed_over() == ()

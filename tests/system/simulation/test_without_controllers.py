@@ -33,6 +33,7 @@ from pegel_broker.handlers.registry import answer_here
 from pegel_broker.monitoring.http.views import readiness
 from pegel_broker.replication.leader.list_offsets import LATEST
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
+from pegel_broker.replication.partition.standing import SERVE, WAIT
 from pegel_tools.health.diagnosis import describe_without_controller, examine, explain_partitions
 
 FOR_EVER = 1e6
@@ -520,12 +521,12 @@ def test_a_coordinator_expires_nobody_right_after_a_stall():
         machine = told.cluster.nodes[told.leader]
         replicas = machine.node.replicas
         replica = replicas.replica("t", 0)
-        assert replicas.authority.may_act(replica)
+        assert replicas.standing(replica).timers is SERVE
         machine.pause()
         told.pass_time(1.5)
-        assert not replicas.authority.may_act(replica)
+        assert replicas.standing(replica).timers is WAIT
         machine.resume()
         told.pass_time(0.05)
-        assert not replicas.authority.may_act(replica)
+        assert replicas.standing(replica).timers is WAIT
         told.pass_time(0.5)
-        assert replicas.authority.may_act(replica)
+        assert replicas.standing(replica).timers is SERVE

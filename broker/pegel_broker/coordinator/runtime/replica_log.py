@@ -13,6 +13,7 @@ from pegel_broker.log.errors import LogError
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
+from pegel_broker.replication.partition.standing import SERVE
 
 # Seconds between attempts to read after a temporary error.
 READ_RETRY = 0.1
@@ -130,11 +131,11 @@ class ReplicaLog(LocalReplicaLog):
 
     @property
     def may_serve(self) -> bool:
-        return self.is_current and self._replicas.authority.may_serve(self.replica)
+        return self.is_current and self._replicas.standing(self.replica).write is SERVE
 
     @property
     def may_act(self) -> bool:
-        return self.is_current and self._replicas.authority.may_act(self.replica)
+        return self.is_current and self._replicas.standing(self.replica).timers is SERVE
 
     def append(self, batch: bytearray) -> tuple[ErrorCode, int]:
         if not self.is_current:

@@ -16,16 +16,16 @@ from pegel_broker.log.errors import LogError, MissingKeyError
 from pegel_broker.log.results import AppendResult
 from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.log.validation import CheckedBatch
+from pegel_broker.replication.leader.authority import Authority
 from pegel_broker.replication.leader.retried_batches import (
     ELSEWHERE,
     RetriedBatches,
     idempotent_header,
 )
-from pegel_broker.replication.leader.without_lease import WithoutLease
 from pegel_broker.replication.partition.alter_partition import AlterPartitionManager
-from pegel_broker.replication.partition.lease import Lease
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
+from pegel_broker.replication.partition.standing import SERVE
 from pegel_broker.replication.results import ACKS_ALL, ACKS_LEADER, PartitionProduceResult, refused
 
 
@@ -36,16 +36,14 @@ class Appender:
         self,
         *,
         clock: Clock,
-        lease: Lease,
-        without_lease: WithoutLease,
+        authority: Authority,
         isr: AlterPartitionManager,
         retried_batches: RetriedBatches,
         check: AppendCheck[Any] | None,
         stats: ReplicationStats,
     ) -> None:
         self._clock = clock
-        self._lease = lease
-        self._without_lease = without_lease
+        self._authority = authority
         self._isr = isr
         self._retried_batches = retried_batches
         self._check = check
@@ -63,23 +61,12 @@ class Appender:
     def acks_instead_of_one(self, replica: LocalReplica, now: float) -> int:
         """Return the acks that a write with acks=1 actually gets.
 
-        The result is 1 while this broker holds its lease, and "all" otherwise.
-
         With acks=all, a former leader cannot acknowledge anything once another broker has taken
         over. The former leader would have to wait for all in-sync replicas, but one of them is now
         the leader and has stopped fetching.
-
-        A lease that is in doubt does not count if the ISR can spare a replica. Usually the
-        controller's node has died, and with a smaller ISR the write would then fail.
         """
-        state = replica.core.state
-        if (
-            self._lease.is_in_doubt
-            and isinstance(state, Leader)
-            and len(state.isr) > replica.min_insync_replicas
-        ):
-            return ACKS_ALL
-        return ACKS_LEADER if self._lease.holds(now) else ACKS_ALL
+        standing = self._authority.standing(replica, now)
+        return ACKS_LEADER if standing.acks_one is SERVE else ACKS_ALL
 
     def append(
         self, replica: LocalReplica, records: memoryview | CheckedBatch, acks: int, now: float
@@ -185,8 +172,11 @@ class Appender:
         self, replica: LocalReplica, acks: int, now: float
     ) -> PartitionProduceResult | None:
         """Return an error if this broker is not allowed to append now, or else None."""
-        state = replica.core.state
-        if not self._lease.may_write(state, now) and not self._may_append_without_lease(replica):
+        state, standing = replica.core.state, self._authority.standing(replica, now)
+        # An add-on's check of a batch depends on current metadata, and no follower repeats it.
+        if standing.write is not SERVE or (
+            standing.final is not SERVE and self.check_for(replica.log.config) is not None
+        ):
             leader_id, leader_epoch = replica.leader_hint
             # This broker cannot name the leader, because another broker may have taken over by now.
             if leader_id == replica.core.node_id:
@@ -202,15 +192,6 @@ class Appender:
                 f"min.insync.replicas is {replica.min_insync_replicas}",
             )
         return None
-
-    def _may_append_without_lease(self, replica: LocalReplica) -> bool:
-        """Whether this replica may append although the broker has no lease.
-
-        If an add-on checks the topic's batches, a lease is always required, because that check
-        depends on current metadata.
-        """
-        has_rule = self.check_for(replica.log.config) is not None
-        return not has_rule and self._without_lease.may_go_on(replica)
 
     def _too_early(
         self, replica: LocalReplica, records: memoryview | CheckedBatch, now: float

@@ -9,8 +9,10 @@ from uuid import UUID
 from pegel.runtime import Clock
 from pegel_broker.replication.leader.without_lease import WithoutLease
 from pegel_broker.replication.partition.lease import Lease
+from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
+from pegel_broker.replication.partition.standing import AT_MINIMUM, DOUBTED, LEASED, Standing
 
 
 class Authority:
@@ -65,7 +67,20 @@ class Authority:
                 self._lease.hand_over(topic_id, replica.core, epoch)
         return self._lease.handed_over()
 
-    # -- checks
+    # -- the standing of a replica
+
+    def standing(self, replica: LocalReplica, now: float) -> Standing:
+        """Return which operations this replica may serve. Do not ``await`` before serving one."""
+        state = replica.core.state
+        if not isinstance(state, Leader) or state.resigned or not self._lease.holds(now):
+            return self._without_lease.standing(replica, now)
+        if not self._lease.is_in_doubt:
+            return LEASED
+        # Usually the controller's node has died. If the ISR cannot spare that node's replica, a
+        # write with acks=1 would fail if it waited for the ISR.
+        return DOUBTED if len(state.isr) > replica.min_insync_replicas else AT_MINIMUM
+
+    # -- the broker as a whole
 
     def holds_lease(self, now: float) -> bool:
         """Whether the lease is valid, which proves that no partition led here has a new leader."""
@@ -74,30 +89,6 @@ class Authority:
     def lease_lapsed_for(self, now: float) -> float:
         """Seconds since the lease expired; 0 if the lease is still valid or was given up."""
         return self._lease.lapsed_for(now)
-
-    def may_serve(self, replica: LocalReplica) -> bool:
-        """Whether this leader may serve requests.
-
-        If the lease has expired, other brokers also have to confirm this broker's leadership before
-        each response (see ``confirmation``).
-        """
-        has_lease = self._lease.may_write(replica.core.state, self._clock.monotonic())
-        return has_lease or self._without_lease.may_go_on(replica)
-
-    def may_act(self, replica: LocalReplica) -> bool:
-        """Whether this leader may act without a request, for example to expire a group member.
-
-        Such an action requires a valid lease or a recent confirmation by the in-sync replicas.
-        Either one shows that the replica still leads, and that this process has not been paused for
-        long.
-        """
-        now = self._clock.monotonic()
-        has_lease = self._lease.may_write(replica.core.state, now)
-        return has_lease or self._without_lease.is_confirmed(replica, now)
-
-    def may_be_outdated(self, replica: LocalReplica) -> bool:
-        """Whether another broker may lead by now, so that readers must not wait here."""
-        return self._without_lease.may_be_outdated(replica)
 
     def confirmation(self) -> asyncio.Future[bool] | None:
         """Ask other brokers to confirm that this broker was still leader at the time of the call.

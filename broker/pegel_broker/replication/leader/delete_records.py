@@ -10,12 +10,13 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Clock
 from pegel.runtime.log_events import Event
 from pegel_broker.log.errors import LogError
+from pegel_broker.replication.leader.authority import Authority
 from pegel_broker.replication.partition.delayed_operations import DelayedDeleteRecords
-from pegel_broker.replication.partition.lease import Lease
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
+from pegel_broker.replication.partition.standing import SERVE
 from pegel_broker.replication.results import DeleteRecordsResult
 from pegel_controller.metadata.image import INTERNAL_TOPICS
 
@@ -28,12 +29,12 @@ class RecordDeletion:
     """Serves DeleteRecords requests, and tracks each partition's low watermark."""
 
     def __init__(
-        self, clock: Clock, metadata: MetadataCache, partitions: LocalReplicas, lease: Lease
+        self, clock: Clock, metadata: MetadataCache, partitions: LocalReplicas, authority: Authority
     ) -> None:
         self._clock = clock
         self._metadata = metadata
         self._partitions = partitions
-        self._lease = lease
+        self._authority = authority
         # The replicas for which a DeleteRecords request is waiting.
         self._waited_for: dict[LocalReplica, None] = {}
         # The log start offset before each deletion that is not checkpointed yet, oldest first.
@@ -53,7 +54,7 @@ class RecordDeletion:
         if replica is None:
             return DeleteRecordsResult(self._partitions.why_not(topic, partition))
         log, now = replica.log, self._clock.monotonic()
-        if not self._lease.may_write(replica.core.state, now):
+        if self._authority.standing(replica, now).final is not SERVE:
             return DeleteRecordsResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
         if topic in INTERNAL_TOPICS:
             return DeleteRecordsResult(ErrorCode.INVALID_TOPIC_EXCEPTION)

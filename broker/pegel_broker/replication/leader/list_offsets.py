@@ -7,8 +7,9 @@ import asyncio
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import TimestampOffset
-from pegel_broker.replication.leader.without_lease import WithoutLease
+from pegel_broker.replication.leader.authority import Authority
 from pegel_broker.replication.partition.replicas import LocalReplicas
+from pegel_broker.replication.partition.standing import REFUSE, WAIT
 from pegel_broker.replication.results import EpochEndResult, OffsetResult
 
 LATEST = -1
@@ -22,7 +23,8 @@ DEBUGGING_CONSUMER = -2
 
 def list_offset(
     partitions: LocalReplicas,
-    without_lease: WithoutLease,
+    authority: Authority,
+    now: float,
     topic: str,
     partition: int,
     timestamp: int,
@@ -50,12 +52,12 @@ def list_offset(
         return OffsetResult(error)
     if log.offline is not None:
         return OffsetResult(ErrorCode.KAFKA_STORAGE_ERROR)
-    # The last running broker still tells its offsets, so that its records can be read or backed up.
-    if not debugging and without_lease.may_be_outdated(replica, trusts_ports=True):
+    rule = authority.standing(replica, now).offsets
+    if not debugging and rule is REFUSE:
         return OffsetResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     # A leader that was replaced during a pause, or that has handed over, lacks the newest records.
     needs_newest = timestamp in {LATEST, MAX_TIMESTAMP} or timestamp >= 0
-    if not debugging and needs_newest and without_lease.awaits_witnesses(replica):
+    if not debugging and needs_newest and rule is WAIT:
         return OffsetResult(ErrorCode.OFFSET_NOT_AVAILABLE)
     limit = core.high_watermark
     if debugging:
@@ -106,7 +108,8 @@ def _below(
 
 def end_offset_for_epoch(
     partitions: LocalReplicas,
-    without_lease: WithoutLease,
+    authority: Authority,
+    now: float,
     topic: str,
     partition: int,
     current_leader_epoch: int,
@@ -120,7 +123,10 @@ def end_offset_for_epoch(
         return EpochEndResult(error)
     if replica.log.offline is not None:
         return EpochEndResult(ErrorCode.KAFKA_STORAGE_ERROR)
-    if leader_epoch > replica.core.state.epoch and without_lease.may_have_successor(replica):
+    if (
+        leader_epoch > replica.core.state.epoch
+        and authority.standing(replica, now).beyond is REFUSE
+    ):
         return EpochEndResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     epoch, end = replica.log.end_offset_for_epoch(leader_epoch)
     return EpochEndResult(ErrorCode.NONE, epoch, end)

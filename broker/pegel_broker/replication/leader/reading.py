@@ -13,14 +13,15 @@ from pegel_broker.log.errors import LogError
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.log.results import ReadResult
 from pegel_broker.log.state import LogState
+from pegel_broker.replication.leader.authority import Authority
 from pegel_broker.replication.leader.delete_records import RecordDeletion
-from pegel_broker.replication.leader.without_lease import WithoutLease
 from pegel_broker.replication.partition.alter_partition import AlterPartitionManager
 from pegel_broker.replication.partition.follower_links import NO_ROOM_BYTES
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
+from pegel_broker.replication.partition.standing import REFUSE
 from pegel_broker.replication.partition.throttle import RateLimit
 from pegel_broker.replication.results import FetchItem, FetchPlan, PartitionFetchResult
 from pegel_broker.replication.send_memory import SendMemory
@@ -49,7 +50,7 @@ class ReadContext:
     record_deletion: RecordDeletion
     limit: RateLimit
     sending: SendMemory
-    without_lease: WithoutLease
+    authority: Authority
 
 
 class FetchReader:
@@ -57,6 +58,7 @@ class FetchReader:
 
     __slots__ = (
         "_in_memory",
+        "_now",
         "_source",
         "contradicted",
         "held",
@@ -69,6 +71,7 @@ class FetchReader:
     def __init__(self, source: ReadContext, plan: FetchPlan, size: int = 0) -> None:
         """Create a reader for a response that already holds ``size`` bytes of records."""
         self._source = source
+        self._now = source.clock.monotonic()  # A reader is used in one turn of the event loop.
         self.plan = plan
         self.size = size
         self._in_memory = 0  # bytes of records that the response holds in memory
@@ -177,12 +180,8 @@ class ConsumerReader(FetchReader):
         committed = core.high_watermark
         stable = log.last_stable_offset(committed)
         limit = stable if plan.read_committed else committed
-        without_lease = self._source.without_lease
-        if (
-            without_lease.has_doubts
-            and item.fetch_offset >= limit
-            and without_lease.may_be_outdated(replica)
-        ):
+        standing = self._source.authority.standing(replica, self._now)
+        if item.fetch_offset >= limit and standing.at_end is REFUSE:
             # Committed records stay valid, but "nothing new" would keep the consumer here while
             # another broker leads. This broker cannot name that leader.
             self.urgent = True
@@ -199,7 +198,7 @@ class ConsumerReader(FetchReader):
             item.fetch_offset > log.state.log_end_offset
             or item.last_fetched_epoch > core.state.epoch
         )
-        if leads and is_ahead and without_lease.may_have_successor(replica):
+        if leads and is_ahead and standing.beyond is REFUSE:
             self.urgent = True
             return PartitionFetchResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
         held = replica.expedite_followers(min(plan.max_wait_ms / 1000, LONGEST_LOOK))
@@ -275,7 +274,7 @@ class FollowerReader(FetchReader):
         self, number: int, item: FetchItem, log: PartitionLog, result: PartitionFetchResult
     ) -> None:
         """Add records as far as this leader's quota allows (KIP-73)."""
-        quota, now, before = self._source.limit, self._source.clock.monotonic(), self.size
+        quota, now, before = self._source.limit, self._now, self.size
         if not quota.limited or quota.wait(now) <= 0:
             self._add_records(number, item, log, result, limit=log.log_end_offset)
             if quota.limited:
@@ -285,7 +284,7 @@ class FollowerReader(FetchReader):
         """Record that the follower has all records from its log start to its fetch offset."""
         source, plan, core = self._source, self.plan, replica.core
         if core.on_fetch(
-            source.clock.monotonic(),
+            self._now,
             plan.replica_id,
             plan.replica_epoch,
             item.fetch_offset,

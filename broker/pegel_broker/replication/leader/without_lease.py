@@ -27,6 +27,14 @@ from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
+from pegel_broker.replication.partition.standing import (
+    CUT_OFF,
+    READ_ONLY,
+    REFUSE,
+    UNDECIDED,
+    Standing,
+    witnessed_standing,
+)
 from pegel_broker.replication.partition.witnesses import ROUND_SECONDS, Witnesses
 from pegel_controller.node.port_probe import process_is_gone
 
@@ -70,9 +78,8 @@ class WithoutLease:
         partitions: LocalReplicas,
         ask: AskBroker,
     ) -> None:
-        # Whether the lease has expired, and some broker is silent or says that this one is fenced.
-        # A broker that knows of its fencing has doubts whenever no controller answers.
-        self.has_doubts = False
+        # Whether this broker is fenced or stopping, and no controller tells it who leads now.
+        self._is_out_of_touch = False
         self._clock = clock
         self._network = network
         self._lease = lease
@@ -89,67 +96,30 @@ class WithoutLease:
 
     # -- what a leader may do
 
-    def may_go_on(self, replica: LocalReplica) -> bool:
-        """Whether this replica may keep accepting writes without a lease, using acks=all."""
-        state = replica.core.state
-        if not isinstance(state, Leader) or state.resigned or self._is_replaced():
-            return False
+    def standing(self, replica: LocalReplica, now: float) -> Standing:
+        """Return the standing of a replica that no lease covers, and ask others if that helps."""
+        state, has_lease = replica.core.state, self._lease.holds(now)
+        if self._is_out_of_touch:
+            return CUT_OFF
+        if not isinstance(state, Leader):
+            has_lost_leader = not has_lease and self._witnesses.doubt([replica.leader_hint[0]])
+            return CUT_OFF if has_lost_leader else READ_ONLY
+        if has_lease or self._is_replaced():  # The controller is electing a successor.
+            return UNDECIDED if len(state.replicas) > 1 else READ_ONLY
         self.begin_asking()
-        if self._witnesses.doubt(state.maximal_isr):
-            return False
-        # While the ISR is below the minimum, a replica outside the ISR can be elected. Writes do
-        # not wait for such a replica, so this leader would not notice the election.
+        return witnessed_standing(
+            state,
+            self._witnesses,
+            self._live_others(),
+            now,
+            is_successor_in_sync=self._is_successor_in_sync(replica, state),
+        )
+
+    def _is_successor_in_sync(self, replica: LocalReplica, state: Leader) -> bool:
+        # While the ISR is below the minimum, eligible replicas outside the ISR can be elected.
         if not replica.core.has_enough_in_sync(replica.min_insync_replicas):
             return False
         return len(state.isr) == len(state.replicas) or not self._allows_unclean(replica)
-
-    def may_be_outdated(self, replica: LocalReplica, *, trusts_ports: bool = False) -> bool:
-        """Whether the partition may have committed records that this replica will not hear of.
-
-        With ``trusts_ports``, a broker whose port refuses connections counts as dead, so it cannot
-        have such records. That is wrong only behind a firewall that rejects connections.
-        """
-        if not self.has_doubts or self.may_go_on(replica):
-            return False
-        if self._is_replaced():
-            return True
-        state = replica.core.state
-        leaders = set(state.replicas) if isinstance(state, Leader) else {replica.leader_hint[0]}
-        return self._witnesses.doubt(leaders - self._witnesses.dead if trusts_ports else leaders)
-
-    def may_have_successor(self, replica: LocalReplica) -> bool:
-        """Whether neither a lease nor the ISR vouches that this replica still leads.
-
-        A position beyond this log may then be valid in a successor's log. A consumer that is told
-        otherwise resets its position, so a mere lack of doubts is not enough. Unlike
-        ``Authority.may_act``, this does not count a lease that is in doubt.
-        """
-        now = self._clock.monotonic()
-        has_lease = self._lease.may_write(replica.core.state, now) and not self._lease.is_in_doubt
-        return not (has_lease or self.is_confirmed(replica, now))
-
-    def awaits_witnesses(self, replica: LocalReplica) -> bool:
-        """Whether no lease covers this leader, and ``may_be_outdated`` cannot tell who leads.
-
-        After a pause, this lasts until each other replica has answered or counts as silent. After
-        a hand-over, answers prove nothing, because the successor still lists this broker as live.
-
-        A lease that is in doubt counts here: behind a firewall that rejects connections, the other
-        replicas would look dead anyway.
-        """
-        state, now = replica.core.state, self._clock.monotonic()
-        if not isinstance(state, Leader) or self._lease.may_write(state, now):
-            return False
-        if self._is_replaced():
-            return len(state.replicas) > 1
-        self.begin_asking()
-        awaited = set(state.replicas).intersection(self._live_others())
-        if not self._witnesses.may_have_paused(now):
-            silent, _ = self._doubted
-            awaited -= silent
-        if state.resigned:
-            return bool(awaited)
-        return not self._witnesses.have_confirmed_recently(awaited, now)
 
     def _is_replaced(self) -> bool:
         """Whether this broker knows that it is fenced or stopping, and so must not lead."""
@@ -159,18 +129,6 @@ class WithoutLease:
     def _allows_unclean(self, replica: LocalReplica) -> bool:
         values, _ = self._metadata.topic_config(replica.core.topic)
         return values["unclean.leader.election.enable"] is True
-
-    def is_confirmed(self, replica: LocalReplica, now: float) -> bool:
-        """Whether the ISR has recently confirmed that this broker is live.
-
-        The replica must also be allowed to accept writes without a lease (``may_go_on``).
-        """
-        state = replica.core.state
-        return (
-            isinstance(state, Leader)
-            and self.may_go_on(replica)
-            and self._witnesses.have_confirmed_recently(state.maximal_isr, now)
-        )
 
     def confirmation(self) -> asyncio.Future[bool] | None:
         """Ask other brokers to confirm that this broker was still leader at the time of the call.
@@ -198,8 +156,8 @@ class WithoutLease:
         sends its readers away instead, because it may never hear who its successors are.
         """
         if self._is_replaced():
-            if not self.has_doubts:
-                self.has_doubts = True
+            if not self._is_out_of_touch:
+                self._is_out_of_touch = True
                 self._fail_stuck_requests()
         elif self._rounds is None:
             self._rounds = self._spawn(self._run_rounds(), "witnesses")
@@ -210,7 +168,7 @@ class WithoutLease:
         A renewal (``has_lease``) proves that no other broker has taken over, so all waiting
         confirmations succeed. After a revocation they fail.
         """
-        self.has_doubts = False
+        self._is_out_of_touch = False
         if self._rounds is None:
             return
         for task in self._tasks:
@@ -291,7 +249,7 @@ class WithoutLease:
         self._settle_confirmations()
         doubted = frozenset(self._witnesses.silent), frozenset(self._witnesses.objecting)
         if doubted != self._doubted and not self._lease.holds(self._clock.monotonic()):
-            self._doubted, self.has_doubts = doubted, any(doubted)
+            self._doubted = doubted
             self._log_doubts()
             self._fail_stuck_requests()
 
@@ -309,10 +267,12 @@ class WithoutLease:
 
         A write's error must not be NOT_LEADER_OR_FOLLOWER: the records may yet be committed.
         """
+        now = self._clock.monotonic()
         for replica in self._partitions.sorted():
-            if replica.acks_all and not self.may_go_on(replica):
+            standing = self.standing(replica, now)
+            if replica.acks_all and standing.write is REFUSE:
                 replica.fail_waiting(ErrorCode.REQUEST_TIMED_OUT)
-            elif self.may_be_outdated(replica):
+            elif standing.at_end is REFUSE:
                 replica.wake_readers()
 
     def _log_doubts(self) -> None:

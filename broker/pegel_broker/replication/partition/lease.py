@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TypeGuard
 from uuid import UUID
 
-from pegel_broker.replication.partition.partition import Leader, Partition, State
+from pegel_broker.replication.partition.partition import Leader, Partition
 
 
 class Lease:
@@ -14,10 +13,10 @@ class Lease:
     Times are monotonic, in seconds. After the lease has expired, ``WithoutLease`` decides whether a
     leader may still accept writes.
 
-    Invariant: while ``may_write`` returns True, no other broker has been elected leader of the
-    partition. The controller elects another leader only after the lease has expired, or once this
-    broker has promised to accept no more writes. ``retire`` makes that promise for all partitions,
-    and ``hand_over`` makes it for one.
+    Invariant: while the lease holds, no other broker has been elected leader of a partition that
+    this broker leads and has not handed over. The controller elects another leader only after the
+    lease has expired, or once this broker has promised to accept no more writes. ``retire`` makes
+    that promise for all partitions, and ``hand_over`` makes it for one.
     """
 
     __slots__ = ("_handed_over", "_retired", "_until", "is_in_doubt")
@@ -67,10 +66,6 @@ class Lease:
         that other brokers lead.
         """
         return 0.0 if self.is_revoked else max(0.0, now - self._until)
-
-    def may_write(self, state: State, now: float) -> TypeGuard[Leader]:
-        """Whether a replica in this state is certainly the only leader of its partition."""
-        return isinstance(state, Leader) and not state.resigned and now < self._until
 
     def hand_over(self, topic_id: UUID, partition: Partition, epoch: int) -> None:
         """Accept no more writes for the partition, if this broker leads it in that epoch."""

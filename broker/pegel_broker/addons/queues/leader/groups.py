@@ -29,6 +29,7 @@ from pegel_broker.coordinator.lost_ends.corrections import Corrections
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
+from pegel_broker.replication.partition.standing import REFUSE
 from pegel_controller.config import Value
 
 # Groups whose settings are kept in the form that leaders need.
@@ -300,8 +301,9 @@ class ShareGroups:
             return self._replicas.missing_replica_error(topic.name, key.partition)
         if replica.log.offline is not None:
             return ErrorCode.KAFKA_STORAGE_ERROR
-        if not isinstance(replica.core.state, Leader) or self._replicas.authority.may_be_outdated(
-            replica
+        if (
+            not isinstance(replica.core.state, Leader)
+            or self._replicas.standing(replica).at_end is REFUSE
         ):
             return ErrorCode.NOT_LEADER_OR_FOLLOWER
         return replica

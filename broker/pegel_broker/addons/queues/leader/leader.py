@@ -37,6 +37,7 @@ from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.delayed_operations import FetchWaiter, WakeUrgency
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
+from pegel_broker.replication.partition.standing import WAIT
 from pegel_broker.replication.results import OffsetResult
 
 _log = logging.getLogger("pegel.broker")
@@ -298,7 +299,7 @@ class ShareLeader:
             self.end(ErrorCode.NOT_LEADER_OR_FOLLOWER)
             return
         core = self.core
-        if core is None or not self._replicas.authority.may_act(self._replica):
+        if core is None or self._replicas.standing(self._replica).timers is WAIT:
             return
         options = self._options()
         core.limits = options.limits
