@@ -40,6 +40,7 @@ from pegel_broker.coordinator.transaction.level import transaction_version
 from pegel_broker.coordinator.transaction.options import TransactionOptions
 from pegel_broker.coordinator.transaction.sender import MarkerSender
 from pegel_broker.coordinator.transaction.shard import TransactionShard
+from pegel_broker.log.expiry import Jumps
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Leader
 from pegel_controller.metadata import MetadataDelta, MetadataImage, PartitionState
@@ -81,9 +82,11 @@ class CoordinatorManager:
         node_id: int = -1,
         group_kinds: Sequence[GroupKind] = (),
         expiry_ms: Callable[[], int] | None = None,
+        jumps: Callable[[], Jumps] = Jumps,
         has_lost_power: Callable[[], bool] = lambda: False,
     ) -> None:
         self._clock = world.clock
+        self._jumps = jumps
         self._expiry_ms = expiry_ms
         self._replicas = replicas
         self._producer_ids = producer_ids
@@ -135,6 +138,7 @@ class CoordinatorManager:
             peers=peers,
             corrections=self.corrections,
             has_lost_power=has_lost_power,
+            static_configs=static_configs,
         )
         self.orphans = OrphanCheck(replicas, peers, self.corrections)
 
@@ -174,6 +178,7 @@ class CoordinatorManager:
             commit_timeout=commit_timeout,
             on_loaded=on_loaded,
             expiry_ms=self._expiry_ms,
+            jumps=self._jumps,
         )
         self.runtimes.append(runtime)
         self._forget_topics[kind.topic] = forget

@@ -344,8 +344,10 @@ def _offsets(
     def one(topic: str, partition: int) -> tuple[int, CommittedOffset, ErrorCode]:
         if require_stable and shard.is_open(group_id, topic, partition):
             return partition, _NOTHING, ErrorCode.UNSTABLE_OFFSET_COMMIT
-        found = shard.offset(group_id, topic, partition) or _NOTHING
-        return partition, check.with_epoch(topic, partition, found) if check else found, _STABLE
+        found = shard.offset(group_id, topic, partition)
+        if found is not None and check is not None:
+            found = check.with_epoch(shard, group_id, topic, partition, found)
+        return partition, found or _NOTHING, _STABLE
 
     return [(topic, [one(topic, p) for p in partitions]) for topic, partitions in wanted]
 

@@ -62,7 +62,9 @@ async def _commit(
     broker = request.broker
     errors: Sequence[ErrorCode]
     error = await _enter(broker, message, request.version)
-    error = error or broker.coordinators.offset_check.admit(message.group_id, offsets)
+    error = error or broker.coordinators.offset_check.admit(
+        message.group_id, offsets, is_transactional=True
+    )
     if not error:
         found = ask_group(
             broker,

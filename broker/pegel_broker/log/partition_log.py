@@ -25,6 +25,7 @@ from pegel_broker.log.checkpoint_files import CLEANER_FILE, HIGH_WATERMARK_FILE
 from pegel_broker.log.config import LONG_MAX, LogConfig
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.errors import LogError
+from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_broker.log.leader_epochs import LeaderEpochs
 from pegel_broker.log.loading.load import LoadedLog
 from pegel_broker.log.producers.aborted_transactions import aborted_within
@@ -735,7 +736,7 @@ class PartitionLog:
             )
         self._log_start.begin_at(offset)
 
-    def retention(self, now_ms: int, *, leads: bool = True) -> int:
+    def retention(self, now_ms: int, jumps: Jumps = NO_JUMPS, *, leads: bool = True) -> int:
         """Remove segments that exceed ``retention.ms`` or ``retention.bytes``.
 
         Unless this replica ``leads``, only the segments below the log start offset are removed.
@@ -743,7 +744,7 @@ class PartitionLog:
         Returns the number of segments that were removed.
         """
         self._writer.saver.expire_producers(now_ms - self.state.config.producer_id_expiration_ms)
-        return self._log_start.apply_retention(now_ms, by_time=leads, by_size=leads)
+        return self._log_start.apply_retention(now_ms, jumps, by_time=leads, by_size=leads)
 
     @property
     def has_excess(self) -> bool:

@@ -14,6 +14,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from pegel.runtime import Clock
+from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_controller.rpc.node_messages import ClusterTime
 
 # Smaller jumps and differences are ignored, so data may expire this much too early.
@@ -26,10 +27,14 @@ DOWNTIME_MAX_MS = 86_400_000
 
 
 class _Jump(NamedTuple):
-    """Since when (monotonic ms) the time with this origin has been in doubt."""
+    """Since when (monotonic ms) the time with this origin has been in doubt.
+
+    ``wall_ms`` is the time to which the clock has jumped.
+    """
 
     since_ms: int
     origin: int
+    wall_ms: int
 
 
 class SavedTime(NamedTuple):
@@ -64,7 +69,7 @@ class ClusterClock:
         self._earliest = self._agreed  # differs if the clocks are split evenly
         # The agreed time without its recent jumps ahead; None until the first comparison.
         self._steady: int | None = None
-        self._jump: _Jump | None = None
+        self._jumps: list[_Jump] = []  # oldest first; each has a hold of its own
         self._split_since_ms: int | None = None
 
     def _monotonic_ms(self) -> int:
@@ -102,9 +107,18 @@ class ClusterClock:
             trusted = min(trusted, self._earliest)
         return self._agreed - trusted
 
+    def jumps(self) -> Jumps:
+        """Return the jumps that ``expiry_ms`` has just left out."""
+        steady = self._steady
+        if steady is None or self._split_since_ms is not None:
+            return NO_JUMPS
+        # A jump is noticed with the next heartbeat, so some later records are stored before that.
+        steps = ((jump.wall_ms - ALONE_AFTER_MS, jump.origin - steady) for jump in self._jumps)
+        return Jumps(tuple(steps))
+
     def to_save(self) -> SavedTime:
-        trusted_ms, jump = self.expiry_ms(), self._jump
-        return SavedTime(trusted_ms, trusted_ms if jump is None else jump.origin + jump.since_ms)
+        trusted_ms = self.expiry_ms()
+        return SavedTime(trusted_ms, self._jumps[0].wall_ms if self._jumps else trusted_ms)
 
     def on_cluster_time(self, time: ClusterTime) -> None:
         """Compare with the time that the active controller has just reported."""
@@ -120,6 +134,8 @@ class ClusterClock:
         last = (saved.doubted_ms if is_settled else saved.trusted_ms) - now_ms
         if origin - last > DOWNTIME_MAX_MS:
             self._steady = last
+            if not is_settled:  # The previous run has already stored data after this jump.
+                self._jumps = [_Jump(now_ms, origin, saved.doubted_ms)]
 
     def _compare(self, now_ms: int, earliest: int, latest: int) -> None:
         saved, self._saved = self._saved, None
@@ -132,10 +148,14 @@ class ClusterClock:
             self._split_since_ms = None
         elif self._split_since_ms is None:
             self._split_since_ms = now_ms
-        if self._jump is not None and now_ms - self._jump.since_ms >= self._hold_ms():
-            # A further jump in the meantime gets a hold of its own.
-            self._steady, self._jump = self._jump.origin, None
+        self._note_jumps(now_ms, agreed)
+
+    def _note_jumps(self, now_ms: int, agreed: int) -> None:
+        # A jump that was taken back is forgotten.
+        jumps = self._jumps = [j for j in self._jumps if j.origin - agreed <= TOLERANCE_MS]
+        while jumps and now_ms - jumps[0].since_ms >= self._hold_ms():
+            self._steady = jumps.pop(0).origin
         if self._steady is None or agreed - self._steady <= TOLERANCE_MS:
-            self._steady, self._jump = agreed, None
-        elif self._jump is None:
-            self._jump = _Jump(now_ms, agreed)
+            self._steady, self._jumps = agreed, []
+        elif not jumps or agreed - jumps[-1].origin > TOLERANCE_MS:
+            jumps.append(_Jump(now_ms, agreed, agreed + now_ms))

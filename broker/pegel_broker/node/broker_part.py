@@ -187,6 +187,7 @@ class BrokerPart:
             node_id=config.node_id,
             group_kinds=[addon.group_kind for addon in addons if addon.group_kind],
             expiry_ms=self._storage.clock.expiry_ms,
+            jumps=self._storage.clock.jumps,
             has_lost_power=self._storage.has_lost_power,
         )
         return Broker(

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from contextlib import suppress
 from functools import partial
 
 from pegel.runtime.log_events import Event
+from pegel.runtime.timeouts import BroadcastEvent
 from pegel_broker.handlers.context import Broker
 from pegel_broker.log.compaction.cleaner import Cleaner
+from pegel_broker.log.expiry import NO_JUMPS
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.node.context import NodeContext
 from pegel_broker.node.storage_part import StoragePart
@@ -20,6 +23,8 @@ _log = logging.getLogger("pegel.broker")
 # Seconds between checks of logs that have grown, and from the end of a segment to its check. By
 # then, the segment is usually written and committed.
 SIZE_CHECK_DELAY = 0.1
+# A disk that is nearly full does not wait for log.retention.check.interval.ms, only these seconds.
+RETENTION_PAUSE_MIN = 2.0
 
 
 class LogMaintenance:
@@ -34,6 +39,7 @@ class LogMaintenance:
         # The logs whose size is about to be checked, by topic and partition.
         self._grown: dict[tuple[str, int], None] = {}
         self._has_grown = asyncio.Event()
+        self._room_wanted = BroadcastEvent()
         replicas = broker.replicas
         self.cleaner = Cleaner(
             broker.world,
@@ -45,6 +51,7 @@ class LogMaintenance:
             topic_stats=replicas.topic_stats,
             must_wait=broker.coordinators.is_loading,
             expiry_ms=self._clock.expiry_ms,
+            jumps=self._clock.jumps,
         )
 
     def start(self, caught_up: asyncio.Event) -> None:
@@ -59,14 +66,28 @@ class LogMaintenance:
         # everything.
         await caught_up.wait()
         interval = self._context.config.number_at_start("log.retention.check.interval.ms") / 1000
+        pause = min(interval, RETENTION_PAUSE_MIN)
         while True:
             self._save_time()
-            await asyncio.sleep(interval)
-            now_ms = self._clock.expiry_ms()
-            if held_back_ms := self._clock.held_back_ms():
+            await asyncio.sleep(pause)
+            with suppress(TimeoutError):
+                await self._room_wanted.wait(interval - pause)
+            now_ms, jumps = self._clock.expiry_ms(), self._clock.jumps()
+            if jumps.ahead_ms and self._lacks_room():
+                # Most clocks show the later time, and waiting any longer would stop the writes.
+                now_ms, jumps = now_ms + jumps.ahead_ms, NO_JUMPS
+            elif held_back_ms := self._clock.held_back_ms():
                 _log.warning(Event("expiry_held_back", by_ms=held_back_ms))
-            self._logs.retention(now_ms, self._leads)
+            self._logs.retention(now_ms, self._leads, jumps)
             self._relieve_full_followers()
+
+    def _lacks_room(self) -> bool:
+        has_full_follower = bool(self._broker.replicas.follower_links.full)
+        return has_full_follower or any(d.room.is_nearly_full for d in self._logs.directories)
+
+    def _make_room(self) -> None:
+        self._room_wanted.notify_all()
+        self._check_all_soon()
 
     def on_configs_changed(self) -> None:
         self.cleaner.on_configs_changed()
@@ -98,7 +119,7 @@ class LogMaintenance:
         await caught_up.wait()
         for directory in self._logs.directories:
             directory.on_rolled = self._check_soon
-            directory.space.on_full = self._check_all_soon
+            directory.space.on_nearly_full = self._make_room
         while True:
             await self._has_grown.wait()
             await asyncio.sleep(SIZE_CHECK_DELAY)

@@ -444,8 +444,9 @@ class NodeDescription:
     number of offsets and transactions that the broker has recently corrected because a log lost its
     end; ``corrections`` describes the last five.
 
-    ``behind_client_ms`` is a lower bound on how far the node's time is behind this client's clock.
-    It is 0 for all nodes but the one that has responded.
+    ``behind_client_ms`` is a lower bound on how far the node's time is behind this client's clock,
+    and ``ahead_of_client_ms`` on how far it is ahead. Both are 0 for all nodes but the one that has
+    responded.
     """
 
     node_id: int
@@ -461,6 +462,7 @@ class NodeDescription:
     correction_count: int = 0
     corrections: tuple[str, ...] = ()
     behind_client_ms: int = 0
+    ahead_of_client_ms: int = 0
 
 
 @dataclass(frozen=True, slots=True, order=True)

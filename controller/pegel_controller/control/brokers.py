@@ -67,6 +67,7 @@ class Session:
     applied_index: int = -1
     connection_lost: bool = False
     disk_full: bool = False
+    is_stopping: bool = False
     loading: tuple[PartitionKey, ...] = ()
     features: levels.Abilities | None = None
     clock_ahead_ms: int = 0
@@ -227,11 +228,17 @@ class BrokerControl:
         records: list[Record] = []
         done = is_put_off = False
         if request.wants_shutdown:
+            session.is_stopping = True
             may_wait = request.may_wait and broker.eligible
             is_put_off = may_wait and self.shutdowns.could_lose_records(
                 proposed, committed, request
             )
-            if not is_put_off:
+            if is_put_off:
+                handicaps = self.handicaps(proposed.image, request.shortfalls)
+                records = self.shutdowns.move_complete(
+                    proposed, committed, request, handicaps, self.stopping()
+                )
+            else:
                 records, done = self._shut_down(now, proposed, broker_id, request.shortfalls)
         elif request.wants_fence and not broker.fenced:
             if request.applied_index >= session.unfenced_index:
@@ -355,6 +362,10 @@ class BrokerControl:
             slow=frozenset(self.slow(image)),
             loading=self.loading(),
         )
+
+    def stopping(self) -> frozenset[int]:
+        """Brokers that have asked to shut down, and so accept no more writes."""
+        return frozenset(broker for broker, s in self.sessions.items() if s.is_stopping)
 
     def full(self) -> frozenset[int]:
         """Brokers that reject records because their disk is full."""

@@ -559,10 +559,10 @@ class Controller:
     def _unfit(self, now: float) -> frozenset[int]:
         """Return the live brokers that should not become leaders or get new replicas.
 
-        These are the brokers that have a full disk, are slow, or are in a crash loop.
+        These are the brokers that have a full disk, are slow, are stopping, or are in a crash loop.
         """
         impaired = self.brokers.handicaps(self.proposed.image).impaired
-        return impaired | self.brokers.crash_loops.waiting(now)
+        return impaired | self.brokers.stopping() | self.brokers.crash_loops.waiting(now)
 
     def next_deadline(self) -> float | None:
         if self._proposed is None:

@@ -5,9 +5,14 @@ If it has just been elected, it may have the only copy of records that its prede
 So its report counts only once it has applied its latest election.
 """
 
+from collections.abc import Set
+
+from pegel.monitoring.reasons import Reason
+from pegel_controller.control.partitions import next_partition
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
+from pegel_controller.control.successors import Handicaps
 from pegel_controller.metadata.image import NO_LEADER, MetadataImage
-from pegel_controller.metadata.records import PartitionChangeRecord
+from pegel_controller.metadata.records import PartitionChangeRecord, Record
 from pegel_controller.rpc.messages import HeartbeatRequest
 
 
@@ -31,15 +36,57 @@ class Shutdowns:
         self, proposed: ProposedState, committed: MetadataImage, request: HeartbeatRequest
     ) -> bool:
         """Whether electing successors for this broker now could lose acknowledged records."""
-        broker = request.broker_id
-        led = [k for k in proposed.partitions_of(broker) if proposed.partition(k).leader == broker]
-        is_being_elected = any(_leader_in(committed, key) != broker for key in led)
-        if is_being_elected or request.applied_index < self._elected_at.get(broker, -1):
+        led = _led_by(proposed, request.broker_id)
+        if self._is_outdated(committed, request, led):
             return True
         lacking: dict[PartitionKey, set[int]] = {}
         for one in request.shortfalls:
             lacking.setdefault((one.topic_id, one.partition), set()).add(one.broker_id)
         return any(_lacks_successor(proposed, key, lacking[key]) for key in led if key in lacking)
+
+    def move_complete(
+        self,
+        proposed: ProposedState,
+        committed: MetadataImage,
+        request: HeartbeatRequest,
+        handicaps: Handicaps,
+        stopping: Set[int],
+    ) -> list[Record]:
+        """Elect successors where that loses nothing, while the shutdown waits for other partitions.
+
+        The broker accepts no more writes, and goes on as a follower. The changes are applied to
+        ``proposed``.
+        """
+        led = _led_by(proposed, request.broker_id)
+        if self._is_outdated(committed, request, led):
+            return []
+        changes: list[Record] = []
+        for key in led:
+            old, eligible = proposed.partition(key), proposed.eligible_for(key)
+            staying = [r for r in proposed.successors(key) if r in old.isr and r not in stopping]
+            best = handicaps.best(key, staying)
+            if best == NO_LEADER or (key, best) in handicaps.missing:
+                continue
+            min_isr, _ = proposed.policy(key[0])
+            change = next_partition(
+                *key, old, old.isr, eligible, min_isr=min_isr, prefer=best, reason=Reason.SHUTDOWN
+            )
+            assert change is not None
+            changes.append(change)
+        proposed.apply(changes)
+        return changes
+
+    def _is_outdated(
+        self, committed: MetadataImage, request: HeartbeatRequest, led: list[PartitionKey]
+    ) -> bool:
+        """Whether the broker's report may be from before its latest election."""
+        broker = request.broker_id
+        is_being_elected = any(_leader_in(committed, key) != broker for key in led)
+        return is_being_elected or request.applied_index < self._elected_at.get(broker, -1)
+
+
+def _led_by(proposed: ProposedState, broker: int) -> list[PartitionKey]:
+    return [k for k in proposed.partitions_of(broker) if proposed.partition(k).leader == broker]
 
 
 def _lacks_successor(proposed: ProposedState, key: PartitionKey, incomplete: set[int]) -> bool:

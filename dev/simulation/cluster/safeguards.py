@@ -121,9 +121,9 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "deletions wait only for a limited time",
-        "pegel_broker.membership.cluster_clock:ClusterClock._compare",
-        "if self._jump is not None and",
-        "if False and",
+        "pegel_broker.membership.cluster_clock:ClusterClock._note_jumps",
+        "while jumps and",
+        "while False and",
     ),
     (
         "a single node notices a jump of its clock across a restart",
@@ -368,9 +368,9 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a broker stops only once it knows of its elections",
-        "pegel_controller.control.shutdowns:Shutdowns.could_lose_records",
-        "        return True",
-        "        pass",
+        "pegel_controller.control.shutdowns:Shutdowns._is_outdated",
+        "return is_being_elected or",
+        "return False and",
     ),
     (
         "the epochs after a recovery depend on its time",

@@ -138,7 +138,7 @@ async def test_no_records_are_deleted_before_the_topics_settings_are_known() -> 
     be kept."""
     looked = asyncio.Event()
     caught_up = asyncio.Event()
-    logs = SimpleNamespace(retention=lambda _now, _leads: looked.set())
+    logs = SimpleNamespace(retention=lambda *_: looked.set())
     replicas = SimpleNamespace(logs=logs, are_all_in_sync=None, topic_stats={})
     context: Any = SimpleNamespace(
         config=SimpleNamespace(number_at_start=lambda _key: 0),

@@ -10,8 +10,8 @@ from pegel.admin.types import NodeDescription
 from pegel.runtime.plurals import counted, span
 from pegel_tools.health.problem import Health, Problem
 
-# The default retention. Smaller jumps are everyday events, such as a laptop that wakes up.
-_LARGE_JUMP_SECONDS = 7 * 86_400
+# A node's clock that is this far ahead of this host's is evidence that a jump was wrong.
+_AHEAD_FROM_MS = 3_600_000
 # The default of message.timestamp.after.max.ms.
 _REFUSES_FROM_MS = 3_600_000
 
@@ -60,19 +60,24 @@ def set_aside_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
 
 
 def held_expiry_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
-    """Brokers that doubt the time, and let data expire by an earlier one."""
+    """Brokers that doubt the time, and let data expire by an earlier one.
+
+    After a sleep or a long downtime, the later time is right, so the doubt alone is only a note.
+    """
+    is_ahead = any(node.ahead_of_client_ms > _AHEAD_FROM_MS for node in nodes)
+    health = Health.DEGRADED if is_ahead else Health.HEALTHY
     found = []
     for node in nodes:
         if seconds := node.expiry_held_back_ms / 1000:
             text = (
                 f"broker {node.node_id} holds deletions by age back by {span(seconds)}: the "
-                "clocks have jumped ahead, or no majority of them agrees"
+                "clocks have jumped ahead, as after a sleep or a long downtime, or no majority of "
+                "them agrees"
             )
             command = (
                 "check the clocks (timedatectl): if most of them show the later time, data expires "
                 "by that time after clock.doubt.ms, an hour by default"
             )
-            health = Health.DEGRADED if seconds >= _LARGE_JUMP_SECONDS else Health.HEALTHY
             about = {"broker": node.node_id, "seconds": seconds}
             found.append(Problem(health, text, command, "expiry held", about))
     return found

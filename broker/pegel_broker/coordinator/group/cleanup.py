@@ -299,5 +299,9 @@ def _expired(now: Moment, group: Group, retention_ms: int) -> Iterable[tuple[str
             return ()
         subscribed = found
     return group.offsets.expired(
-        now.expiry_ms, retention_ms, idle_since_ms=idle_since, subscribed=subscribed
+        now.expiry_ms,
+        retention_ms,
+        idle_since_ms=idle_since,
+        subscribed=subscribed,
+        jumps=now.jumps,
     )

@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
 from pegel.protocol.wire import uuid_of
+from pegel_broker.log.expiry import NO_JUMPS, Jumps
 
 NO_EXPIRY = -1
 # A packed row has the fields of a ``CommittedOffset``, in the same order. The metadata and
@@ -275,6 +276,7 @@ class OffsetTable:
         *,
         idle_since_ms: int | None,
         subscribed: Collection[str],
+        jumps: Jumps = NO_JUMPS,
     ) -> Iterator[tuple[str, int]]:
         """Yield the topic and partition of each expired offset (KIP-211).
 
@@ -286,12 +288,11 @@ class OffsetTable:
             if topic in subscribed:
                 continue
             for partition, offset in of_topic:
+                since, lifetime_ms = offset.commit_timestamp, retention_ms
                 if offset.expire_timestamp != NO_EXPIRY:
-                    over = now_ms >= offset.expire_timestamp
-                else:
-                    since = offset.commit_timestamp
-                    if idle_since_ms is not None:
-                        since = max(since, idle_since_ms)
-                    over = now_ms - since >= retention_ms
+                    lifetime_ms = offset.expire_timestamp - since
+                elif idle_since_ms is not None:
+                    since = max(since, idle_since_ms)
+                over = now_ms - jumps.undo(since) >= lifetime_ms
                 if over and (topic, partition) not in self._open:
                     yield topic, partition

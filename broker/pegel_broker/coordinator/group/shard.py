@@ -512,6 +512,13 @@ class GroupShard:
         self._forget_if_vacant(now, group)
         return effects
 
+    def rebalance(self, now: Moment, group_id: str) -> Effects:
+        """Ask the members of a classic group to join again, unless they have been asked."""
+        effects, group = Effects(), self._classic(group_id)
+        if group is not None and group.members:
+            group.rebalance_or_complete(now, effects)
+        return effects
+
     def sessions(self, now: float, group: Group) -> dict[str, Session]:
         """Return the members' sessions, keyed by member id; ``now`` is in seconds."""
         if isinstance(group, ClassicGroup):

@@ -6,18 +6,21 @@ epoch. An offset from before an unclean election is *unchecked*, and no client g
 coordinator asks the leader where the log ended at that election, and commits the offset again: no
 higher than that end, and with the current epoch.
 
-Running consumers have positions of their own. The coordinator removes them from their group, so
-that their commits are refused and they fetch the corrected offsets when they join again.
+Running consumers have positions of their own. If the group's offset was lost, its members are
+removed, so that their commits are refused and they fetch the corrected offsets. If the offset is
+intact, a member may still have read further. That is only a suspicion, which gets an ordinary
+rebalance.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
 from typing import NamedTuple
 
+from pegel.monitoring.reasons import Reason
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.leave_group import MemberIdentity
 from pegel.runtime import Clock
 from pegel_broker.coordinator.group.offsets import CommittedOffset
 from pegel_broker.coordinator.group.records import OffsetCommitValue
@@ -26,9 +29,11 @@ from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.lost_ends.commits import ANY_POSITION, keep_correction
 from pegel_broker.coordinator.lost_ends.corrections import Corrections
 from pegel_broker.coordinator.lost_ends.leaders import Question, RollCall, ask_leaders
+from pegel_broker.coordinator.lost_ends.members import RunningMembers
 from pegel_broker.coordinator.lost_ends.retrying import RetriedCheck
 from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime
+from pegel_controller.config import topic_value
 from pegel_controller.metadata import MetadataImage, PartitionState
 
 # Seconds for which a new coordinator keeps consumers waiting for a partition that is being
@@ -70,6 +75,7 @@ class OffsetCheck:
         peers: InterBrokerClient,
         corrections: Corrections,
         has_lost_power: Callable[[], bool],
+        static_configs: Mapping[str, str],
     ) -> None:
         self._clock = clock
         self._image = image
@@ -78,6 +84,8 @@ class OffsetCheck:
         self._peers = peers
         self._corrections = corrections
         self._has_lost_power = has_lost_power
+        self._static_configs = static_configs
+        self._members = RunningMembers(groups)
         self._roll_call = RollCall(image, peers)
         self._loaded_at = clock.monotonic()
         # The leaders' answers in the latest round. An offset that they confirm is given out before
@@ -124,17 +132,27 @@ class OffsetCheck:
             return True
         return self._clock.monotonic() < self._loaded_at + RECOVERY_WAIT
 
-    def with_epoch(self, topic: str, partition: int, offset: CommittedOffset) -> CommittedOffset:
-        """Give an offset a leader epoch while its partition has no leader to vouch for it.
+    def with_epoch(
+        self, shard: GroupShard, group_id: str, topic: str, partition: int, offset: CommittedOffset
+    ) -> CommittedOffset:
+        """Give an offset a leader epoch if its consumer could learn of a loss in no other way.
 
-        Clients then check the offset with the next leader themselves (KIP-320).
+        That is a consumer without membership, while the partition's host may have lost power. The
+        client then checks the offset with the next leader (KIP-320). Nobody else gets this epoch:
+        if the records at the offset are older, librdkafka commits nothing until it has passed them.
         """
         state = self._image().partition(topic, partition)
         if state is None or state.leader >= 0 or offset.leader_epoch >= 0:
             return offset
+        # A host that refuses connections, or whose broker has stopped cleanly, has lost nothing.
+        has_power = state.reason in {Reason.SHUTDOWN, Reason.KILLED, Reason.RESTARTED}
+        if has_power or shard.groups[group_id].members:
+            return offset
         return offset._replace(leader_epoch=offset.log_epoch)
 
-    def admit(self, group_id: str, offsets: Sequence[OffsetToCommit]) -> ErrorCode:
+    def admit(
+        self, group_id: str, offsets: Sequence[OffsetToCommit], *, is_transactional: bool = False
+    ) -> ErrorCode:
         """Keep a client's commit from undoing corrections; this may lower ``offsets``.
 
         Returns an error if the client has to try again, because its commit would replace an offset
@@ -159,7 +177,28 @@ class OffsetCheck:
             if self._is_being_checked(topic, partition, stored):
                 return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
             keep_correction(state, stored, new)
+            # The results of a transaction would be written twice if its offsets were lowered.
+            asked = None if is_transactional else _question(image, topic, partition, stored)
+            if asked and self._rebalance_if_in_doubt(number, _Unchecked(group_id, stored, asked)):
+                # The offset stays unchecked, so that the next coordinator has the same doubt.
+                new.offset, new.leader_epoch = min(new.offset, self._ends[asked]), -1
+                new.log_epoch = asked.epoch
         return ErrorCode.NONE
+
+    def _rebalance_if_in_doubt(self, number: int, unchecked: _Unchecked) -> bool:
+        """Rebalance if a member may be beyond the end; return whether members have yet to join.
+
+        A member that commits leader epochs notices a loss by itself.
+        """
+        group_id, offset, question = unchecked
+        if offset.leader_epoch >= 0 or self._keeps_every_write(question.topic):
+            return False
+        return self._members.rebalance(number, group_id, question)
+
+    def _keeps_every_write(self, topic: str) -> bool:
+        """Whether the topic's settings rule out a loss, unless an operator orders one."""
+        value = partial(topic_value, self._image(), topic, static=self._static_configs)
+        return value("flush.messages") == 1 and not value("unclean.leader.election.enable")
 
     def _is_being_checked(self, topic: str, partition: int, offset: CommittedOffset) -> bool:
         """Whether the offset awaits its leader's answer or its correction; if so, hurry those."""
@@ -202,6 +241,8 @@ class OffsetCheck:
                     *(self._commit(number, one, ends[one.question]) for one in some)
                 )
         self._ends = ends
+        if is_done:
+            self._members.forget()
         return is_done
 
     async def _find_unchecked(self, number: int, topics: set[str]) -> list[_Unchecked]:
@@ -237,12 +278,12 @@ class OffsetCheck:
         new = OffsetToCommit(question.topic, question.partition, value)
         if self._groups.check(number):
             return
+        if not is_lost and self._rebalance_if_in_doubt(number, unchecked):
+            return
         if not self._groups.machine(number).may_replace_offset(group_id, old, new):
             return
-        # A member may have read further than it has committed. One that commits leader epochs
-        # notices by itself if those records are lost.
-        if is_lost or old.leader_epoch < 0:
-            self._remove_members(number, group_id)
+        if is_lost:
+            self._members.remove(number, group_id)
         answer: asyncio.Future[tuple[ErrorCode]] = self._groups.loop.create_future()
         if self._groups.call(number, lambda s, _now: s.replace_offset(group_id, new, answer)):
             return
@@ -251,9 +292,3 @@ class OffsetCheck:
                 f"{question.topic}-{question.partition}",
                 f"group {group_id} was moved back from offset {old.offset} to {end}",
             )
-
-    def _remove_members(self, number: int, group_id: str) -> None:
-        members = self._groups.machine(number).groups[group_id].members
-        if leaving := [MemberIdentity(member_id=member_id) for member_id in members]:
-            ignored = self._groups.loop.create_future()
-            self._groups.call(number, lambda s, now: s.leave(now, group_id, leaving, ignored))

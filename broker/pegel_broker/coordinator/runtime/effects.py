@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple, Protocol, runtime_checkable
 
 from pegel.protocol.errors import ErrorCode
+from pegel_broker.log.expiry import NO_JUMPS, Jumps
 
 # The log returns one of these errors if a write is too large for one batch, even when compressed.
 TOO_LARGE = (ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
@@ -30,12 +31,13 @@ class Moment(NamedTuple):
 
     ``seconds`` is the monotonic time, which is used for decisions. ``wall_ms`` is the wall-clock
     time, which is stored in records and shown to users. Timers also get ``trusted_ms``, which is
-    earlier than ``wall_ms`` while the clock is in doubt.
+    earlier than ``wall_ms`` while ``jumps`` of the clock are in doubt.
     """
 
     seconds: float
     wall_ms: int
     trusted_ms: int | None = None
+    jumps: Jumps = NO_JUMPS
 
     @property
     def expiry_ms(self) -> int:

@@ -49,6 +49,7 @@ from pegel_broker.coordinator.runtime.effects import (
 )
 from pegel_broker.coordinator.runtime.load_order import LoadOrder
 from pegel_broker.coordinator.runtime.standby import Standbys
+from pegel_broker.log.expiry import Jumps
 
 _log = logging.getLogger("pegel.broker")
 
@@ -220,7 +221,7 @@ class CoordinatorRuntime(Generic[S]):
     The function ``make`` creates the state machine of a given partition. ``commit_timeout`` limits
     how many seconds a requester waits for its write. A write that times out is not undone. The
     callback ``on_loaded`` is called with a partition's number when that partition is ready.
-    ``expiry_ms`` returns the time by which stored state expires.
+    ``expiry_ms`` returns the time by which stored state expires, which leaves out the ``jumps``.
     """
 
     def __init__(
@@ -232,9 +233,11 @@ class CoordinatorRuntime(Generic[S]):
         commit_timeout: float = 5.0,
         on_loaded: Callable[[int], None] | None = None,
         expiry_ms: Callable[[], int] | None = None,
+        jumps: Callable[[], Jumps] = Jumps,
     ) -> None:
         self.topic = topic
         self._clock = clock
+        self._jumps = jumps
         self._expiry_ms = expiry_ms or clock.wall_ms
         self._make = make
         self._commit_timeout = commit_timeout
@@ -515,7 +518,7 @@ class CoordinatorRuntime(Generic[S]):
                 self._arm_at(now.seconds + NO_LEASE_RETRY)
             elif due and ran < TIMERS_AT_ONCE:
                 ran += 1
-                now = now._replace(trusted_ms=self._expiry_ms())
+                now = now._replace(trusted_ms=self._expiry_ms(), jumps=self._jumps())
                 self._perform(shard, now, shard.machine.on_time(now))
             else:
                 self._arm(shard)

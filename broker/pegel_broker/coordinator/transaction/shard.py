@@ -555,7 +555,7 @@ class TransactionShard:
             known = self.known.get(transactional_id)
             if known is None or known.state not in IDLE or transactional_id in self._writing:
                 continue
-            if known.updated_ms <= oldest:
+            if now.jumps.undo(known.updated_ms) <= oldest:
                 self._writing.add(transactional_id)
                 expired.append(transactional_id)
             if len(expired) == steps.TOMBSTONES_PER_STEP:

@@ -24,6 +24,7 @@ from pegel.runtime.disk_retry import is_temporary
 from pegel_broker.log.compaction import decisions
 from pegel_broker.log.compaction.compaction_pass import CompactionPass, GivenUpError, Step
 from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.expiry import Jumps
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.log.producers.aborted_transactions import entries_from
@@ -59,7 +60,8 @@ class Cleaner:
     returns the current limit on the memory for keys, ``bytes_per_second`` returns the limit for
     reading and writing, and ``interval`` returns the seconds between two checks for work.
     ``topic_stats`` has the counters of each topic; topics without an entry are not counted.
-    ``expiry_ms`` returns the time that decides which records are old enough to be removed.
+    ``expiry_ms`` returns the time that decides which records are old enough to be removed,
+    and ``jumps`` the jumps of the clock that this time leaves out.
 
     Compaction pauses while ``must_wait()`` is true. That is the case when clients are waiting for
     other work, which would be slowed down by sharing the GIL with compaction.
@@ -77,6 +79,7 @@ class Cleaner:
         topic_stats: Mapping[str, TopicStats] = MappingProxyType({}),
         must_wait: Callable[[], bool] = lambda: False,
         expiry_ms: Callable[[], int] | None = None,
+        jumps: Callable[[], Jumps] = Jumps,
     ) -> None:
         self._world = world
         self._logs = logs
@@ -87,6 +90,7 @@ class Cleaner:
         self._bytes_per_second = bytes_per_second
         self._topic_stats = topic_stats
         self._must_wait = must_wait
+        self._jumps = jumps
         self._expiry_ms = expiry_ms or world.clock.wall_ms
         self._queue: DiskQueue | None = None
         self._began_ms = world.clock.wall_ms()
@@ -218,7 +222,7 @@ class Cleaner:
         ):
             return None
         now_ms, config = self._expiry_ms(), log.config
-        spans = _cleanable(log, now_ms)
+        spans = _cleanable(log, now_ms, self._jumps())
         is_due = decisions.is_due(
             spans,
             log.cleaned_offset,
@@ -234,7 +238,7 @@ class Cleaner:
         Returns False if there is not enough disk space for the new segments, which are written next
         to the old ones, or if the process lacks memory or file descriptors.
         """
-        spans = _cleanable(log, self._expiry_ms())
+        spans = _cleanable(log, self._expiry_ms(), self._jumps())
         if not spans or not _may_compact(log):
             return True
         before = log.size_bytes
@@ -285,6 +289,7 @@ class Cleaner:
             now_ms=self._world.clock.wall_ms(),
             delete_retention_ms=log.config.delete_retention_ms,
             expiry_ms=self._expiry_ms(),
+            jumps=self._jumps(),
             producer_ends={},
             epoch_starts=frozenset(start for _, start in log.epochs.entries()),
             all_in_sync=self._all_in_sync(log.topic, log.partition),
@@ -345,7 +350,7 @@ def _closed_bytes(log: PartitionLog) -> int:
     return log.size_bytes - log.segments[-1].size
 
 
-def _cleanable(log: PartitionLog, now_ms: int) -> Sequence[decisions.SegmentSpan]:
+def _cleanable(log: PartitionLog, now_ms: int, jumps: Jumps) -> Sequence[decisions.SegmentSpan]:
     """Return the oldest segments that are closed, synced and ready for compaction."""
     spans = []
     for segment, following in pairwise(log.segments):
@@ -356,7 +361,11 @@ def _cleanable(log: PartitionLog, now_ms: int) -> Sequence[decisions.SegmentSpan
         )
         spans.append(
             decisions.SegmentSpan(
-                segment.base_offset, following.base_offset, segment.size, newest_ms, oldest_ms
+                segment.base_offset,
+                following.base_offset,
+                segment.size,
+                jumps.undo(newest_ms),
+                jumps.undo(oldest_ms),
             )
         )
     unstable = log.producers.unstable.first_offset

@@ -26,6 +26,7 @@ from pegel.protocol.record_batch.batch import BatchHeader, check_crc, iter_batch
 from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
 from pegel.protocol.record_batch.retain import Keep, keyed_records, retain_records
 from pegel_broker.log.compaction.key_table import KeyTable, survivors
+from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_broker.log.producers.aborted_transactions import decode_entries
 
 # The default of ``log.cleaner.dedupe.buffer.size``.
@@ -188,6 +189,7 @@ class Rules(NamedTuple):
         all_in_sync: whether every replica is in the ISR. A replica outside the ISR might still have
             a key's old value, and lack the tombstone that deletes that value.
         expiry_ms: later delete horizons have not passed, even if ``now_ms`` says so.
+        jumps: the jumps of the clock that ``expiry_ms`` leaves out.
     """
 
     now_ms: int
@@ -197,12 +199,18 @@ class Rules(NamedTuple):
     all_in_sync: bool = True
     marked_epochs: Mapping[int, int] = MappingProxyType({})
     expiry_ms: int = _LATEST_MS
+    jumps: Jumps = NO_JUMPS
 
     @property
     def horizon_ms(self) -> int | None:
         """The delete horizon that this pass sets, or None if tombstones never expire."""
         horizon_ms = self.now_ms + self.delete_retention_ms
         return None if horizon_ms > _LATEST_MS else horizon_ms
+
+    def has_passed(self, horizon_ms: int) -> bool:
+        """Whether this delete horizon has passed."""
+        set_at_ms = self.jumps.undo(horizon_ms - self.delete_retention_ms)
+        return self.now_ms >= horizon_ms and self.expiry_ms >= set_at_ms + self.delete_retention_ms
 
     def need(self, header: BatchHeader) -> bool:
         """Whether the batch has to be kept even if all of its records are removed."""
@@ -307,7 +315,7 @@ def _has_expired(header: BatchHeader, keys: KeyMap, rules: Rules) -> bool:
     """
     return (
         header.has_delete_horizon
-        and min(rules.now_ms, rules.expiry_ms) >= header.base_timestamp
+        and rules.has_passed(header.base_timestamp)
         # A tombstone in the dirty part never counts as expired. This pass is the first to apply the
         # tombstone, so the delete horizon starts anew.
         and header.last_offset < keys.start_offset

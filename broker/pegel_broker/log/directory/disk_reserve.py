@@ -76,6 +76,11 @@ class DiskReserve:
         return self._clients.closed or self.refuses_all
 
     @property
+    def is_nearly_full(self) -> bool:
+        """Whether clients are refused, or soon will be unless something is deleted."""
+        return self.refuses_clients or self.free < 2 * self.reserve
+
+    @property
     def refuses_all(self) -> bool:
         """Whether even replicated records and those of internal topics are rejected."""
         return self._own.closed or self.exhausted

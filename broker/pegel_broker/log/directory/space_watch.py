@@ -52,7 +52,7 @@ class SpaceWatch:
         self._look_timer: asyncio.TimerHandle | None = None  # set while the disk is full
         self.waiting_queues: set[str] = set()
         self.on_exhausted: Callable[[], None] = lambda: None  # called when the disk rejects a write
-        self.on_full: Callable[[], None] = lambda: None  # called repeatedly while the disk is full
+        self.on_nearly_full: Callable[[], None] = lambda: None  # called after each such measurement
         self._directory = directory
         self._room = directory.room
         self._file_bytes_max = file_bytes_max
@@ -95,8 +95,8 @@ class SpaceWatch:
             if total > 0:
                 share = max(total // SEGMENTS_PER_DISK, ROLL_BYTES_MIN)
                 self.segment_bytes_max = min(self._file_bytes_max, share)
-        if self._room.refuses_clients:
-            self.on_full()
+        if self._room.is_nearly_full:
+            self.on_nearly_full()
         self.report()
 
     def report(self) -> None:

@@ -20,6 +20,7 @@ from pegel_broker.log.config import LogConfig
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.errors import LogDirectoryError, LogError
+from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_broker.log.loading.load import Contents, LoadedLog
 from pegel_broker.log.manager import open_directory
 from pegel_broker.log.manager.close_directory import close_directory
@@ -351,10 +352,13 @@ class LogManager:
         done.add_done_callback(free)
 
     def retention(
-        self, now_ms: int, leads: Callable[[PartitionLog], bool] = lambda _log: True
+        self,
+        now_ms: int,
+        leads: Callable[[PartitionLog], bool] = lambda _log: True,
+        jumps: Jumps = NO_JUMPS,
     ) -> int:
         """Apply retention to every log. Returns how many segments were removed."""
-        return sum(log.retention(now_ms, leads=leads(log)) for log in self.logs())
+        return sum(log.retention(now_ms, jumps, leads=leads(log)) for log in self.logs())
 
     def _on_directory_offline(self, directory: LogDirectory, reason: str) -> None:
         for checkpoints in self._checkpoints:

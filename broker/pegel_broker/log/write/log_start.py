@@ -14,6 +14,7 @@ from pegel.runtime.log_events import Event
 from pegel_broker.log.checkpoint_files import LOG_START_FILE
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_broker.log.producers.aborted_transactions import replaced_between
 from pegel_broker.log.segments.reading import newest_in_file
 from pegel_broker.log.segments.retention import SegmentFacts, expired_segments, removal_reason
@@ -78,7 +79,9 @@ class LogStart:
         self._remove_oldest(count)
         return count
 
-    def apply_retention(self, now_ms: int, *, by_time: bool, by_size: bool) -> int:
+    def apply_retention(
+        self, now_ms: int, jumps: Jumps = NO_JUMPS, *, by_time: bool, by_size: bool
+    ) -> int:
         """Remove segments that exceed the retention limits, and return their number.
 
         Even the active segment is removed if it is old enough, or below the log start offset.
@@ -89,7 +92,7 @@ class LogStart:
         if not config.delete_policy:
             return self.remove_below_start()
         segments = state.segments.all
-        facts = _facts(segments, state.log_end_offset, now_ms)
+        facts = _facts(segments, state.log_end_offset, now_ms, jumps)
         retention_ms = config.retention_ms if by_time else -1
         count = expired_segments(
             facts,
@@ -101,7 +104,7 @@ class LogStart:
         )
         count = min(count, self._removable())
         if by_time and count < len(segments) and segments[count].doubtful:
-            self._look_for_newer(segments[count], now_ms)
+            self._look_for_newer(segments[count], now_ms, jumps)
         if count == 0:
             return 0
         oldest_ms = now_ms - retention_ms if retention_ms >= 0 else None
@@ -177,14 +180,14 @@ class LogStart:
             return 0
         return self._writer.whole_segments()
 
-    def _look_for_newer(self, segment: Segment, now_ms: int) -> None:
+    def _look_for_newer(self, segment: Segment, now_ms: int, jumps: Jumps) -> None:
         """Scan the batch headers of a segment that is about to expire, to find its true age.
 
         Retention is then applied again with that age.
         """
         state, directory = self._state, self._directory
         retention_ms = state.config.retention_ms
-        age_ms = now_ms - segment.largest_timestamp
+        age_ms = now_ms - jumps.undo(segment.largest_timestamp)
         if retention_ms < 0 or age_ms <= retention_ms or segment.looked_at:
             return
         segment.looked_at = True
@@ -217,7 +220,7 @@ class LogStart:
                 directory.run("background", lambda: look(position), looked, self._writer)
                 return
             segment.doubtful = False
-            self.apply_retention(now_ms, by_time=True, by_size=True)
+            self.apply_retention(now_ms, jumps, by_time=True, by_size=True)
 
         directory.run("background", lambda: look(0), looked, self._writer)
 
@@ -284,10 +287,12 @@ def _offset_before(disk: Disk, segment: Segment, offsets: range, position_max: i
     return min(read_header(data).base_offset, offset) if len(data) == HEADER_SIZE else -1
 
 
-def _facts(segments: Sequence[Segment], log_end_offset: int, now_ms: int) -> list[SegmentFacts]:
+def _facts(
+    segments: Sequence[Segment], log_end_offset: int, now_ms: int, jumps: Jumps
+) -> list[SegmentFacts]:
     """Return the input for ``expired_segments``. A segment of uncertain age counts as new."""
     bases = [s.base_offset for s in segments[1:]] + [log_end_offset]
     return [
-        SegmentFacts(next_base, s.size, now_ms if s.doubtful else s.largest_timestamp)
+        SegmentFacts(next_base, s.size, now_ms if s.doubtful else jumps.undo(s.largest_timestamp))
         for s, next_base in zip(segments, bases, strict=True)
     ]
