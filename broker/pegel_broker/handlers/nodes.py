@@ -45,6 +45,7 @@ async def describe_nodes(request: Request) -> DescribeNodesResponse:
                 set_aside=list(node.set_aside.paths) if node.set_aside else [],
                 second_process=node.second_process,
                 slow=node.slow,
+                overloaded=node.overloaded,
                 disk_full=node.disk_full,
                 expiry_held_back_ms=node.precautions.expiry_held_back_ms,
                 correction_count=node.precautions.correction_count,

@@ -16,6 +16,7 @@ from pegel.runtime import World
 from pegel.runtime.log_events import Event
 from pegel.runtime.ticks import next_tick
 from pegel.runtime.timeouts import BroadcastEvent, end_tasks
+from pegel_broker.membership.load_meter import LoadMeter
 from pegel_broker.membership.session_hooks import BrokerStatus, SessionListener
 from pegel_controller.metadata import MetadataDelta, MetadataImage, decode_records, decode_snapshot
 from pegel_controller.metadata.extension import MetadataExtension
@@ -83,6 +84,7 @@ class BrokerSession:
         self.unfenced = asyncio.Event()
         self.caught_up = asyncio.Event()
         self._world = world
+        self._load_meter = LoadMeter(world)
         self._channel = channel
         self._get_registration = registration
         self._interval = interval
@@ -273,6 +275,7 @@ class BrokerSession:
             precautions=self._status.precautions(),
             shortfalls=self._status.shortfalls() if wants_fence or self._wants_shutdown else (),
             may_wait=sent_at < self._may_wait_until,
+            load=self._load_meter.read(),
         )
         if self._awaits_successors and not request.may_wait:
             _log.warning(

@@ -24,7 +24,7 @@ class SessionListener:
         on_hand_over: stops writes to these partitions, which will get another leader. Returns all
             that are waiting for one.
         acknowledge: waits briefly until earlier writes to these partitions are acknowledged.
-        on_slow_brokers: called with the brokers that hold up writes, as all leaders report them.
+        on_slow_brokers: called with the brokers that the controller has found slow.
         on_cluster_time: called with the time that most nodes' clocks show.
         on_silence: called again and again while no controller responds.
         on_rival: called again and again while another process runs with this broker's id.

@@ -24,6 +24,7 @@ from pegel.runtime.version import current_version
 from pegel_broker.config.memory_limit import budgets_within, memory_limit
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.log.open_files import OpenFiles, largest_file, raise_limit
+from pegel_broker.membership.load_meter import thread_wait_time
 from pegel_broker.monitoring.http.views import refusing_writes, why_not_in_sync, why_not_ready
 from pegel_broker.node import garbage
 from pegel_broker.node.errors import NodeError
@@ -61,6 +62,7 @@ def real_world() -> World:
         chance,
         time.thread_time,
         time.process_time,
+        thread_wait_time=thread_wait_time,
     )
 
 

@@ -278,8 +278,8 @@ class ReplicaManager:
         return self._pace.held_up_by
 
     def on_slow_brokers(self, slow: Iterable[SlowBroker]) -> None:
-        """Record the controller's list of the brokers that any leader has found slow."""
-        self._pace.on_reported(dict(slow))
+        """Record the brokers that the controller has found slow."""
+        self._pace.on_verdict(dict(slow))
 
     def _on_found_slow(self) -> None:
         self._isr.on_troubled_follower()

@@ -646,6 +646,7 @@ class Admin(
                 node.correction_count,
                 tuple(node.corrections),
                 max(asked_ms - node.wall_ms, 0) if node.wall_ms >= 0 else 0,
+                overloaded=node.overloaded,
                 ahead_of_client_ms=max(node.wall_ms - self._cluster.clock.wall_ms(), 0),
             )
             for node in response.nodes

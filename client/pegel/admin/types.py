@@ -444,6 +444,8 @@ class NodeDescription:
     number of offsets and transactions that the broker has recently corrected because a log lost its
     end; ``corrections`` describes the last five.
 
+    ``overloaded`` takes the place of ``slow`` if load explains the delays. No leader moves then.
+
     ``behind_client_ms`` is a lower bound on how far the node's time is behind this client's clock,
     and ``ahead_of_client_ms`` on how far it is ahead. Both are 0 for all nodes but the one that has
     responded.
@@ -463,6 +465,7 @@ class NodeDescription:
     corrections: tuple[str, ...] = ()
     behind_client_ms: int = 0
     ahead_of_client_ms: int = 0
+    overloaded: str = ""
 
 
 @dataclass(frozen=True, slots=True, order=True)

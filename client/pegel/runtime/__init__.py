@@ -26,7 +26,8 @@ class World:
 
     ``thread_time()`` is the processor time that the calling thread has used, in seconds. Background
     work paces itself by it. ``process_time()`` is the same for all threads together; Pegel itself
-    does not use it. By default, work takes no time.
+    does not use it. ``thread_wait_time()`` is the time that the calling thread has waited for a
+    processor. By default, work takes no time.
     """
 
     clock: Clock
@@ -36,3 +37,4 @@ class World:
     random: random.Random
     thread_time: Callable[[], float] = lambda: 0.0
     process_time: Callable[[], float] = lambda: 0.0
+    thread_wait_time: Callable[[], float] = lambda: 0.0

@@ -13,6 +13,7 @@ from pegel_controller.control.options import ControllerOptions
 from pegel_controller.control.partitions import DETAIL_LENGTH_MAX
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.control.shutdowns import Shutdowns
+from pegel_controller.control.slow_brokers import SlowBrokers
 from pegel_controller.control.successors import Handicaps, Replica
 from pegel_controller.metadata.image import BrokerState, MetadataImage
 from pegel_controller.metadata.records import (
@@ -30,7 +31,7 @@ from pegel_controller.rpc.messages import (
     Shortfall,
     SlowBroker,
 )
-from pegel_controller.rpc.node_messages import UNREACHABLE_MAX
+from pegel_controller.rpc.node_messages import NO_LOAD, UNREACHABLE_MAX, ProcessorLoad
 
 NEVER = 2**62
 LONG_AGO = 0.0  # A monotonic time that is earlier than any event.
@@ -73,6 +74,7 @@ class Session:
     clock_ahead_ms: int = 0
     unreachable: tuple[int, ...] = ()
     slow_brokers: tuple[SlowBroker, ...] = ()
+    load: ProcessorLoad = NO_LOAD
     replaceable_at: float = float("inf")
     is_spared: bool = False  # whether the deadline was extended because fencing would not help
 
@@ -89,6 +91,7 @@ class BrokerControl:
         self.deferred_changes = DeferredChanges()
         self.crash_loops = CrashLoops()
         self.shutdowns = Shutdowns()
+        self.slowness = SlowBrokers()
         self.sessions: dict[int, Session] = {}
         self._gaps: dict[int, HeartbeatGaps] = {}
         # The brokers whose latest heartbeat reported some broker as slow. The set is usually empty,
@@ -107,6 +110,7 @@ class BrokerControl:
         """
         image = proposed.image
         self._gaps.clear()
+        self.slowness = SlowBrokers()
         self.shutdowns.take_over(image)
         self.deferred_changes.take_over(proposed)
         self.sessions = {
@@ -223,6 +227,8 @@ class BrokerControl:
             self._reporting_slow.add(broker_id)
         else:
             self._reporting_slow.discard(broker_id)
+        session.load = request.load
+        self._judge_slowness(now, proposed)
         caught_up = request.applied_index >= session.serve_from_index
         broker = proposed.image.brokers[broker_id]
         records: list[Record] = []
@@ -234,7 +240,7 @@ class BrokerControl:
                 proposed, committed, request
             )
             if is_put_off:
-                handicaps = self.handicaps(proposed.image, request.shortfalls)
+                handicaps = self.handicaps(request.shortfalls)
                 records = self.shutdowns.move_complete(
                     proposed, committed, request, handicaps, self.stopping()
                 )
@@ -278,7 +284,7 @@ class BrokerControl:
             asked = BrokerShutdownRequestedRecord(broker_id, broker.broker_epoch)
             proposed.apply([asked])
             changes = self.deferred_changes.on_broker_left(
-                proposed, broker_id, Reason.SHUTDOWN, self.handicaps(proposed.image, shortfalls)
+                proposed, broker_id, Reason.SHUTDOWN, self.handicaps(shortfalls)
             )
             return [asked, *changes], False
         if broker_id in self.deferred_changes:
@@ -313,7 +319,7 @@ class BrokerControl:
         )
         proposed.apply([fenced])
         self.crash_loops.on_fenced(now, broker_id, planned=reason == Reason.SHUTDOWN)
-        handicaps = self.handicaps(proposed.image, shortfalls)
+        handicaps = self.handicaps(shortfalls)
         changes = self.deferred_changes.on_broker_left(proposed, broker_id, reason, handicaps)
         session = self.sessions.get(broker_id)
         if session is not None:
@@ -354,12 +360,12 @@ class BrokerControl:
         """Return the feature levels that each broker supports, if the broker has reported them."""
         return {i: s.features for i, s in self.sessions.items() if s.features is not None}
 
-    def handicaps(self, image: MetadataImage, shortfalls: Iterable[Shortfall] = ()) -> Handicaps:
+    def handicaps(self, shortfalls: Iterable[Shortfall] = ()) -> Handicaps:
         """Return what speaks against successors of a leader that has reported ``shortfalls``."""
         return Handicaps(
             missing={((s.topic_id, s.partition), s.broker_id): s.records for s in shortfalls},
             full=self.full(),
-            slow=frozenset(self.slow(image)),
+            slow=frozenset(self.slowness.slow),
             loading=self.loading(),
         )
 
@@ -371,23 +377,21 @@ class BrokerControl:
         """Brokers that reject records because their disk is full."""
         return frozenset(broker for broker, s in self.sessions.items() if s.disk_full)
 
-    def slow(self, image: MetadataImage) -> dict[int, str]:
-        """Return the live brokers that a live leader reports as slow, each with a description.
-
-        If at least half of the live brokers are reported as slow, the cause must lie elsewhere, and
-        the result is empty.
-        """
-        if not self._reporting_slow:
-            return {}
-        live = {node_id for node_id, broker in image.brokers.items() if not broker.fenced}
-        found = {
+    def _judge_slowness(self, now: float, proposed: ProposedState) -> None:
+        """Pass on what live leaders report about live brokers."""
+        brokers = proposed.brokers if self._reporting_slow else {}
+        live = {
+            i: self.sessions[i]
+            for i, broker in brokers.items()
+            if not broker.fenced and i in self.sessions
+        }
+        blamed = {
             slow: evidence[:DETAIL_LENGTH_MAX]
-            for leader in sorted(self._reporting_slow & live)
-            if (session := self.sessions.get(leader)) is not None
-            for slow, evidence in session.slow_brokers
+            for leader in sorted(self._reporting_slow & live.keys())
+            for slow, evidence in live[leader].slow_brokers
             if slow in live
         }
-        return found if 2 * len(found) < len(live) else {}
+        self.slowness.judge(now, blamed, {i: session.load for i, session in live.items()})
 
     def loading(self) -> frozenset[Replica]:
         """Return the replicas that are still loading, and so cannot serve as coordinators yet."""

@@ -109,8 +109,6 @@ class Controller:
         self.extension = None if extension is None else extension(random, self.brokers)
         self._random = random
         self._proposed: ProposedState | None = None
-        # The brokers that counted as slow at the latest heartbeat.
-        self._slow: frozenset[int] = frozenset()
         self._next_balance = 0.0
         self._next_advance = 0.0
 
@@ -207,13 +205,13 @@ class Controller:
 
     @_atomic
     def heartbeat(self, now: float, request: m.HeartbeatRequest) -> ControllerResult:
+        slow_before = set(self.brokers.slowness.slow)
         records, response = self.brokers.heartbeat(now, self.proposed, self.committed, request)
-        slow = self.brokers.slow(self.proposed.image)
-        if slow.keys() - self._slow:
+        slow = self.brokers.slowness.slow
+        if slow.keys() - slow_before:
             # Ask a slow leader to hand over its partitions right away, because producers are
             # waiting.
             self._relieve()
-        self._slow = frozenset(slow)
         if slow and not response.error:
             response = replace(response, slow_brokers=tuple(sorted(slow.items())))
         if len(self.handovers) and not response.error:
@@ -237,7 +235,7 @@ class Controller:
             for topic_id, number, epoch in request.partitions
             if topic_id in known and 0 <= number < len(known[topic_id].partitions)
         ]
-        handicaps = self.brokers.handicaps(self.proposed.image, request.shortfalls)
+        handicaps = self.brokers.handicaps(request.shortfalls)
         records = self.handovers.resigned(
             now, self.proposed, request.broker_id, partitions, handicaps
         )
@@ -553,7 +551,7 @@ class Controller:
     def _relieve(self) -> None:
         """Ask leaders that are slow or have a full disk to hand over their partitions."""
         most = self.options.balance_batch_max
-        handicaps = self.brokers.handicaps(self.proposed.image)
+        handicaps = self.brokers.handicaps()
         elections.relieve(self.proposed, most, self.handovers, handicaps)
 
     def _unfit(self, now: float) -> frozenset[int]:
@@ -561,7 +559,7 @@ class Controller:
 
         These are the brokers that have a full disk, are slow, are stopping, or are in a crash loop.
         """
-        impaired = self.brokers.handicaps(self.proposed.image).impaired
+        impaired = self.brokers.handicaps().impaired
         return impaired | self.brokers.stopping() | self.brokers.crash_loops.waiting(now)
 
     def next_deadline(self) -> float | None:

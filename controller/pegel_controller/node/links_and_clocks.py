@@ -102,7 +102,8 @@ class NodeLinks:
         found.setdefault(own, NodeStatus(own))
         versions = self._versions | {own: current_version()}
         second_hosts = self.second_processes.hosts(now)
-        slow = self._controller.brokers.slow(self._controller.committed)
+        slowness = self._controller.brokers.slowness
+        slow, overloaded = slowness.slow, slowness.overloaded(now)
         return NodesResponse(
             nodes=tuple(
                 replace(
@@ -111,6 +112,7 @@ class NodeLinks:
                     version=versions.get(node_id, ""),
                     second_process=second_hosts.get(node_id, ""),
                     slow=slow.get(node_id, ""),
+                    overloaded=overloaded.get(node_id, ""),
                 )
                 for node_id, node in sorted(found.items())
                 if node_id in live

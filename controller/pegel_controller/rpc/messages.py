@@ -22,12 +22,14 @@ from pegel_controller.rpc.feature_messages import (
     UpdateFeaturesResponse,
 )
 from pegel_controller.rpc.node_messages import (
+    NO_LOAD,
     NO_PRECAUTIONS,
     AddressCheck,
     ClusterTime,
     NodesRequest,
     NodesResponse,
     Precautions,
+    ProcessorLoad,
     SetAside,
 )
 from pegel_controller.rpc.quorum_messages import (
@@ -134,6 +136,7 @@ class HeartbeatRequest(Wire):
     precautions: Precautions = NO_PRECAUTIONS
     shortfalls: tuple[Shortfall, ...] = ()
     may_wait: bool = False
+    load: ProcessorLoad = NO_LOAD
 
 
 @immutable
@@ -145,7 +148,7 @@ class HeartbeatResponse(Wire):
     no leader in that leader epoch; the broker reports their log ends with `report_log_ends`.
     `wall_ms`: the controller's wall clock; -1 from an earlier release. `has_rival`: another process
     with this id has found that this broker's advertised address leads to that process.
-    `slow_brokers`: what all leaders have reported. `cluster_time`: None if too few are compared.
+    `slow_brokers`: the controller's verdict. `cluster_time`: None if too few are compared.
     `awaits_successors`: the shutdown was put off, because it could lose acknowledged records.
     """
 

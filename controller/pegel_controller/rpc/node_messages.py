@@ -60,6 +60,17 @@ NO_PRECAUTIONS = Precautions()
 
 
 @immutable
+class ProcessorLoad(Wire):
+    """Percentages of the time in which a broker's event loop ran, and waited for a processor."""
+
+    running: int = 0
+    waiting: int = 0
+
+
+NO_LOAD = ProcessorLoad()
+
+
+@immutable
 class NodeStatus(Wire):
     """`unreachable`: live nodes that do not respond to this one.
 
@@ -67,6 +78,7 @@ class NodeStatus(Wire):
     behind); 0 for a node that is not a broker. `version`: of its release; empty for releases before
     0.2.0. `second_process`: the host from which another process tries to register with its id.
     `slow`: the evidence that this broker keeps holding up writes; empty if it does not.
+    `overloaded`: the same evidence, if the controller puts the hold-ups down to load.
     `disk_full`: this broker refuses clients' records for lack of space.
     """
 
@@ -79,6 +91,7 @@ class NodeStatus(Wire):
     slow: str = ""
     disk_full: bool = False
     precautions: Precautions = NO_PRECAUTIONS
+    overloaded: str = ""
 
 
 @immutable

@@ -171,3 +171,19 @@ def test_a_stopping_leader_waits_for_an_eligible_follower_that_is_restarting():
         told.pass_time(2.0)
         assert state(told).leader == 5
         assert nodes[5].node.replicas.replica(*PARTITION).log.log_end_offset == written > 0
+
+
+def test_a_stop_that_waits_for_one_partition_hands_the_others_over_at_once():
+    with story(shape=Shape(lag_ms=30_000, nodes=5)) as told:
+        config = {"min.insync.replicas": 2}
+        told.run(told.client.admin.create_topic("u", assignment={0: [4, 5]}, config=config))
+        told.run(told.client.admin.create_topic("other", assignment={0: [4, 1, 2]}))
+        for n in (5, 4):
+            told.waits_for_writes(0.1, acks=1, topic="u")
+            told.cluster.nodes[n].down = 1
+            told.cluster.nodes[n].stop()
+            told.pass_time(0.5)
+        for _ in range(10):
+            other = told.cluster.image().partition("other", 0)
+            assert (state(told).leader, other.leader, other.leader_epoch) == (4, 1, 1)
+            told.waits_for_writes(0.5, topic="other")

@@ -7,13 +7,22 @@ from collections.abc import Iterator
 import pytest
 
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
+from dev.simulation.cluster.impairments import cut_off
 from dev.simulation.cluster.power_cuts import cut_power, write_back
 from dev.simulation.cluster.site_clients import PLACE, commit, committed, start_with
+from dev.simulation.cluster.workload import coordinator_of
 from pegel.admin.groups import CommittedOffset
+from pegel.admin.types import ConfigResourceType
 from pegel.config import GroupProtocol
 from pegel.consumer.subscription import PartitionState
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages import join_group as jg
+from pegel.protocol.messages import offset_commit as oc
+from pegel.protocol.messages.heartbeat import HeartbeatRequest
+from pegel.protocol.messages.sync_group import SyncGroupRequest
 from pegel_broker.coordinator.group.records import OffsetCommitValue
 from pegel_broker.handlers import group_offsets
+from pegel_broker.handlers.registry import answer_here
 
 
 @pytest.fixture
@@ -107,11 +116,99 @@ def test_a_running_member_that_checks_no_epochs_gets_the_new_records(
     assert list(read.values()) == site.acknowledged + [b"new"] * 10
 
 
-def test_an_offset_of_a_partition_without_a_leader_has_an_epoch_to_check() -> None:
-    site = DisasterSite(seed=1, nodes=3)
-    site.start({0: [2]})
+class Member:
+    """A member of "g" that commits no leader epochs, and sends requests only when told to."""
+
+    def __init__(self, site):
+        self._site, self._id = site, ""
+        commit(site, "g", 1)
+        self.join()
+
+    def _ask(self, request):
+        cluster = self._site.cluster
+        machine = cluster.nodes[cluster.image().partition(*coordinator_of("g")).leader]
+        return cluster.complete(machine.loop, answer_here(machine.node.broker, request), 30.0)
+
+    def join(self):
+        request = jg.JoinGroupRequest(
+            group_id="g",
+            member_id=self._id,
+            session_timeout_ms=60_000,
+            rebalance_timeout_ms=60_000,
+            protocol_type="test",
+            protocols=[jg.JoinGroupRequestProtocol(name="range", metadata=b"")],
+        )
+        joined = self._ask(request)
+        self._id, self._generation = joined.member_id, joined.generation_id
+        if joined.error_code == ErrorCode.MEMBER_ID_REQUIRED:
+            self.join()
+        else:
+            assert not self._ask(self._request(SyncGroupRequest)).error_code
+
+    def _request(self, kind):
+        return kind(group_id="g", member_id=self._id, generation_id=self._generation)
+
+    def heartbeat(self):
+        return self._ask(self._request(HeartbeatRequest)).error_code
+
+    def commit(self, offset):
+        partition = oc.OffsetCommitRequestPartition(partition_index=0, committed_offset=offset)
+        topic_id = self._site.cluster.image().topics_by_name[TOPIC].topic_id
+        request = oc.OffsetCommitRequest(
+            group_id="g",
+            member_id=self._id,
+            generation_id_or_member_epoch=self._generation,
+            topics=[oc.OffsetCommitRequestTopic(topic_id=topic_id, partitions=[partition])],
+        )
+        assert not self._ask(request).topics[0].partitions[0].error_code
+        return committed(self._site, "g")
+
+
+def test_a_member_that_may_have_read_lost_records_joins_again_and_skips_nothing(site):
+    end, member = len(site.acknowledged), Member(site)
+    _lose_the_end(site)
+    for _coordinator in range(2):
+        site.wait(2.0)
+        assert member.heartbeat() == ErrorCode.REBALANCE_IN_PROGRESS
+        assert member.commit(end - 1) == end - 1
+        assert member.commit(end + 5) == end
+        site.switch_off(1)
+        site.switch_on(1)
+        site.until_healthy()
+    site.wait(2.0)
+    member.join()
+    assert member.commit(end + 5) == end + 5
+    site.wait(15.0)
+    assert (member.heartbeat(), committed(site, "g")) == (ErrorCode.NONE, end + 5)
+
+
+def test_a_power_cut_does_not_disturb_the_readers_of_a_synced_topic(site):
+    site.do(site.client.admin.alter_config(ConfigResourceType.TOPIC, TOPIC, {"flush.messages": 1}))
+    member = Member(site)
+    site.write()
+    _lose_the_end(site)
+    site.wait(2.0)
+    assert member.heartbeat() == ErrorCode.NONE
+    end = len(site.acknowledged) + 15
+    assert member.commit(end) == end
+
+
+@pytest.mark.parametrize(
+    ("event", "is_member", "epoch"),
+    [("silence", False, 0), ("silence", True, -1), ("stop", False, -1), ("kill", False, -1)],
+)
+def test_only_a_consumer_that_could_miss_a_loss_gets_an_epoch_to_check(event, is_member, epoch):
+    site = DisasterSite(seed=1, nodes=5)
+    site.start({0: [4]})
     commit(site, "g", 1)
-    site.switch_off(2)
-    site.wait(3.0)
-    assert site.do(site.client.admin.group_offsets("g", [PLACE]))[PLACE].leader_epoch == 0
+    if is_member:
+        Member(site)
+    if event == "silence":
+        cut_off(site.cluster, 4)
+    else:
+        site.nodes[4].down = 1
+        getattr(site.nodes[4], event)()
+    site.wait(11.0)
+    assert site.partition.leader < 0
+    assert site.do(site.client.admin.group_offsets("g", [PLACE]))[PLACE].leader_epoch == epoch
     site.cluster.close()

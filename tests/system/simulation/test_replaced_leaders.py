@@ -13,12 +13,15 @@ from dev.simulation.cluster.impairments import cut_off, separate_controllers
 from dev.simulation.cluster.story import story
 from pegel import TopicPartition
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages import delete_records as dr
+from pegel.protocol.messages import list_offsets as lo
 from pegel.protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderEpochRequest,
     OffsetForLeaderPartition,
     OffsetForLeaderTopic,
 )
 from pegel.protocol.schema import Message
+from pegel_broker.handlers.registry import answer_here
 from pegel_broker.replication.leader.list_offsets import LATEST, MAX_TIMESTAMP
 from pegel_broker.replication.results import FetchItem, FetchPlan
 
@@ -211,3 +214,41 @@ def test_a_stopping_broker_keeps_reporting_the_end_of_an_only_replica():
         told.until_healthy()
         told.cluster.nodes[4].node.replicas.authority.retire()
         assert [list_offset(told, 4).offset for _ in range(2)] == [1, 1]
+
+
+def ask_once(told, node, request):
+    machine = told.cluster.nodes[node]
+    response = told.cluster.complete(machine.loop, answer_here(machine.node.broker, request), 5.0)
+    return response.topics[0].partitions[0]
+
+
+def end_request():
+    partition = lo.ListOffsetsPartition(partition_index=0, timestamp=LATEST)
+    return lo.ListOffsetsRequest(
+        replica_id=-1, topics=[lo.ListOffsetsTopic(name="t", partitions=[partition])]
+    )
+
+
+def test_requests_that_clients_do_not_retry_wait_after_a_pause_of_all_nodes():
+    partition = dr.DeleteRecordsPartition(partition_index=0, offset=1)
+    deletion = dr.DeleteRecordsRequest(
+        topics=[dr.DeleteRecordsTopic(name="t", partitions=[partition])], timeout_ms=3000
+    )
+    with story() as told:
+        told.write(b"first", b"second")
+        leader, results = told.leader, []
+        for request in (end_request(), deletion):
+            for machine in told.cluster.nodes.values():
+                machine.pause()
+            told.pass_time(1.6)
+            for machine in told.cluster.nodes.values():
+                machine.resume()
+            results.append(ask_once(told, leader, request))
+            told.until_healthy()
+        assert (results[0].offset, results[1].low_watermark) == (2, 1)
+
+
+def test_a_request_that_waits_at_a_replaced_leader_is_refused():
+    with story() as told:
+        old = replace_leader_unnoticed(told)
+        assert ask_once(told, old, end_request()).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER

@@ -14,6 +14,7 @@ from dev.simulation.cluster.story import story
 from dev.support.seeds import quick_first
 from pegel.admin.events import PARTITION_CHANGED
 from pegel.admin.types import ConfigResourceType
+from pegel_controller.rpc.node_messages import ProcessorLoad
 from pegel_tools.health.diagnosis import examine, explain_partitions
 
 SLOW = 3
@@ -152,3 +153,35 @@ def test_nobody_leaves_if_all_are_slow(together):
                 later(cluster, at, machine.resume)
         told.waits_for_writes(15.0, topic="u")
         assert changes(told) == []
+
+
+def test_a_busy_broker_keeps_its_partitions_also_when_the_load_ends():
+    with three_partitions() as told:
+        meter = told.cluster.nodes[SLOW].node.session._load_meter
+        meter.read = lambda: ProcessorLoad(running=95)
+        stutter(told.cluster, told.cluster.nodes[SLOW], 8.0, stopped=0.4)
+        told.waits_for_writes(8.0, topic="u")
+        del meter.read
+        problems = told.run(examine(told.client, 9.0)).problems
+        assert [(p.kind, p.about["broker"]) for p in problems] == [("overloaded", SLOW)]
+        told.pass_time(35.0)
+        assert not told.run(examine(told.client, 9.0)).problems
+        assert changes(told) == []
+
+
+def test_leaders_stop_moving_if_the_delays_follow_a_partition():
+    with three_partitions() as told:
+        for step in range(60):
+
+            def hold_up_the_leader(_):
+                machine = told.cluster.nodes[partitions(told)[0].leader]
+                machine.pause()
+                later(told.cluster, 0.4, machine.resume)
+
+            later(told.cluster, step / 2, hold_up_the_leader)
+        told.waits_for_writes(18.0, topic="u")
+        settled = partitions(told)
+        told.waits_for_writes(12.0, topic="u")
+        assert partitions(told) == settled
+        assert all(len(p.isr) == 3 for p in settled)
+        assert [e.reason for e in changes(told)].count("the leader is slow") == 1

@@ -10,8 +10,8 @@ from pegel.admin.types import NodeDescription
 from pegel.runtime.plurals import counted, span
 from pegel_tools.health.problem import Health, Problem
 
-# A node's clock that is this far ahead of this host's is evidence that a jump was wrong.
-_AHEAD_FROM_MS = 3_600_000
+# The default retention. A clock that is wrongly this far ahead is about to delete everything.
+_AHEAD_FROM_MS = 7 * 86_400_000
 # The default of message.timestamp.after.max.ms.
 _REFUSES_FROM_MS = 3_600_000
 
@@ -63,6 +63,7 @@ def held_expiry_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
     """Brokers that doubt the time, and let data expire by an earlier one.
 
     After a sleep or a long downtime, the later time is right, so the doubt alone is only a note.
+    This host's clock can show that the jump was wrong.
     """
     is_ahead = any(node.ahead_of_client_ms > _AHEAD_FROM_MS for node in nodes)
     health = Health.DEGRADED if is_ahead else Health.HEALTHY
@@ -113,4 +114,20 @@ def correction_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
         )
         for node in nodes
         if node.correction_count
+    ]
+
+
+def overload_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
+    """Brokers that hold up writes under load. No replica is missing, so this is only a note."""
+    return [
+        Problem(
+            Health.HEALTHY,
+            f"broker {node.node_id} {node.overloaded}. It is busy, or other brokers are late too, "
+            "so no leader moves",
+            "send larger batches, spread the load over more partitions, or add processors",
+            "overloaded",
+            {"broker": node.node_id, "evidence": node.overloaded},
+        )
+        for node in nodes
+        if node.overloaded
     ]

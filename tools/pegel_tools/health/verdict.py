@@ -39,6 +39,7 @@ from pegel_tools.health.node_findings import (
     correction_problems,
     held_expiry_problems,
     late_clock_problems,
+    overload_problems,
     second_process_problems,
     set_aside_problems,
 )
@@ -187,6 +188,7 @@ def judge(facts: ClusterFacts) -> HealthVerdict:
         suspected = [pair for pair in facts.stalled if brokers.why_missing(pair[1]) == "stalled"]
         found += [*second_process_problems(facts.nodes), *set_aside_problems(facts.nodes)]
         found += [*held_expiry_problems(facts.nodes), *correction_problems(facts.nodes)]
+        found += overload_problems(facts.nodes)
         found += link_problems(facts.live_nodes, suspected)
         found += clock_problems([node for node in facts.nodes if node.node_id in known])
         found += late_clock_problems(facts.nodes)

@@ -1,9 +1,9 @@
-"""Decides which broker is slow, from the times at which replicas held up writes.
+"""Decides which broker a leader blames as slow, from the times at which replicas held up writes.
 
 A *hold-up* is a wait for one replica that lasted longer than ``replica.slow.threshold.ms``. A
 broker is slow if it causes hold-ups again and again, for a large share of the time, while the other
 replicas do not. So a single pause does not make a broker slow, and neither does a delay that
-affects all replicas alike.
+affects all replicas alike. The controller has the last word (``SlowBrokers``).
 
 This module is pure. Times are in seconds of the leader's monotonic clock.
 """
@@ -108,6 +108,10 @@ class HoldUps:
             record.watched_at = float("-inf")
             record.probation.end(now)
 
+    def excuse(self, broker: int) -> None:
+        """Forget a broker's hold-ups and its relapses, because load has caused them."""
+        self._records[broker] = _Record(watched_at=self._records[broker].watched_at)
+
     def slow(self, now: float) -> dict[int, str]:
         """Return the slow brokers, each with a description of the delays that it caused."""
         return {
@@ -142,7 +146,8 @@ class HoldUps:
             return ""
         paused = sum(seconds for _, seconds in self._pauses)
         others = [
-            self._total(other) + (paused if other == self._node_id else 0.0)
+            self._comparable(now, other, latest[0].began)
+            + (paused if other == self._node_id else 0.0)
             for other, record in self._records.items()
             if other != broker and record.watched_at > now - WINDOW
         ]
@@ -155,6 +160,16 @@ class HoldUps:
             f"held up writes {counted(len(latest), 'time')} in {now - latest[0].began:.1f} s, "
             f"for up to {1000 * longest:.0f} ms each (measured by broker {self._node_id})"
         )
+
+    def _comparable(self, now: float, broker: int, series_began: float) -> float:
+        """Return the total of another broker's hold-ups, with which a suspect is compared.
+
+        A slow broker that has kept up since the suspect's series began excuses nothing. The load
+        may have moved from one to the other, which the controller sees if both are blamed.
+        """
+        record = self._records[broker]
+        is_steady = not record.hold_ups or record.hold_ups[-1].began < series_began
+        return 0.0 if is_steady and record.probation.lasts(now) else self._total(broker)
 
     def _total(self, broker: int) -> float:
         return sum(hold_up.seconds for hold_up in self._records[broker].hold_ups)

@@ -46,7 +46,7 @@ class ReplicaPace:
     Args:
         links: the state of the links to the followers. This class keeps ``links.slow`` up to date.
         round_trip: returns the shortest round trip to a follower so far, in seconds.
-        on_found: called when a broker has become slow.
+        on_found: called when a broker is to be blamed, or has become slow.
 
     Attributes:
         held_up_by: for how many seconds each slow broker has recently held up writes here. The
@@ -72,7 +72,8 @@ class ReplicaPace:
         self._hold_ups = HoldUps(metadata.node_id)
         self._samples: dict[int, _Sample] = {}  # The current sample of each broker.
         self._found: dict[int, str] = {}
-        self._reported_by_others: dict[int, str] = {}
+        self._blamed: dict[int, str] = {}  # in the latest heartbeat
+        self._verdict: dict[int, str] = {}
         self._timer: asyncio.TimerHandle | None = None
 
     def on_written(self, replica: LocalReplica) -> None:
@@ -92,17 +93,20 @@ class ReplicaPace:
             self._timer.cancel()
 
     def slow_brokers(self) -> dict[int, str]:
-        """Return the brokers that this leader finds slow, each with a description of its delays."""
+        """Return the brokers to blame in a heartbeat, each with a description of its delays."""
         self._update()
+        self._blamed = self._found
         return self._found
 
-    def on_reported(self, slow: dict[int, str]) -> None:
-        """Record the brokers that any leader has found slow, as reported by the controller.
+    def on_verdict(self, slow: dict[int, str]) -> None:
+        """Record the brokers that the controller has found slow, in response to that heartbeat.
 
-        A broker that takes over from a slow leader then knows that the old leader is slow, without
-        having to measure it first.
+        Only this verdict changes ISRs. A blame that the controller has not accepted is dropped, so
+        that it does not outlast the load that has caused it.
         """
-        self._reported_by_others = slow
+        for broker in self._blamed.keys() - slow.keys():
+            self._hold_ups.excuse(broker)
+        self._verdict = slow
         self._update()
 
     def on_gone(self, broker: int) -> None:
@@ -117,8 +121,8 @@ class ReplicaPace:
     def _update(self) -> None:
         now, own, before = self._clock.monotonic(), self._metadata.node_id, self._found
         self._found = self._hold_ups.slow(now)
-        slow = self._reported_by_others | self._found
-        if slow and self._threshold() == inf:
+        slow = self._verdict.copy()
+        if (slow or self._found) and self._threshold() == inf:
             self._found, slow = {}, {}
         self.held_up_by = {broker: self._hold_ups.held_up_by(now, broker) for broker in slow}
         slow.pop(own, None)

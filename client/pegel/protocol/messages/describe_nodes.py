@@ -36,6 +36,8 @@ class DescribedNode(Struct):
     corrections: list[str] = array("string", "0+", tag=8)
     # The time by which it judges timestamps. Only the broker that responds has this field.
     wall_ms: int = int64("0+", -1, tag=9)
+    # The evidence that it holds up writes, if the controller puts that down to load.
+    overloaded: str = string("0+", tag=10)
 
 
 class DescribeNodesResponse(Message):

@@ -136,6 +136,7 @@ export const zh = {
   "problem.second process": ({ node, host }) => `${host} 上有第二個行程使用節點 ${node} 的 id`,
   "problem.set aside": ({ broker, partitions, n }) => `broker ${broker} 把 ${partitions.join("、")} 的紀錄移到一旁（${n3(n)} 個資料夾）：這可能是最後一份`,
   "problem.expiry held": ({ broker, seconds }) => `broker ${broker} 將依時間的刪除延後 ${n3(Math.round(seconds))} 秒：時鐘向前跳動，或沒有過半數的時鐘一致`,
+  "problem.overloaded": ({ broker, evidence }) => `broker ${broker} 一再拖延寫入（${evidence}）。它很忙碌，或其他 broker 也有延遲，因此不會移動 leader`,
   "problem.corrected": ({ broker, n }) => `日誌遺失了最後的紀錄，因此 broker ${broker} 修正了 ${n3(n)} 個 offset 或交易`,
   "problem.hanging transactions": ({ topic, n }) => `${topic} 有 ${n3(n)} 個沒有人會結束的交易：只讀已提交紀錄的人在等`,
   "problem.group behind": ({ group, topics, minutes, members }) => `群組 ${group} 跟不上 ${topics[0]}：最舊的未讀紀錄已有 ${n3(minutes)} 分鐘（${members ? `${members} 個成員，卡住或太慢` : "沒有消費者在執行"}）`,
@@ -169,6 +170,7 @@ export const zh = {
   "next.second process": "停止複製出來的那一個，或給它自己的 node.id 與空的資料目錄",
   "next.set aside": "在它的主機上執行 pegel backup salvage，還原需要的紀錄，再移除結尾為 -stray 的資料夾",
   "next.expiry held": "檢查時鐘（timedatectl）：若多數時鐘顯示較晚的時間，經過 clock.doubt.ms（預設一小時）之後，資料會依該時間過期",
+  "next.overloaded": "送出較大的批次、把負載分散到更多 partition，或增加處理器",
   "next.corrected": "可以的話，重新送出遺失的紀錄；flush.messages=1 能讓紀錄在停電後保留",
   "next.clock off": "在它的主機上執行 timedatectl",
 
