@@ -38,6 +38,7 @@ TOOLS = {
     "corrected": Tool(
         "dev.campaigns.corrected", "run correct programs under all faults of the pytest fixture"
     ),
+    "overload": Tool("dev.campaigns.overload", "overload brokers; no leader may move for slowness"),
     "small-site": Tool(
         "dev.campaigns.small_site", "write 10 GB through a node with 256 MB and a disk of 1 GB"
     ),

@@ -29,12 +29,3 @@ class LoadMeter:
             )
             self._began, self._ran, self._waited = now, ran, waited
         return self._load
-
-
-def thread_wait_time() -> float:
-    """Return the seconds that this thread has waited for a processor; 0 except on Linux."""
-    try:
-        with open("/proc/thread-self/schedstat", "rb") as file:
-            return int(file.read().split()[1]) / 1e9
-    except (OSError, IndexError, ValueError):
-        return 0.0

@@ -24,7 +24,6 @@ from pegel.runtime.version import current_version
 from pegel_broker.config.memory_limit import budgets_within, memory_limit
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.log.open_files import OpenFiles, largest_file, raise_limit
-from pegel_broker.membership.load_meter import thread_wait_time
 from pegel_broker.monitoring.http.views import refusing_writes, why_not_in_sync, why_not_ready
 from pegel_broker.node import garbage
 from pegel_broker.node.errors import NodeError
@@ -62,8 +61,16 @@ def real_world() -> World:
         chance,
         time.thread_time,
         time.process_time,
-        thread_wait_time=thread_wait_time,
+        thread_wait_time=_thread_wait_time,
     )
+
+
+def _thread_wait_time() -> float:
+    """Return the seconds that this thread has waited for a processor; 0 except on Linux."""
+    try:
+        return int(RealDisk().read_file("/proc/thread-self/schedstat").split()[1]) / 1e9
+    except (OSError, IndexError, ValueError):
+        return 0.0
 
 
 async def _serve(

@@ -78,8 +78,8 @@ BROKER_CONFIGS = table([
               "another one. By default, the first active controller generates an id.",
               listed=False),
     ConfigKey("clock.doubt.ms", _T.LONG, "3600000",
-              "For how long data expires by the earlier time after the clocks have jumped ahead. "
-              "0 accepts the later time at once.",
+              "For how long older data expires by the earlier time after the clocks have jumped "
+              "ahead, unless a disk is nearly full. 0 accepts the later time at once.",
               dynamic=True, minimum=0),
     ConfigKey("connection.failed.authentication.delay.ms", _T.INT, "100",
               "Delay before a client is told that its authentication failed.", minimum=0),
@@ -389,7 +389,7 @@ BROKER_CONFIGS = table([
     ConfigKey("replica.slow.threshold.ms", _T.INT, "100",
               "A broker that keeps holding up writes for longer than this, while the other "
               "replicas do not, leaves the ISR if enough replicas remain, and hands over its "
-              "leaderships. Its round trip does not count. 0: never.",
+              "leaderships. Its round trip does not count, and neither does load. 0: never.",
               dynamic=True, minimum=0),
     ConfigKey("request.slow.log.ms", _T.LONG, "1000",
               "Requests that take longer are logged; 0: none.", dynamic=True, minimum=0),

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 import pytest
 
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
-from dev.simulation.cluster.impairments import cut_off
 from dev.simulation.cluster.power_cuts import cut_power, write_back
 from dev.simulation.cluster.site_clients import PLACE, commit, committed, start_with
 from dev.simulation.cluster.workload import coordinator_of
@@ -143,10 +142,12 @@ class Member:
         if joined.error_code == ErrorCode.MEMBER_ID_REQUIRED:
             self.join()
         else:
-            assert not self._ask(self._request(SyncGroupRequest)).error_code
+            assert not self._ask(
+                self._request(SyncGroupRequest, protocol_type="test", protocol_name="range")
+            ).error_code
 
-    def _request(self, kind):
-        return kind(group_id="g", member_id=self._id, generation_id=self._generation)
+    def _request(self, kind, **fields):
+        return kind(group_id="g", member_id=self._id, generation_id=self._generation, **fields)
 
     def heartbeat(self):
         return self._ask(self._request(HeartbeatRequest)).error_code
@@ -182,6 +183,18 @@ def test_a_member_that_may_have_read_lost_records_joins_again_and_skips_nothing(
     assert (member.heartbeat(), committed(site, "g")) == (ErrorCode.NONE, end + 5)
 
 
+def test_a_power_cut_that_loses_nothing_costs_a_member_only_a_rebalance(site):
+    end, member = len(site.acknowledged) + 5, Member(site)
+    write_back(site)
+    _lose_the_end(site)
+    site.wait(2.0)
+    assert member.heartbeat() == ErrorCode.REBALANCE_IN_PROGRESS
+    assert member.commit(end) == end
+    member.join()
+    site.wait(15.0)
+    assert (member.heartbeat(), committed(site, "g")) == (ErrorCode.NONE, end)
+
+
 def test_a_power_cut_does_not_disturb_the_readers_of_a_synced_topic(site):
     site.do(site.client.admin.alter_config(ConfigResourceType.TOPIC, TOPIC, {"flush.messages": 1}))
     member = Member(site)
@@ -204,11 +217,14 @@ def test_only_a_consumer_that_could_miss_a_loss_gets_an_epoch_to_check(event, is
     if is_member:
         Member(site)
     if event == "silence":
-        cut_off(site.cluster, 4)
+        site.nodes[4].pause()
     else:
         site.nodes[4].down = 1
         getattr(site.nodes[4], event)()
     site.wait(11.0)
     assert site.partition.leader < 0
-    assert site.do(site.client.admin.group_offsets("g", [PLACE]))[PLACE].leader_epoch == epoch
+    assert (
+        site.do(site.client.admin.group_offsets("g", [PLACE], timeout=25.0))[PLACE].leader_epoch
+        == epoch
+    )
     site.cluster.close()
