@@ -9,10 +9,10 @@ from pathlib import Path, PurePosixPath
 from pegel_controller.config import BROKER_CONFIGS
 
 # By default, each of these settings gets at most the limit divided by this number.
+# socket.request.max.bytes is not among them: clients cannot learn it, and would resend for ever.
 _DIVISORS = {
     "queued.max.request.bytes": 8,
     "log.cleaner.dedupe.buffer.size": 8,
-    "socket.request.max.bytes": 16,
     "max.decompressed.batch.bytes": 16,
 }
 

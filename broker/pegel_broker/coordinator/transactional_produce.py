@@ -93,9 +93,7 @@ class TransactionalProduce:
             if error is not None:
                 return self._refuse(key, records, error, version)
             line = self._lines[key] = deque()
-        elif self._bytes + len(records) > min(
-            WAITING_BYTES_MAX, replica.log.config.queued_bytes_max
-        ):
+        elif self._bytes + len(records) > WAITING_BYTES_MAX:
             full = PartitionProduceResult(
                 _AGAIN, message=f"{self._bytes} bytes are waiting for transaction coordinators"
             )

@@ -19,14 +19,11 @@ __all__ = ["LONG_MAX", "LogConfig"]
 SEGMENTS_RETAINED = 4
 # Segments are not made smaller than this, unless ``segment.bytes`` asks for that.
 ROLL_BYTES_MIN = 1 << 20
-# A queue of batches must be able to grow well beyond the size at which producers are slowed down.
-QUEUED_BYTES_MIN = 32 << 20
 
 PRODUCER_EXPIRATION = "producer.id.expiration.ms"
 DECOMPRESSED_BATCH = "max.decompressed.batch.bytes"
-QUEUED_REQUESTS = "queued.max.request.bytes"
 # The settings of a log that only brokers have.
-BROKER_SETTINGS = (PRODUCER_EXPIRATION, DECOMPRESSED_BATCH, QUEUED_REQUESTS)
+BROKER_SETTINGS = (PRODUCER_EXPIRATION, DECOMPRESSED_BATCH)
 _DEFAULTS: Mapping[str, Value] = {
     **{name: default_value(key) for name, key in TOPIC_CONFIGS.items()},
     **{name: default_value(BROKER_CONFIGS[name]) for name in BROKER_SETTINGS},
@@ -42,7 +39,8 @@ class LogConfig:
     ``roll_bytes`` is the size at which a segment is closed. It is below ``segment_bytes`` if
     ``retention_bytes`` is small, because retention removes only whole segments.
     With ``flush_transactions``, batches of transactions are synced before they are acknowledged.
-    ``queued_bytes_max`` lowers the limits of the queues of batches on a node with little memory.
+    ``max_decompressed_batch_bytes`` is at least ``max_message_bytes``: a batch that is accepted
+    uncompressed is not refused for being compressed.
     """
 
     flush_messages: int
@@ -51,7 +49,6 @@ class LogConfig:
     max_message_bytes: int
     max_decompressed_message_bytes: int
     max_decompressed_batch_bytes: int
-    queued_bytes_max: int
     retention_bytes: int
     retention_ms: int
     segment_bytes: int
@@ -94,7 +91,6 @@ class LogConfig:
         stamp = given.get("message.timestamp.type", _DEFAULTS["message.timestamp.type"])
         ratio = given.get("min.cleanable.dirty.ratio", _DEFAULTS["min.cleanable.dirty.ratio"])
         assert isinstance(ratio, int | float)
-        queued = number(QUEUED_REQUESTS)
         roll_bytes = number("segment.bytes")
         if "delete" in policies and (retained := number("retention.bytes")) >= 0:
             roll_bytes = min(roll_bytes, max(retained // SEGMENTS_RETAINED, ROLL_BYTES_MIN))
@@ -104,8 +100,9 @@ class LogConfig:
             index_interval_bytes=number("index.interval.bytes"),
             max_message_bytes=number("max.message.bytes"),
             max_decompressed_message_bytes=number("max.decompressed.message.bytes"),
-            max_decompressed_batch_bytes=number(DECOMPRESSED_BATCH),
-            queued_bytes_max=LONG_MAX if queued < 0 else max(queued, QUEUED_BYTES_MIN),
+            max_decompressed_batch_bytes=max(
+                number(DECOMPRESSED_BATCH), number("max.message.bytes")
+            ),
             retention_bytes=number("retention.bytes"),
             retention_ms=number("retention.ms"),
             segment_bytes=number("segment.bytes"),

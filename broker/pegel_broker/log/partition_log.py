@@ -475,7 +475,7 @@ class PartitionLog:
         state = self.state
         if state.offline is not None or state.deleted or state.truncation is not None:
             raise state.refusal()
-        self._directory.check_writable(size, own=own, most=state.config.queued_bytes_max)
+        self._directory.check_writable(size, own=own)
 
     def _append(
         self, header: BatchHeader, batch: memoryview, base_offset: int, epoch: int, now_ms: int

@@ -126,7 +126,7 @@ class ClientConnection(FrameProtocol):
         self._waiting: dict[asyncio.Future[Message], ResponseSlot] = {}
         self._resume_at = _RESUME_AT  # reading resumes at this number of requests in flight
         self._held = False  # whether reading is paused, because of the client, a limit or the disk
-        self._crowded = False
+        self._queued_bytes = 0  # of the request that waits for the disk, or for its check
         self._receiving = shared.receiving
         self._received = 0  # bytes of the incomplete frame, as reported to ``_receiving``
         self._starved = False
@@ -304,7 +304,7 @@ class ClientConnection(FrameProtocol):
             answer = handler(request)
         slot.returned = slot.ready = self._now()
         if header.api_key == ApiKey.PRODUCE:
-            self._await_room(request.message)
+            self._await_room(request.message, len(frame))
         if answer is None:
             accounting.finished(slot, slot.ready, self._sender)
             return  # acks=0: no response
@@ -328,9 +328,9 @@ class ClientConnection(FrameProtocol):
     def _has_ready_response(self) -> bool:
         return any(slot.message is not None for slot in self._slots)
 
-    def _await_room(self, message: Message) -> None:
+    def _await_room(self, message: Message, size: int) -> None:
         """Stop reading from a producer if the disk or the checks of batches cannot keep up."""
-        if self._crowded:
+        if self._queued_bytes:
             return
         replicas = self._broker.replicas
         unchecked = replicas.validation_queue
@@ -339,8 +339,9 @@ class ClientConnection(FrameProtocol):
         if replicas.logs.await_room(self._on_room) or (
             unchecked.lines and unchecked.await_room(peer, self._on_room)
         ):
-            self._crowded = True
+            self._queued_bytes = size
             self._hold()
+            self._receiving.on_queued(size)
 
     def hold_receiving(self) -> None:
         """Incomplete requests of other connections use up the memory for them."""
@@ -370,7 +371,8 @@ class ClientConnection(FrameProtocol):
         self._hold()
 
     def _on_room(self) -> None:
-        self._crowded = False
+        size, self._queued_bytes = self._queued_bytes, 0
+        self._receiving.on_queued(-size)
         self._release()
 
     def _wait(self, slot: ResponseSlot, answer: Awaitable[Message]) -> None:
@@ -507,7 +509,7 @@ class ClientConnection(FrameProtocol):
     def _release(self) -> None:
         waits = (
             self.paused
-            or self._crowded
+            or self._queued_bytes
             or self._starved
             or self._large is not None
             or self._throttle.timer is not None

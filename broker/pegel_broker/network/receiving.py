@@ -21,11 +21,16 @@ class ReceivingMemory:
     one frame. Only bytes that have arrived count, not the announced size, so announcing a large
     request does not affect others. If a client does not send the rest of its frame, the listener
     closes its connection, and the next one can continue.
+
+    A complete request counts too while its producer waits for the disk or for the check of its
+    batches. If such requests take half of the limit, even the oldest frame waits. They drain
+    without any client's help, so producers are slowed down instead of being refused.
     """
 
     def __init__(self, limit: int) -> None:
         self.limit = limit
         self.bytes = 0
+        self._queued_bytes = 0
         self._frames: dict[Receiver, int] = {}  # in the order in which the frames started
         self._held: dict[Receiver, None] = {}
 
@@ -53,19 +58,28 @@ class ReceivingMemory:
             if receiver in self._held:
                 del self._held[receiver]
                 receiver.release_receiving()
-        if 0 <= self.limit < self.bytes:
-            self._hold_all_but_the_first()
+        self._hold_or_release()
+
+    def on_queued(self, size: int) -> None:
+        """A complete request has begun to wait; a negative ``size`` means that its wait is over."""
+        self._queued_bytes += size
+        self._hold_or_release()
+
+    def _hold_or_release(self) -> None:
+        if 0 <= self.limit < 2 * self._queued_bytes:
+            self._hold_all_but(None)
+        elif 0 <= self.limit < self.bytes + self._queued_bytes:
+            self._hold_all_but(next(iter(self._frames)))
         elif self._held:
             held, self._held = self._held, {}
             for one in held:
                 one.release_receiving()
 
-    def _hold_all_but_the_first(self) -> None:
-        first = next(iter(self._frames))
+    def _hold_all_but(self, first: Receiver | None) -> None:
         for receiver in self._frames:
             if receiver is not first and receiver not in self._held:
                 self._held[receiver] = None
                 receiver.hold_receiving()
-        if first in self._held:
+        if first is not None and first in self._held:
             del self._held[first]
             first.release_receiving()

@@ -309,7 +309,8 @@ BROKER_CONFIGS = table([
               dynamic=True, check=wrong_overrides),
     ConfigKey("max.decompressed.batch.bytes", _T.INT, "104857600",
               "Largest batch that a producer may send, once it is decompressed. By default, at "
-              "most a sixteenth of the cgroup's memory limit.",
+              "most a sixteenth of the cgroup's memory limit. A topic's max.message.bytes applies "
+              "instead if it is higher.",
               minimum=1_048_576, maximum=104_857_600),
     ConfigKey("max.incremental.fetch.session.cache.slots", _T.INT, "1000",
               "Maximum number of fetch sessions.", minimum=0),
@@ -354,9 +355,9 @@ BROKER_CONFIGS = table([
     ConfigKey("producer.id.expiration.ms", _T.INT, "86400000",
               "How long an idle producer's state is kept.", dynamic=True, minimum=1),
     ConfigKey("queued.max.request.bytes", _T.LONG, "268435456",
-              "Memory for the requests of all clients that are still arriving. When it is full, "
-              "the broker continues to read only the oldest request. -1: no limit. By default, at "
-              "most an eighth of the cgroup's memory limit.", minimum=-1),
+              "Memory for the requests of all clients that are still arriving, or that wait for a "
+              "busy disk. When it is full, the broker reads at most the oldest request. -1: no "
+              "limit. By default, at most an eighth of the cgroup's memory limit.", minimum=-1),
     ConfigKey("quota.window.num", _T.INT, "11",
               "Windows over which a client's rate is measured, including the current one.",
               minimum=1),
@@ -453,8 +454,7 @@ BROKER_CONFIGS = table([
               "Segment size of __share_group_state.",
               minimum=14),
     ConfigKey("socket.request.max.bytes", _T.INT, "104857600",
-              "Largest accepted request. By default, at most a sixteenth of the cgroup's memory "
-              "limit.", minimum=1),
+              "Largest accepted request.", minimum=1),
     ConfigKey("ssl.cipher.suites", _T.LIST, "",
               "Allowed cipher suites; empty: no restriction. If the list has at least one suite of "
               "TLS 1.3, all suites of TLS 1.3 are allowed; if it has none, TLS 1.3 is disabled.",

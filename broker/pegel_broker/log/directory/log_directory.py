@@ -286,9 +286,7 @@ class LogDirectory:
         for resume in waiting:
             resume()
 
-    def check_writable(
-        self, size: int, *, own: bool = False, most: int = MAX_UNWRITTEN_BYTES
-    ) -> None:
+    def check_writable(self, size: int, *, own: bool = False) -> None:
         """Raise LogError if a batch of ``size`` bytes cannot be accepted.
 
         The code is KAFKA_STORAGE_ERROR if the directory is offline or full, and REQUEST_TIMED_OUT
@@ -297,7 +295,6 @@ class LogDirectory:
 
         Args:
             own: see ``DiskReserve.admits``.
-            most: a lower limit than ``MAX_UNWRITTEN_BYTES``.
         """
         if self.offline is not None:
             raise LogError(ErrorCode.KAFKA_STORAGE_ERROR, f"{self.path} is offline: {self.offline}")
@@ -308,20 +305,20 @@ class LogDirectory:
                 f"the disk of {self.path} is full: delete topics or records, shorten their "
                 "retention, or enlarge the disk; writes resume by themselves once there is space"
             )
-        if self.unwritten_bytes and self.unwritten_bytes + size > min(most, MAX_UNWRITTEN_BYTES):
+        if self.unwritten_bytes and self.unwritten_bytes + size > MAX_UNWRITTEN_BYTES:
             raise LogError(
                 ErrorCode.REQUEST_TIMED_OUT,
                 f"the disk of {self.path} is {self.unwritten_bytes} bytes behind",
             )
 
-    def accept(self, log: WritableLog, base_offset: int, size: int) -> None:
+    def accept(self, log: WritableLog, base_offset: int, size: int, memory: int) -> None:
         """Schedule a batch to be written.
 
         ``log`` keeps the batch in memory until ``drop_cached`` is called. The oldest batch is
-        dropped first.
+        dropped first. ``memory`` is the number of bytes that cannot be freed until then.
         """
-        self._cached.append((log, base_offset, size))
-        self._cached_bytes += size + CACHED_BATCH_BYTES
+        self._cached.append((log, base_offset, memory))
+        self._cached_bytes += memory + CACHED_BATCH_BYTES
         self.unwritten_bytes += size
         self.room.take(size)
         if log not in self._dirty:

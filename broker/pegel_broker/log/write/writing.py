@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Collection
+from mmap import mmap
 
 from pegel_broker.log.checkpoint_files import RECOVERY_POINT_FILE
 from pegel_broker.log.config import LONG_MAX
@@ -99,7 +100,10 @@ class LogWriter:
         Batches that are added in the same iteration of the event loop are written together.
         """
         self.tail.append(base_offset, batch)
-        self._directory.accept(self, base_offset, size)
+        # A batch keeps its whole request in memory. That matters for the largest, which are mapped.
+        request = batch.obj
+        memory = len(request) if type(request) is mmap else size
+        self._directory.accept(self, base_offset, size, memory)
         pending = self._pending
         if pending and pending[-1][0] is segment:
             pending[-1][1].append(batch)

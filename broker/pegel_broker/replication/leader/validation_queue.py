@@ -117,8 +117,7 @@ class ValidationQueue:
         ``checked`` is the result of ``check_if_quick``. None means that the worker thread has to
         check the batch.
         """
-        most = min(WAITING_BYTES_MAX, replica.log.config.queued_bytes_max)
-        if self._bytes and self._bytes + len(records) > most:
+        if self._bytes and self._bytes + len(records) > WAITING_BYTES_MAX:
             full = PartitionProduceResult(
                 ErrorCode.REQUEST_TIMED_OUT,
                 message=f"{self._bytes} bytes are waiting to be checked",
