@@ -42,6 +42,9 @@ TOOLS = {
     "small-site": Tool(
         "dev.campaigns.small_site", "write 10 GB through a node with 256 MB and a disk of 1 GB"
     ),
+    "uneventful-day": Tool(
+        "dev.campaigns.uneventful_day", "compare what clients see of harmless events, by release"
+    ),
     "compatibility": Tool(
         "dev.compatibility", "test our client with Apache Kafka 0.11 to 4.4, and write its page"
     ),

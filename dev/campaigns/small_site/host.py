@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import os
 import subprocess
+import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -24,6 +24,15 @@ def small_disk(home: Path, size: int) -> Iterator[Path]:
         subprocess.run(["umount", "--lazy", path], check=True)
 
 
+def lose_page_cache(home: Path) -> None:
+    """Mount only what has reached the device of a ``small_disk``, whose users must have ended."""
+    image, copy, path = home / "image", home / "copy", home / "disk"
+    subprocess.run(["cp", "--sparse=always", image, copy], check=True)
+    subprocess.run(["umount", "--lazy", path], check=True)
+    copy.replace(image)
+    subprocess.run(["mount", "-o", "loop", image, path], check=True)
+
+
 @contextmanager
 def memory_cap(size: int) -> Iterator[list[str]]:
     """Yield the start of a command that runs a program with ``size`` bytes, and without swap."""
@@ -33,7 +42,7 @@ def memory_cap(size: int) -> Iterator[list[str]]:
         yield ["systemd-run", "--scope", "-q", "-p", f"MemoryMax={size}", "-p", "MemorySwapMax=0"]
         return
     # Below this process's own group, so that the limits of that group still apply.
-    group = Path(f"/sys/fs/cgroup/memory{own}/pegel-small-site-{os.getpid()}")
+    group = Path(f"/sys/fs/cgroup/memory{own}/pegel-small-site-{uuid.uuid4()}")
     group.mkdir()
     try:
         (group / "memory.limit_in_bytes").write_text(str(size))

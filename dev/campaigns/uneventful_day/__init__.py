@@ -1,0 +1,1 @@
+"""Ordinary events with ordinary clients, compared with an earlier release."""

@@ -1,0 +1,26 @@
+"""The checker of the uneventful day notices each symptom, and blames only new ones."""
+
+from dev.campaigns.uneventful_day.journal import (
+    READ_AGAIN,
+    REBALANCE,
+    WRITTEN_TWICE,
+    Journal,
+    Symptom,
+    new_symptoms,
+)
+
+QUIET = "assigned\nwritten a\n%3|a library's log\nread a 0\n"
+
+
+def test_a_journal_counts_each_complete_line_once() -> None:
+    journal = Journal()
+    journal.follow(f"{QUIET}read a 1")
+    assert (journal.written, journal.noticed) == ({"a"}, {})
+    journal.follow(f"{QUIET}read a 10\nread a 0\nassigned\nerror write TIMED_OUT\n")
+    assert journal.noticed == {WRITTEN_TWICE: 1, READ_AGAIN: 1, REBALANCE: 1, "write TIMED_OUT": 1}
+
+
+def test_a_symptom_is_excused_only_by_the_same_event_and_client() -> None:
+    known = Symptom("sleep", "aiokafka", READ_AGAIN)
+    later, other = known._replace(event="downtime"), known._replace(client="franz-go")
+    assert new_symptoms([{known, later, other}, {later}], [set(), {known}]) == {later: 2, other: 1}
