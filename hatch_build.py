@@ -59,6 +59,7 @@ _OF_BROKER = (
     "log/producers/producer_state",
     "log/producers/store",
     "log/results",
+    "log/segments/batch_check",
     "log/segments/index",
     "log/segments/recent_batches",
     "log/segments/segment",

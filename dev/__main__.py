@@ -45,6 +45,10 @@ TOOLS = {
     "uneventful-day": Tool(
         "dev.campaigns.uneventful_day", "compare what clients see of harmless events, by release"
     ),
+    "bit-flips": Tool(
+        "dev.campaigns.bit_flips", "flip a bit on each broker under load; nobody intervenes"
+    ),
+    "check-cost": Tool("dev.measure.check_cost", "measure what the background check of logs costs"),
     "compatibility": Tool(
         "dev.compatibility", "test our client with Apache Kafka 0.11 to 4.4, and write its page"
     ),

@@ -65,6 +65,9 @@ class MemoryFile:
         self._enter("read")
         return bytes(self._node.data[offset : offset + size])
 
+    def read_once(self, offset: int, size: int) -> bytes:
+        return self.read(offset, size)
+
     def read_nowait(self, offset: int, size: int) -> bytes | None:
         assert self._open, "read of a closed file"
         if not self._disk.cached:

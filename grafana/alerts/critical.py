@@ -88,11 +88,12 @@ CRITICAL = (
     Alert(
         name="PegelLogCorruption",
         severity="critical",
-        expr="pegel_log_corrupt_batches_total > 0",
+        # Brokers before 0.5.0 have only the counter.
+        expr="pegel_log_damaged_replica > 0 or (pegel_log_corrupt_batches_total > 0 unless pegel_log_repairs_total)",
         wait="0s",
         held=unknown.NODE,
         summary="Damaged log files on {{ $labels.instance }}",
-        description="A replica is offline because its files are damaged.",
+        description="A replica is damaged, and has not been repaired yet. {{ $labels.finding }}",
     ),
     Alert(
         name="PegelHighWatermarkWentBack",

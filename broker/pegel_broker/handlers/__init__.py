@@ -3,6 +3,7 @@
 from pegel_broker.handlers import (
     acls,
     api_versions,
+    check_replica,
     cluster,
     config_resources,
     configs,
@@ -40,6 +41,7 @@ from pegel_broker.handlers import (
 __all__ = [
     "acls",
     "api_versions",
+    "check_replica",
     "cluster",
     "config_resources",
     "configs",

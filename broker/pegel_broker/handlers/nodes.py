@@ -5,6 +5,7 @@ from __future__ import annotations
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_nodes import (
+    DescribedDamage,
     DescribedNode,
     DescribeNodesRequest,
     DescribeNodesResponse,
@@ -50,6 +51,16 @@ async def describe_nodes(request: Request) -> DescribeNodesResponse:
                 expiry_held_back_ms=node.precautions.expiry_held_back_ms,
                 correction_count=node.precautions.correction_count,
                 corrections=list(node.precautions.corrections),
+                damaged=[
+                    DescribedDamage(
+                        topic=d.topic,
+                        partition=d.partition,
+                        finding=d.finding,
+                        obstacle=d.obstacle,
+                        advice=d.advice,
+                    )
+                    for d in node.precautions.damaged
+                ],
                 wall_ms=broker.world.clock.wall_ms() if node.node_id == broker.node_id else -1,
             )
             for node in found.nodes

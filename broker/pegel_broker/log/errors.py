@@ -46,14 +46,22 @@ class NoRoomError(LogError):
 
 
 class CorruptLogError(LogError):
-    """A file has damage that no crash explains. The replica goes offline and is not repaired."""
+    """A file has damage that no crash explains.
 
-    def __init__(self, path: str, position: int, problem: str) -> None:
-        super().__init__(
-            ErrorCode.KAFKA_STORAGE_ERROR, f"{path}: damaged at byte {position}: {problem}"
-        )
+    ``offsets`` are the first and the last offset that may be affected, if they are known.
+    """
+
+    def __init__(
+        self, path: str, position: int, problem: str, offsets: tuple[int, int] | None = None
+    ) -> None:
+        message = f"{path}: damaged at byte {position}: {problem}"
+        if offsets is not None:
+            message += f" (offsets {offsets[0]} to {offsets[1]})"
+        super().__init__(ErrorCode.KAFKA_STORAGE_ERROR, message)
         self.path = path
         self.position = position
+        self.problem = problem
+        self.offsets = offsets
 
 
 class LogDirectoryError(LogError):

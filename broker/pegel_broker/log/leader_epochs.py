@@ -33,6 +33,15 @@ class LeaderEpochs:
         """Return the last ``count`` of ``entries``."""
         return list(zip(self._epochs[-count:], self._starts[-count:], strict=True))
 
+    def between(self, start_offset: int, end_offset: int) -> LeaderEpochs:
+        """Return a copy that has only the epochs of these offsets."""
+        first = max(0, bisect_right(self._starts, start_offset) - 1)
+        end = bisect_right(self._starts, end_offset)
+        copy = LeaderEpochs()
+        copy._epochs, copy._starts = self._epochs[first:end], self._starts[first:end]
+        copy.latest = copy._epochs[-1] if copy._epochs else NO_EPOCH
+        return copy
+
     def assign(self, epoch: int, start_offset: int) -> None:
         """Note that ``epoch`` begins at ``start_offset``, which is the current log end.
 

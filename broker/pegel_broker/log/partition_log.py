@@ -24,7 +24,7 @@ from pegel_broker.log.append_check import AppendCheck
 from pegel_broker.log.checkpoint_files import CLEANER_FILE, HIGH_WATERMARK_FILE
 from pegel_broker.log.config import LONG_MAX, LogConfig
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
-from pegel_broker.log.errors import LogError
+from pegel_broker.log.errors import CorruptLogError, LogError
 from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_broker.log.leader_epochs import LeaderEpochs
 from pegel_broker.log.loading.load import LoadedLog
@@ -37,7 +37,7 @@ from pegel_broker.log.results import AppendResult, Buffer, FindAborted, ReadResu
 from pegel_broker.log.segments.index import MAX_RELATIVE_OFFSET
 from pegel_broker.log.segments.rewriting import SegmentWriter
 from pegel_broker.log.segments.segment import Segment
-from pegel_broker.log.state import LogState, Truncation
+from pegel_broker.log.state import Damage, LogState, Truncation
 from pegel_broker.log.validation import (
     CheckedBatch,
     check_client_batch,
@@ -131,7 +131,7 @@ class PartitionLog:
         self._segments = state.segments
         self._writer = LogWriter(state, checkpoints, self._tell_stable, self._tell_offline)
         self._tail = self._writer.tail
-        self._reads = ReadQueue(state, checkpoints.directory, self._writer.fail)
+        self._reads = ReadQueue(state, checkpoints.directory)
         self._files = FileReader(state, self._reads)
         self._log_start = LogStart(state, self._writer, checkpoints, self._tell_log_start)
 
@@ -261,6 +261,34 @@ class PartitionLog:
     def fail(self, reason: str) -> None:
         """Take the log offline, if it is not already."""
         self._writer.fail(reason)
+
+    # --- damage ---
+
+    @property
+    def damage(self) -> Damage | None:
+        return self.state.damage
+
+    @property
+    def finding(self) -> str | None:
+        """What is wrong with the log, whether it is still in use or has failed; else None."""
+        damage = self.state.damage
+        return self.state.offline if damage is None else damage.finding
+
+    @property
+    def may_be_rid_of_damage(self) -> bool:
+        """Whether retention or a truncation may have removed the damage."""
+        damage = self.state.damage
+        if damage is None or self.state.offline is not None:
+            return False
+        return not self.state.still_has(damage)
+
+    def on_damage(self, error: CorruptLogError) -> None:
+        """Mark the log as damaged. It stays in use, because it may be the last copy."""
+        self._reads.damaged(error)
+
+    def forget_damage(self) -> None:
+        """Note that a check has found the whole log intact."""
+        self.state.damage, self.state.is_damage_lasting = None, False
 
     # --- appending ---
 
@@ -634,6 +662,9 @@ class PartitionLog:
         to_send = memory_bytes is not None and max_bytes > min(memory_bytes, _AT_ONCE_BYTES)
         if to_send and not self._directory.handles.can_send_more_files:
             max_bytes, to_send = min(max_bytes, _BYTES_WITHOUT_FILE), False
+        elif to_send and state.damage is not None:
+            # Damage in a slice is found too late for an error code, and closes the connection.
+            max_bytes, to_send = min(max_bytes, _AT_ONCE_BYTES), False
         return self._files.read(
             offset, max_bytes, limit, min_one, to_send=to_send, read_from=read_from
         )
@@ -779,11 +810,12 @@ class PartitionLog:
         """
         return replace_segments(self.state, self._tail, self._directory, old, compacted, aborted)
 
-    def delete(self, *, keeps_files: bool = False) -> asyncio.Future[None]:
+    def delete(self, *, keeps_files: bool = False, name: str = "") -> asyncio.Future[None]:
         """Delete the replica.
 
         The future completes when the replica's directory is renamed. The files are removed later.
         If ``keeps_files`` is true, they stay in the renamed directory, where nothing uses them.
+        That directory gets a random name, unless ``name`` is given.
         """
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         if self.state.deleted:
@@ -793,7 +825,7 @@ class PartitionLog:
         self._writer.release()
         if self.on_deleted is not None:
             self.on_deleted(self, done)
-        remove_directory(self.state, self.checkpoints, done, keeps_files=keeps_files)
+        remove_directory(self.state, self.checkpoints, done, keeps_files=keeps_files, name=name)
         return done
 
     # --- settings ---

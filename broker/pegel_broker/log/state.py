@@ -11,6 +11,7 @@ from pegel_broker.log.config import LogConfig
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.loading.load import Contents, LoadedLog
 from pegel_broker.log.producers.producer_state import ProducerTable
+from pegel_broker.log.segments.segment import Segment
 from pegel_broker.log.segments.segment_list import SegmentList
 
 
@@ -31,6 +32,15 @@ class Truncation:
     checkpointed_max: int = 2**63 - 1
 
 
+@dataclass(frozen=True, slots=True)
+class Damage:
+    """Damage in the files of ``segment``. ``finding`` names the file, the byte and the offsets."""
+
+    segment: Segment
+    last_offset: int
+    finding: str
+
+
 class LogState:
     """The state of one log, as plain data that belongs to the event loop.
 
@@ -42,13 +52,16 @@ class LogState:
     Attributes:
         ready: whether the log's directory exists. Until it does, nothing is written.
         offline: the reason why the log has failed, or None.
+        damage: the first damage that was found. The log stays in use, but refuses to read the
+            damaged batches and is not compacted.
+        is_damage_lasting: whether no other replica is about to take over from this damaged one.
         truncation: the truncation in progress, if any. While there is one, nothing is appended,
             deleted or compacted, and no file is read.
         cuts: number of completed truncations; see ``is_cut_since``.
         replacement: a future that completes when compaction has finished replacing segment files. A
             truncation has to wait for this future.
         removals: the number of unfinished operations that delete the files of old segments.
-        gaps: whether a leader has sent batches with missing offsets between them.
+        gaps: whether the log was compacted, or a leader has sent batches with offsets missing.
         log_start_offset: offset of the first record that may be read.
         log_end_offset: offset of the next record.
         high_watermark: the offset below which records are committed. The replication code sets it.
@@ -70,11 +83,13 @@ class LogState:
         "cleaned_offset",
         "config",
         "cuts",
+        "damage",
         "deleted",
         "epochs",
         "folder",
         "gaps",
         "high_watermark",
+        "is_damage_lasting",
         "log_end_offset",
         "log_start_offset",
         "offline",
@@ -120,10 +135,12 @@ class LogState:
         self.deleted = False
         self.offline: str | None = None
         self.truncation: Truncation | None = None
+        self.damage: Damage | None = None
+        self.is_damage_lasting = False
         self.cuts = 0
         self.replacement: asyncio.Future[None] | None = None
         self.removals = 0
-        self.gaps = False
+        self.gaps = loaded.gaps
         self.cleaned_offset = loaded.cleaned_offset
         self.transactions_known_from = loaded.transactions_known_from
         self.epochs = loaded.epochs
@@ -154,6 +171,15 @@ class LogState:
         from the files in the meantime is invalid.
         """
         return self.truncation is not None or self.cuts != cuts
+
+    def still_has(self, damage: Damage) -> bool:
+        """Whether the damaged records have been neither deleted nor truncated."""
+        return self.segments.has(damage.segment) and damage.last_offset >= self.log_start_offset
+
+    def end_offset_of(self, number: int) -> int:
+        """Return an offset that is higher than every offset in the segment with this index."""
+        following = self.segments.all[number + 1 : number + 2]
+        return following[0].base_offset if following else self.log_end_offset
 
     @property
     def has_gaps(self) -> bool:

@@ -89,7 +89,16 @@ class TopicStats:
 class LogStats:
     """Counters and timings of one log directory."""
 
-    __slots__ = ("append", "corrupt", "deleted", "flush", "recovery_seconds", "rolled")
+    __slots__ = (
+        "append",
+        "checked_bytes",
+        "corrupt",
+        "deleted",
+        "flush",
+        "recovery_seconds",
+        "repairs",
+        "rolled",
+    )
 
     def __init__(self) -> None:
         self.append = Histogram(SHORT_SECONDS)
@@ -97,6 +106,8 @@ class LogStats:
         self.rolled = 0
         self.deleted = {"retention_time": 0, "retention_size": 0, "log_start": 0}
         self.corrupt = 0
+        self.repairs = 0
+        self.checked_bytes = 0
         self.recovery_seconds = 0.0
 
 

@@ -375,6 +375,7 @@ class BrokerPart:
         Returns the epoch of the registration under which the logs were written last, or -1.
         """
         self.replicas.authority.retire()
+        await self.replicas.repairs.close()
         if controlled and not self.session.fenced:
             await self.replicas.succession.acknowledge_all(HAND_OVER_TIMEOUT)
             moved = await self.session.shut_down(CONTROLLED_SHUTDOWN_TIMEOUT, SUCCESSOR_TIMEOUT)
@@ -459,12 +460,17 @@ class BrokerPart:
         return any(b.encrypted for b in brokers if (b.host, b.port) == (host, port))
 
     def _set_aside(self) -> SetAside | None:
-        paths = self._storage.logs.set_aside()
+        of_repairs = self.replicas.repairs.old_files.names()
+        paths = [
+            p for p in self._storage.logs.set_aside() if p.rpartition("/")[2] not in of_repairs
+        ]
         return SetAside(len(paths), tuple(paths[:SET_ASIDE_NAMED_MAX])) if paths else None
 
     def _precautions(self) -> Precautions:
         count, latest = self.broker.coordinators.corrections.recent()
-        return Precautions(self._storage.clock.held_back_ms(), count, latest)
+        return Precautions(
+            self._storage.clock.held_back_ms(), count, latest, self.replicas.repairs.damaged()
+        )
 
     def _unreachable(self) -> tuple[int, ...]:
         now = self._context.world.clock.monotonic()

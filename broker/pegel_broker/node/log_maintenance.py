@@ -1,4 +1,4 @@
-"""Retention and compaction of a broker's logs, as background tasks with the node's settings."""
+"""Retention, compaction and checks of a broker's logs, as tasks with the node's settings."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from pegel_broker.node.context import NodeContext
 from pegel_broker.node.storage_part import StoragePart
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.standing import SERVE
+from pegel_broker.replication.repair.background_pass import BackgroundPass
 
 _log = logging.getLogger("pegel.broker")
 
@@ -53,13 +54,30 @@ class LogMaintenance:
             expiry_ms=self._clock.expiry_ms,
             jumps=self._clock.jumps,
         )
+        self._background_pass = BackgroundPass(
+            broker.world.clock,
+            storage.logs,
+            replicas.repairs.journal,
+            partial(broker.number_now, "log.check.interval.ms"),
+        )
 
     def start(self, caught_up: asyncio.Event) -> None:
         """``caught_up`` is set once the broker has the current metadata."""
         self._context.spawn(self._apply_retention(caught_up), "retention")
         self._context.spawn(self._limit_sizes(caught_up), "retention-by-size")
+        self._context.spawn(self._find_damage(caught_up), "log-check")
         if self._context.config.value_at_start("log.cleaner.enable"):
             self._context.spawn(self.cleaner.run(), "compaction")
+
+    async def _find_damage(self, caught_up: asyncio.Event) -> None:
+        await caught_up.wait()
+        replicas = self._broker.replicas
+        if replicas.pending_replicas:
+            are_open = asyncio.Event()
+            replicas.pending_replicas.afterwards(are_open.set)
+            await are_open.wait()
+        replicas.repairs.start()
+        await self._background_pass.run()
 
     async def _apply_retention(self, caught_up: asyncio.Event) -> None:
         # Until then, logs do not know their topics' configs, and the default retention could delete
@@ -91,6 +109,7 @@ class LogMaintenance:
 
     def on_configs_changed(self) -> None:
         self.cleaner.on_configs_changed()
+        self._background_pass.on_configs_changed()
         self._relieve_full_followers()
 
     def _relieve_full_followers(self) -> None:

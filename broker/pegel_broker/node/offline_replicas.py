@@ -41,7 +41,7 @@ class OfflineReport:
         self._known: tuple[tuple[UUID, int], ...] = ()  # according to the metadata
 
     def wake(self) -> None:
-        """Another replica has failed."""
+        """A replica has gone offline or has returned."""
         self._due.set()
 
     def on_metadata(self, image: MetadataImage) -> None:

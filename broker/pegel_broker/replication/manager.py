@@ -50,6 +50,7 @@ from pegel_broker.replication.partition.replicas import LocalReplicas
 from pegel_broker.replication.partition.standing import WAIT, Rule, Standing
 from pegel_broker.replication.partition.throttle import ClientActivity, RateLimit
 from pegel_broker.replication.purgatory import Purgatory
+from pegel_broker.replication.repair.repairs import Repairs
 from pegel_broker.replication.results import (
     DeleteRecordsResult,
     EpochEndResult,
@@ -79,7 +80,7 @@ class ReplicaManager:
     Args:
         alter_partition: sends an AlterPartition request to the active controller.
         broker_epoch: returns the epoch of this broker's current registration.
-        on_offline: called each time the log of a replica fails.
+        on_offline: called each time a replica goes offline or returns.
         new_append_check: creates the check that an add-on applies to clients' batches.
         ask_broker: sends a request to another broker.
         send_heartbeat: makes the broker send its next heartbeat now.
@@ -185,6 +186,7 @@ class ReplicaManager:
             stats=self.stats,
             clients=self.clients,
             has_room=lambda: logs.can_replicate,
+            on_refused=lambda replica, leader: self.repairs.on_refused(replica, leader),  # noqa: PLW0108
         )
         for directory in logs.directories:
             directory.space.on_exhausted = fetchers.on_no_room
@@ -199,6 +201,16 @@ class ReplicaManager:
             stats=self.stats,
             clock=clock,
             on_offline=on_offline or (lambda: None),
+        )
+        self.repairs: Repairs = Repairs(
+            clock=clock,
+            logs=logs,
+            metadata=metadata,
+            partitions=partitions,
+            applier=self._metadata_applier,
+            authority=self.authority,
+            succession=self.succession,
+            ask=ask_broker,
         )
         self.offline = partitions.offline  # replicas whose log failed, and why
         self.topic_stats = partitions.topic_stats
@@ -299,6 +311,7 @@ class ReplicaManager:
         self._configs.apply_minimums(delta)
         self._metadata_applier.apply(delta)
         self._configs.apply(delta)
+        self.repairs.checks.forget_deleted()
         for broker_id, broker in delta.brokers_changed.items():
             if broker.new is not None and broker.new.eligible:
                 self._isr.on_broker_eligible(broker_id)
@@ -463,6 +476,7 @@ class ReplicaManager:
         self.follower_fetches.close()
         self.validation_queue.close()
         self._pace.close()
+        await self.repairs.close()
         await self._without_lease.close()
         await self._isr.close()
         await self._fetchers.close()

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import uuid
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Protocol, SupportsIndex, TypeVar
 
@@ -22,6 +22,7 @@ from pegel.admin.quorum import QuorumAdmin
 from pegel.admin.quotas import QuotaAdmin
 from pegel.admin.reassignments import ReassignmentAdmin
 from pegel.admin.records import RecordAdmin
+from pegel.admin.replica_checks import follow_check
 from pegel.admin.rights import RightsAdmin
 from pegel.admin.transactions import TransactionAdmin
 from pegel.admin.types import (
@@ -32,11 +33,13 @@ from pegel.admin.types import (
     ConfigResource,
     ConfigResourceType,
     ConfigSource,
+    DamagedReplica,
     ElectionResult,
     LogDir,
     LogDirReplica,
     NodeDescription,
     PartitionDescription,
+    ReplicaCheck,
     TopicDescription,
 )
 from pegel.admin.users import UserAdmin
@@ -55,6 +58,7 @@ from pegel.errors import (
     meaning,
 )
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.check_replica import CheckReplicaResponse
 from pegel.protocol.messages.create_partitions import (
     CreatePartitionsRequest,
     CreatePartitionsResponse,
@@ -609,6 +613,33 @@ class Admin(
             raise broker_error(response.error_code, f"levels of broker {broker}", needs="describe")
         return response
 
+    async def check_replica(
+        self,
+        topic: str,
+        partition: int,
+        broker: int,
+        *,
+        progress: Callable[[float], None] | None = None,
+        timeout: float | None = None,
+    ) -> ReplicaCheck:
+        """Have a broker read its replica of a partition now. The broker repairs what it finds.
+
+        ``timeout`` limits each request, not the check, which takes as long as the disk needs.
+        ``progress`` gets the share of the replica that has been read.
+
+        Raises:
+            UnsupportedFeatureError: not a Pegel broker, or one that is too old.
+            PegelError: the broker does not respond, or has no such replica.
+        """
+        wait = self._timeout(timeout)
+        return await follow_check(
+            lambda request: self._ask_broker(broker, request, CheckReplicaResponse, wait),
+            topic,
+            partition,
+            broker,
+            progress,
+        )
+
     async def describe_nodes(self, *, timeout: float | None = None) -> list[NodeDescription]:
         """Versions, broken links and clock differences of all live nodes, as each reports them.
 
@@ -648,6 +679,10 @@ class Admin(
                 max(asked_ms - node.wall_ms, 0) if node.wall_ms >= 0 else 0,
                 overloaded=node.overloaded,
                 ahead_of_client_ms=max(node.wall_ms - self._cluster.clock.wall_ms(), 0),
+                damaged=tuple(
+                    DamagedReplica(d.topic, d.partition, d.finding, d.obstacle, d.advice)
+                    for d in node.damaged
+                ),
             )
             for node in response.nodes
         ]

@@ -426,6 +426,35 @@ class QuorumDescription:
 
 
 @dataclass(frozen=True, slots=True)
+class DamagedReplica:
+    """A replica whose repair has not finished. ``finding`` names the file and the offsets.
+
+    ``obstacle`` says why the repair waits, and ``advice`` what to do about that. Both are empty
+    while the repair goes on.
+    """
+
+    topic: str
+    partition: int
+    finding: str
+    obstacle: str = ""
+    advice: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class ReplicaCheck:
+    """The result of a check: ``state`` is "intact", "damaged" or "unchecked".
+
+    ``detail`` names the damaged file and offsets, or says why there was no check.
+    """
+
+    topic: str
+    partition: int
+    broker: int
+    state: str
+    detail: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class NodeDescription:
     """A live node's view of the other nodes.
 
@@ -437,7 +466,8 @@ class NodeDescription:
     ``set_aside_count`` is the number of directories with records that the node has set aside;
     ``set_aside`` has the paths of the first five. ``second_process`` is the host, if any, from
     which another process tries to register with this node's id. ``slow`` describes the evidence
-    that this broker keeps holding up writes, or is empty.
+    that this broker keeps holding up writes, or is empty. ``damaged`` has up to ten of its
+    damaged replicas.
 
     ``disk_full`` is true while the broker refuses records for lack of space. Data expires
     ``expiry_held_back_ms`` later while the broker doubts the time. ``correction_count`` is the
@@ -466,6 +496,7 @@ class NodeDescription:
     behind_client_ms: int = 0
     ahead_of_client_ms: int = 0
     overloaded: str = ""
+    damaged: tuple[DamagedReplica, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, order=True)

@@ -54,5 +54,5 @@ def explain_damage(
 ) -> str:
     return (
         f"{tp}: reading stops at offset {offset}, because {how}; run "
-        f"`pegel explain {tp.topic} {tp.partition}`"
+        f"`pegel topics check {tp.topic} --partition {tp.partition}`"
     )

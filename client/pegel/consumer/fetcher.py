@@ -35,6 +35,7 @@ from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchRequest, FetchResponse, PartitionData
 from pegel.protocol.record_batch import CorruptBatchError
+from pegel.protocol.record_batch.batch import advise_on_damage
 from pegel.protocol.schema import NULL_UUID, Message
 from pegel.runtime.timeouts import BroadcastEvent
 from pegel.types import TopicPartition
@@ -485,6 +486,9 @@ class Fetcher:
                 return
             self.positions.on_out_of_range(state)
             return
+        if code is ErrorCode.CORRUPT_MESSAGE:
+            self._on_corrupt(state, CorruptBatchError(code, "the broker's replica is damaged"))
+            return
         if not code.retriable and code not in _RETRIED:
             self.stop(state, broker_error(data.error_code, str(tp), needs="read", name=tp.topic))
             return
@@ -501,7 +505,7 @@ class Fetcher:
             state,
             CorruptResponseError(
                 f"{state.topic_partition} at offset {state.fetch_offset}: {error.message}; "
-                "seek past it to go on"
+                f"{advise_on_damage()}"
             ),
         )
 

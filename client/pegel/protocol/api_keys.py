@@ -124,6 +124,7 @@ class ApiKey(IntEnum):
     STATE_SESSION = 20_009
     WATCH_STATE = 20_010
     DESCRIBE_GROUP_ACTIVITY = 20_011
+    CHECK_REPLICA = 20_012
 
 
 class ApiInfo(NamedTuple):
@@ -241,6 +242,7 @@ _VERSIONS = {
     ApiKey.STATE_SESSION: (0, 0, 0),
     ApiKey.WATCH_STATE: (0, 2, 0),
     ApiKey.DESCRIBE_GROUP_ACTIVITY: (0, 1, 0),
+    ApiKey.CHECK_REPLICA: (0, 0, 0),
 }
 
 _CLIENT_VERSIONS = {

@@ -50,6 +50,10 @@ class File(Protocol):
         """Up to ``size`` bytes from ``offset``; shorter only at the end of the file."""
         ...
 
+    def read_once(self, offset: int, size: int) -> Buffer:
+        """Like ``read``, but adds nothing to the page cache. Use the file for nothing else."""
+        ...
+
     def read_nowait(self, offset: int, size: int) -> Buffer | None:
         """Like ``read`` if no device has to be waited for, else None; for the event loop."""
         ...
@@ -297,6 +301,19 @@ class RealFile:
             pieces.append(data)
             got += len(data)
         return b"".join(pieces)
+
+    def read_once(self, offset: int, size: int) -> Buffer:
+        if not hasattr(os, "posix_fadvise"):  # macOS
+            return self.read(offset, size)
+        os.posix_fadvise(self._fd, 0, 0, os.POSIX_FADV_RANDOM)  # no read-ahead
+        cached = self.read_nowait(offset, size)
+        if cached is not None:
+            return cached
+        data = self.read(offset, size)
+        # A file system that cannot tell what is cached keeps all pages: consumers may need them.
+        if self._nowait:
+            os.posix_fadvise(self._fd, offset, size, os.POSIX_FADV_DONTNEED)
+        return data
 
     def read_nowait(self, offset: int, size: int) -> Buffer | None:
         if not self._nowait:

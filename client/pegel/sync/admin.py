@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from pegel.admin.admin import Admin as AsyncAdmin
 from pegel.admin.events import EventPage
@@ -27,6 +27,7 @@ from pegel.admin.types import (
     QuorumDescription,
     Reassignment,
     ReassignmentResult,
+    ReplicaCheck,
     ThrottledClient,
     TopicDescription,
     TransactionDescription,
@@ -259,6 +260,28 @@ class Admin:
             PegelError: the broker does not respond.
         """
         return self._portal.call(self._inner.writable_partitions(broker, timeout=timeout))
+
+    def check_replica(
+        self,
+        topic: str,
+        partition: int,
+        broker: int,
+        *,
+        progress: Callable[[float], None] | None = None,
+        timeout: float | None = None,
+    ) -> ReplicaCheck:
+        """Have a broker read its replica of a partition now. The broker repairs what it finds.
+
+        ``timeout`` limits each request, not the check, which takes as long as the disk needs.
+        ``progress`` gets the share of the replica that has been read.
+
+        Raises:
+            UnsupportedFeatureError: not a Pegel broker, or one that is too old.
+            PegelError: the broker does not respond, or has no such replica.
+        """
+        return self._portal.call(
+            self._inner.check_replica(topic, partition, broker, progress=progress, timeout=timeout)
+        )
 
     def describe_nodes(self, *, timeout: float | None = None) -> list[NodeDescription]:
         """Versions, broken links and clock differences of all live nodes, as each reports them.

@@ -154,7 +154,7 @@ class Consumer(ABC, Generic[K, V]):
                 batch of another partition.
             GroupError: the group does not accept this consumer (any more).
             ConcurrentReadError: another thread or task is in a loop over this consumer.
-            CorruptResponseError: the broker sent malformed data; seek past it.
+            CorruptResponseError: a batch is damaged or malformed; the message says what to do.
             BrokerError: the partition cannot be read. ClosedError: the consumer is closed.
         """
         return self._portal.call(self._inner.next_batch(timeout))

@@ -156,6 +156,10 @@ class _BreakableFile:
         self._disk.wait()
         return self._file.read(offset, size)
 
+    def read_once(self, offset: int, size: int) -> Buffer:
+        self._disk.wait()
+        return self._file.read_once(offset, size)
+
     def write_at(self, offset: int, data: Buffer) -> None:
         if not self._disk.works:
             self._disk.take(max(0, offset + len(data) - self._file.size()))

@@ -267,6 +267,10 @@ BROKER_CONFIGS = table([
               "Addresses for clients, each as NAME://host:port. In a file for Kafka, the "
               "controller's addresses are here too. listener.name.NAME.KEY (in lower case) sets "
               "ssl.*, sasl.enabled.mechanisms or connections.max.reauth.ms for one listener."),
+    ConfigKey("log.check.interval.ms", _T.LONG, "86400000",
+              "How often a broker begins to read all of its replicas in the background, to find "
+              "damage. It reads at most 8 MiB or 1,000 batches a second. -1 turns this off.",
+              dynamic=True, minimum=-1),
     ConfigKey("log.cleaner.backoff.ms", _T.LONG, "15000",
               "How often the broker looks for logs to compact.", dynamic=True, minimum=1),
     ConfigKey("log.cleaner.dedupe.buffer.size", _T.LONG, "134217728",

@@ -9,6 +9,8 @@ from pegel_controller.metadata.wire import Wire
 UNREACHABLE_MAX = 64
 # Folders that a broker names; it counts the others.
 SET_ASIDE_NAMED_MAX = 5
+# Damaged replicas that a broker names at a time.
+DAMAGED_NAMED_MAX = 10
 
 
 class AddressCheck(IntEnum):
@@ -43,17 +45,32 @@ class ClusterTime(Wire):
 
 
 @immutable
+class DamagedReplica(Wire):
+    """A replica whose repair has not finished. `finding` names the file and the offsets.
+
+    `obstacle` says why the repair waits, and `advice` what to do. Both are empty while it goes on.
+    """
+
+    topic: str
+    partition: int
+    finding: str
+    obstacle: str = ""
+    advice: str = ""
+
+
+@immutable
 class Precautions(Wire):
     """What a broker does, or has done, so that no records are lost or skipped.
 
     `expiry_held_back_ms`: data expires this much later, because the broker doubts the time.
     `correction_count`: how many offsets and transactions it has recently corrected after logs lost
-    their ends. `corrections` describes the latest ones.
+    their ends. `corrections` describes the latest ones. `damaged`: the replicas that it repairs.
     """
 
     expiry_held_back_ms: int = 0
     correction_count: int = 0
     corrections: tuple[str, ...] = ()
+    damaged: tuple[DamagedReplica, ...] = ()
 
 
 NO_PRECAUTIONS = Precautions()

@@ -113,7 +113,7 @@ async def outcome(disk: MemoryDisk, content: bytes, touched: str, end: End) -> s
     try:
         found = await read_all(log)
     except LogError:
-        require(log.offline is not None, f"{touched}: a read fails, and the log stays online")
+        require(log.finding is not None, f"{touched}: a read fails, but no damage is reported")
         harness.kill()
         return "refused at a read"
     whole = found == content

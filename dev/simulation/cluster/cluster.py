@@ -55,6 +55,7 @@ class Cluster:
         self.changed = Changed()  # since the last check
         self.healed = False  # the faults have ended
         self.disks_replaced = False
+        self.rotten: dict[int, set[str]] = {}  # by node: the folders that ``BitRot`` has damaged
         # When a connection last broke without one of its ends being notified.
         self.half_open_at = float("-inf")
         self.voter_changes: list[asyncio.Task[None]] = []  # started by operators

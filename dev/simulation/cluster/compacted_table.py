@@ -45,14 +45,6 @@ def few_batches_in_memory(seed: int) -> Iterator[None]:
         yield
 
 
-def check_healthy_replicas(cluster: Cluster) -> None:
-    """No replica goes offline as damaged unless a fault may have changed its files."""
-    for n, replica in cluster.replica():
-        reason = replica.log.offline
-        if reason and "damaged" in reason and not cluster.nodes[n].disk.may_be_damaged:
-            cluster.fail(f"a healthy replica is offline: {replica.name} at node {n}: {reason}")
-
-
 class Table:
     """``tables``: what the reader of each node knows. ``positions``: how far it has read."""
 

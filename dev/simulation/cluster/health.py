@@ -8,6 +8,7 @@ from itertools import combinations
 from dev.simulation.cluster.checks import Key
 from dev.simulation.cluster.cluster import Cluster
 from dev.simulation.cluster.machine import LOGS
+from dev.simulation.cluster.workload import EXPIRING
 from dev.support.compaction_history import records_of, table_of
 from pegel_controller.metadata.image import PartitionState
 from pegel_controller.metadata.quorum_recovery import recovery_of
@@ -126,10 +127,13 @@ def _left_over(cluster: Cluster) -> str | None:
     """Files of a replica that its broker no longer has: a slow disk deletes them late.
 
     After a recovery of the quorum, records that would be truncated are set aside on purpose.
+    So are damaged files that may have records which no replica has.
     """
     replica = {(n, f"{h.core.topic}-{h.core.partition}") for n, h in cluster.replica()}
     for n, folder in sorted({(n, folder) for n, folder, _ in _segments(cluster)} - replica):
-        if not (folder.endswith("-stray") and recovery_of(cluster.image())):
+        if not (
+            folder.endswith("-stray") and (recovery_of(cluster.image()) or n in cluster.rotten)
+        ):
             return f"broker {n} still has the files of {folder}"
     return None
 
@@ -155,12 +159,14 @@ def compare_files(cluster: Cluster) -> None:
         for _, replica in cluster.replica()
         if replica.log.config.compact_policy
     }
+    # Retention closes a leader's active segment early, so the segments of its replicas differ.
+    expiring = f"{EXPIRING}-0"
     logs: dict[tuple[str, str], dict[int, bytes]] = {}
     for n, folder, name in _segments(cluster):
         data = cluster.nodes[n].disk.files[f"{LOGS}/{folder}/{name}"].data
         logs.setdefault((folder, name), {})[n] = bytes(data)
     for (folder, name), by_node in sorted(logs.items()):
-        if folder not in compacted and len(set(by_node.values())) > 1:
+        if folder not in {*compacted, expiring} and len(set(by_node.values())) > 1:
             sizes = {n: len(data) for n, data in by_node.items()}
             cluster.fail(f"replicas' files differ: {folder}/{name}, bytes by node {sizes}")
     for folder in sorted(compacted):

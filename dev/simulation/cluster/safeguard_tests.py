@@ -335,6 +335,21 @@ BY_TESTS = {
     "a consumer rejects damaged records": (
         "tests/client/protocol/record_batch/test_damage.py::test_a_corrupt_record_is_rejected_by_the_consumer"
     ),
+    "a read checks the batches from a file": (
+        "tests/system/simulation/test_repair.py::test_a_consumer_of_a_damaged_leader_gets_every_record"
+    ),
+    "a repair copies only from a leader that has proved intact": (
+        "tests/system/simulation/test_repair.py::test_nothing_is_copied_from_a_release_that_cannot_check"
+    ),
+    "a repair keeps the new copy offline until it has caught up": (
+        "tests/system/simulation/test_repair.py::test_the_leader_does_not_count_the_old_log_for_the_new_one"
+    ),
+    "a repair waits until followers have the acknowledged records": (
+        "tests/system/simulation/test_repair.py::test_a_damaged_leader_keeps_records_that_only_it_has"
+    ),
+    "a repair keeps the old files after an unclean election": (
+        "tests/system/simulation/test_repair.py::test_old_files_stay_if_the_sources_are_lost_during_the_copy"
+    ),
     "a follower checks the batches that it copies": (
         "tests/broker/log/test_recovery.py::test_a_follower_rejects_batches_corrupted_in_transit"
     ),

@@ -817,6 +817,36 @@ _TABLE: list[tuple[str, str, str, str]] = [
         "pass",
     ),
     (
+        "a read checks the batches from a file",
+        "pegel_broker.log.read.checked_read:CheckedRead._run",
+        "self.check_of(found).feed(records)",
+        "pass",
+    ),
+    (
+        "a repair copies only from a leader that has proved intact",
+        "pegel_broker.replication.repair.decision:decide",
+        "now.is_withdrawn and is_leader_intact and obstacle is None",
+        "now.is_withdrawn and state.leader in now.verdicts",
+    ),
+    (
+        "a repair keeps the new copy offline until it has caught up",
+        "pegel_broker.replication.repair.replica_repair:ReplicaRepair._readmit",
+        "source is None",
+        "True",
+    ),
+    (
+        "a repair waits until followers have the acknowledged records",
+        "pegel_broker.replication.repair.replica_repair:ReplicaRepair._withdraw",
+        "not context.succession.may_any_succeed(replica)",
+        "False",
+    ),
+    (
+        "a repair keeps the old files after an unclean election",
+        "pegel_broker.replication.repair.old_files:_may_be_last_copy",
+        "has_lost_records or ",
+        "",
+    ),
+    (
         "a consumer rejects damaged records",
         "pegel.protocol.record_batch.decode:BatchReader.__init__",
         "check_batch(",

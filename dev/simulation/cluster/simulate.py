@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import gc
 import time
+from collections import Counter
 from collections.abc import Callable, Container, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from random import Random
 from unittest.mock import patch
 
+from dev.simulation.cluster import bit_rot
 from dev.simulation.cluster.applications.run import has_applications, run_applications
 from dev.simulation.cluster.checks import INTERVAL, Checker, Observer
 from dev.simulation.cluster.cluster import Cluster
 from dev.simulation.cluster.compacted_table import (
     Table,
-    check_healthy_replicas,
     few_batches_in_memory,
     has_table,
 )
@@ -117,11 +118,15 @@ class Report:
     read: int = 0
     healed_in: float = 0.0
     trace: list[str] = field(default_factory=list)
+    damaged: Counter[str] = field(default_factory=Counter)  # see ``BitRot.kinds``
 
 
 class _Run:
-    def __init__(self, seed: int, trace: Trace, only: Sequence[int] | None) -> None:
-        self.cluster = cluster = Cluster(seed, draw_shape(seed), trace)
+    def __init__(
+        self, seed: int, trace: Trace, only: Sequence[int] | None, *, rots: bool = False
+    ) -> None:
+        shape = bit_rot.with_checks(draw_shape(seed), small_segments=rots)
+        self.cluster = cluster = Cluster(seed, shape, trace)
         self.checker = Checker(cluster)
         cluster.look = self.checker.step
         self.observer = Observer(cluster)
@@ -138,6 +143,10 @@ class _Run:
         self.jobs = Jobs(cluster, self.checker.committed) if has_jobs(seed) else None
         self.locks = Locks(cluster) if has_locks(seed) else None
         self.table = Table(cluster) if has_table(seed) else None
+        self.rot = bit_rot.BitRot(cluster) if rots else None
+        if rots:
+            self.chosen = [f for f in self.chosen if f.kind not in bit_rot.DESTROY_REPLICAS]
+            self.broken = None
 
     def advance(self, until: float) -> None:
         """Advance the time, checking the invariants after each step and at short intervals."""
@@ -146,7 +155,7 @@ class _Run:
             cluster.scheduler.run_until(min(until, cluster.now + INTERVAL), step)
             self.checker.look()
             check_owners(cluster)
-            check_healthy_replicas(cluster)
+            bit_rot.check_no_false_findings(cluster)
 
     def run(self) -> None:
         cluster = self.cluster
@@ -185,9 +194,16 @@ class _Run:
             loop, client, _ = cluster.client("setup")
             cluster.complete(loop, self.table.prepare(client), READY_WITHIN)
             tasks += self.table.start()
+        loop, client, r = cluster.client("work-2")
+        cluster.complete(loop, bit_rot.create_expiring(cluster, client), READY_WITHIN)
+        tasks.append(loop.start(bit_rot.write_expiring(cluster, client, r)))
+        if self.rot is not None:
+            self.rot.schedule()
         schedule(cluster, self.chosen)
         self.advance(FAULTS_FROM + FAULTS_FOR)
         heal(cluster)
+        if self.rot is not None:
+            self._gets_on("damage is not repaired", HEALTHY_WITHIN, self.rot.left)
         self._writes_get_on()
         if any(fault.kind == ChangeVoters.name for fault in self.chosen):
             loop, client, _ = cluster.client("operator")
@@ -372,6 +388,11 @@ def simulate(
         report = _simulate(seed, only, Trace(keep=keep_trace, hashed=digest))
         if not report.violations:
             report.violations += run_lease_trial(seed)
+        if bit_rot.has_bit_rot(seed) and not report.violations:
+            rotten = _simulate(seed, only, Trace(keep=keep_trace), rots=True)
+            report.violations += [f"with bit rot: {line}" for line in rotten.violations]
+            report.trace += rotten.trace
+            report.damaged = rotten.damaged
         if has_applications(seed):
             report.violations += run_applications(seed)
         if (disaster := disaster_of(seed)) is not None:
@@ -399,8 +420,8 @@ def _collected_at_the_end() -> Iterator[None]:
             gc.enable()
 
 
-def _simulate(seed: int, only: Sequence[int] | None, trace: Trace) -> Report:
-    run = _Run(seed, trace, only)
+def _simulate(seed: int, only: Sequence[int] | None, trace: Trace, *, rots: bool = False) -> Report:
+    run = _Run(seed, trace, only, rots=rots)
     cluster = run.cluster
     # If full rounds never occur, a missed notification leaves a follower waiting; with one every
     # second, most missed notifications are detected.
@@ -426,6 +447,7 @@ def _simulate(seed: int, only: Sequence[int] | None, trace: Trace) -> Report:
         sum(len(part) for parts in cluster.history.reads.values() for part in parts),
         run.healed_in,
         cluster.trace.lines,
+        Counter() if run.rot is None else run.rot.kinds,
     )
 
 

@@ -23,6 +23,7 @@ from pegel.types import TopicPartition
 MAIN, FAST, GROUP = "main", "fast", "readers"
 PARTITIONS = 2
 OFFSETS_PARTITIONS = 2
+EXPIRING = "expiring"
 DELIVERY_TIMEOUT = 12.0
 
 Work = Callable[[Cluster, pegel.AsyncClient, str, Random], Coroutine[Any, Any, None]]

@@ -103,7 +103,7 @@ groups:
           runbook: docs/runbook.md#pegellogdirectoryoffline
       - alert: PegelLogCorruption
         expr: |
-          pegel_log_corrupt_batches_total > 0
+          pegel_log_damaged_replica > 0 or (pegel_log_corrupt_batches_total > 0 unless pegel_log_repairs_total)
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLogCorruption",alertstate="firing"}) * NaN and on (cluster, job, instance) (up == 0 or 0 < pegel_broker_state < 3))
             or (max without (alertname, alertstate, severity) (ALERTS{alertname="PegelLogCorruption",alertstate="firing"}) * NaN and on (cluster, job) cluster:pegel_targets:count1d unless on (cluster, job, instance) up unless on (cluster, job) (pegel_controller_brokers{state="fenced"} == 0 and on (cluster, job, instance) pegel_controller_active == 1))
         for: 0s
@@ -111,7 +111,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Damaged log files on {{ $labels.instance }}{{ if eq $value $value }}{{ else }} (as last seen){{ end }}'
-          description: 'A replica is offline because its files are damaged.'
+          description: 'A replica is damaged, and has not been repaired yet. {{ $labels.finding }}'
           runbook: docs/runbook.md#pegellogcorruption
       - alert: PegelHighWatermarkWentBack
         expr: |

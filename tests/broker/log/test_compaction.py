@@ -493,15 +493,15 @@ async def test_a_corrupt_batch_does_not_get_a_new_valid_checksum() -> None:
     h.disk.files[name].data[HEADER_SIZE + 15] ^= 0x40
     before = bytes(h.disk.files[name].data)
     await Cleaner(h.world, manager).clean_dirtiest()
-    assert log.offline is not None
-    assert "checksum of the batch at offset 0 is wrong" in log.offline
-    assert name in log.offline
+    assert log.offline is None
+    assert "checksum of the batch at offset 0 is wrong" in log.finding
+    assert name in log.finding
     assert bytes(h.disk.files[name].data) == before
 
 
 @pytest.mark.parametrize("batch", [0, 1, -1])
 @pytest.mark.parametrize("bit", [0, 3, 20, 40, 63])
-async def test_a_damaged_base_offset_takes_the_replica_offline(batch: int, bit: int) -> None:
+async def test_a_damaged_base_offset_stops_compaction(batch: int, bit: int) -> None:
     h = Harness()
     manager = await h.manager(_compacted())
     log = manager.create("t", 0, TOPIC_ID)
@@ -510,5 +510,17 @@ async def test_a_damaged_base_offset_takes_the_replica_offline(batch: int, bit: 
     position, _ = list(iter_batches(bytes(data)))[batch]
     data[position + 7 - bit // 8] ^= 1 << bit % 8
     await Cleaner(h.world, manager).clean(log)
-    assert log.offline is not None
+    assert log.damage is not None
     assert log.size_bytes == size
+
+
+async def test_compaction_checks_a_batch_that_damage_has_turned_into_a_marker() -> None:
+    h = Harness()
+    manager = await h.manager(_compacted())
+    log = manager.create("t", 0, TOPIC_ID)
+    await _fill(log, _updates(7, 60, 4), Codec.NONE)
+    await Cleaner(h.world, manager).clean(log)
+    h.disk.files[log.segments[0].path()].data[22] ^= 0x20  # the control bit, in the clean part
+    await _fill(log, _updates(8, 60, 4), Codec.NONE)
+    await Cleaner(h.world, manager).clean(log)
+    assert log.damage is not None

@@ -267,7 +267,7 @@ async def test_a_corrupt_base_offset_is_reported_as_corruption() -> None:
     assert again is not None
     with pytest.raises(LogError, match=r"00000\.log: damaged at byte 0"):
         await read_all(again)
-    assert again.offline is not None
+    assert again.damage is not None
     await manager.close()
 
 

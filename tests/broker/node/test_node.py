@@ -139,13 +139,18 @@ async def test_no_records_are_deleted_before_the_topics_settings_are_known() -> 
     looked = asyncio.Event()
     caught_up = asyncio.Event()
     logs = SimpleNamespace(retention=lambda *_: looked.set())
-    replicas = SimpleNamespace(logs=logs, are_all_in_sync=None, topic_stats={})
+    replicas = SimpleNamespace(
+        logs=logs, are_all_in_sync=None, topic_stats={}, repairs=SimpleNamespace(journal=None)
+    )
     context: Any = SimpleNamespace(
         config=SimpleNamespace(number_at_start=lambda _key: 0),
-        world=SimpleNamespace(clock=SimpleNamespace(wall_ms=lambda: 0)),
+        world=SimpleNamespace(clock=SimpleNamespace(wall_ms=lambda: 0, monotonic=float)),
     )
     broker = SimpleNamespace(
-        world=context.world, replicas=replicas, coordinators=SimpleNamespace(is_loading=bool)
+        world=context.world,
+        replicas=replicas,
+        coordinators=SimpleNamespace(is_loading=bool),
+        number_now=int,
     )
     storage: Any = SimpleNamespace(logs=logs, clock=ClusterClock(FixedClock(), int), last_time=None)
     maintenance = LogMaintenance(context, cast(Any, broker), storage)

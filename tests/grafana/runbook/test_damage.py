@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import pegel
+from dev.support.waiting import wait_until
 from pegel.protocol.record_batch.batch import iter_batches
+from pegel_broker.replication.repair.decision import REPAIRS_MAX
 from tests.grafana.runbook.topics import two_replicas
 from tests.grafana.runbook.trial import SERVE, Trial, tries
 from tests.grafana.theatre import MARKS, Scene
@@ -11,8 +13,8 @@ from tests.grafana.theatre import MARKS, Scene
 pytestmark = MARKS
 HEALTH = "pegel cluster health"
 EXPLAIN = "pegel explain TOPIC PARTITION"
-OFFLINE = "journalctl -u pegel | grep replica_offline"
-READY = "ask HOST:9644/readyz"
+FOUND = "journalctl -u pegel | grep replica_damaged"
+CHECK = "pegel topics check TOPIC --partition PARTITION"
 STOP = "systemctl stop pegel"
 AWAY = "mv /var/lib/pegel/log/TOPIC-PARTITION /var/lib/pegel"
 
@@ -27,7 +29,7 @@ def _fill(scene: Scene, topic: str) -> None:
 
 
 def _damage(scene: Scene, node: int, topic: str) -> int:
-    """Flips a bit in the middle of the log of a node that was killed; returns the corrupt batch."""
+    """Flips a bit in the middle of a node's log; returns the corrupt batch."""
     path = scene.cluster.nodes[node].data_dir / "log" / f"{topic}-0" / f"{0:020d}.log"
     content = bytearray(path.read_bytes())
     starts = [position for position, _header in iter_batches(content)]
@@ -42,18 +44,23 @@ def _damage(scene: Scene, node: int, topic: str) -> int:
     look={
         HEALTH: r"damaged",
         EXPLAIN: r"broker {N} .*{TOPIC}-0/0+\.log.*byte {BYTE}",
-        OFFLINE: r"replica_offline partition={TOPIC}-0 reason=.*{TOPIC}-0/0+\.log.*byte {BYTE}",
-        READY: r'"ready": true, "offline_replicas": 1',
+        FOUND: r"replica_damaged partition={TOPIC}-0 reason=.*{TOPIC}-0/0+\.log.*byte {BYTE}",
+        CHECK: r"on broker {N}: damaged",
     },
     do={STOP: "", AWAY: "", SERVE: "ready"},
 )
-def test_one_replica_is_corrupt(trial: Trial, stage: Scene) -> None:
+def test_one_replica_is_damaged_again_and_again(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
     _leader, follower = two_replicas(stage, "damaged")
     _fill(stage, "damaged")
-    stage.cluster.kill(follower)
-    byte = _damage(stage, follower, "damaged")
-    stage.cluster.restart(follower)
+    for repairs in range(REPAIRS_MAX + 1):
+        wait_until(
+            lambda n=repairs: (
+                stage.cluster.log_of(follower).count("repaired partition=damaged-0") == n
+            )
+        )
+        byte = _damage(stage, follower, "damaged")
+        stage.ask(lambda client: client.admin.check_replica("damaged", 0, follower))
     trial.names(follower, TOPIC="damaged", PARTITION=0, BYTE=byte)
     trial.fires()
     trial.look()
@@ -83,9 +90,6 @@ def test_a_replica_cannot_be_opened(trial: Trial, stage: Scene) -> None:
     trial.names(follower)
     trial.fires()
     trial.look()
-    stage.cluster.terminate(follower)
-    trial.run("mv log/unhosted-0 .")
-    stage.cluster.restart(follower)
     trial.clears()
 
 
@@ -134,16 +138,17 @@ def test_the_only_replica_is_corrupt(trial: Trial, stage: Scene) -> None:
 )
 def test_only_the_leader_epoch_checkpoint_is_corrupt(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
-    _leader, follower = two_replicas(stage, "epochs")
+    stage.ask(lambda client: client.create_topic("epochs", partitions=1, replication=1))
+    leader = stage.cluster.leader_of("epochs", 0)
     _fill(stage, "epochs")
-    stage.cluster.terminate(follower)
-    checkpoint = stage.cluster.nodes[follower].data_dir / "log/epochs-0/leader-epoch-checkpoint"
+    stage.cluster.terminate(leader)
+    checkpoint = stage.cluster.nodes[leader].data_dir / "log/epochs-0/leader-epoch-checkpoint"
     checkpoint.write_text("0\n1\nnonsense\n")
-    stage.cluster.restart(follower)
+    stage.cluster.restart(leader)
     trial.fires()
-    trial.names(follower, TOPIC="epochs", PARTITION=0)
+    trial.names(leader, TOPIC="epochs", PARTITION=0)
     trial.sees("pegel explain TOPIC PARTITION", "leader-epoch-checkpoint")
-    stage.cluster.terminate(follower)
+    stage.cluster.terminate(leader)
     trial.do("rm")
-    stage.cluster.restart(follower)
+    stage.cluster.restart(leader)
     trial.clears()

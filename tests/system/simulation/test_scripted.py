@@ -6,7 +6,7 @@ import logging
 
 import pytest
 
-from dev.simulation.cluster.cluster import Shape
+from dev.simulation.cluster.cluster import CLIENT_PORT, Shape
 from dev.simulation.cluster.machine import DATA, NodeMachine
 from dev.simulation.cluster.story import Story, story
 from pegel import TopicPartition
@@ -226,6 +226,8 @@ def test_a_corrupt_replica_is_not_elected_and_truncates_no_other() -> None:
         told.pass_time(1.0)
         disk.files["/data/log/t-0/leader-epoch-checkpoint"].data[:] = b"\0"
         disk.may_be_damaged = True
+        link = nodes[damaged].name, nodes[leader].name, CLIENT_PORT
+        told.cluster.network.cut(*link)  # so that the replica is not repaired yet
         nodes[damaged].release()
         told.pass_time(3.0)
         nodes[leader].down = 1
@@ -233,6 +235,7 @@ def test_a_corrupt_replica_is_not_elected_and_truncates_no_other() -> None:
         nodes[other].release()
         told.pass_time(5.0)
         assert told.leader != damaged
+        told.cluster.network.mend(*link)
         nodes[leader].release()
         told.until_healthy()
         assert told.leader in {leader, other}

@@ -346,6 +346,11 @@ def test_a_restarted_broker_has_corrupt_replicas_only_if_it_reports_them_again()
     assert failed_replicas([DAMAGED, again, DAMAGED]) == {("t", 0): {1: DAMAGE}}
 
 
+def test_a_replica_that_is_in_sync_again_no_longer_counts_as_damaged() -> None:
+    joined = ClusterEvent(8, 9, 2_000, "partition changed", topic="t", partition=0, isr=(1, 2))
+    assert failed_replicas([DAMAGED, joined]) == {("t", 0): {}}
+
+
 def test_health_lists_some_corrupt_replicas_and_counts_the_rest() -> None:
     sole = [PartitionDescription(n, -1, 5, (1,), (1,), (1,)) for n in range(7)]
     failed = {("t", n): {1: DAMAGE} for n in range(7)}

@@ -9,6 +9,7 @@ import click
 
 from pegel.runtime.plurals import counted
 from pegel_tools.addons.queues.dead_letters.command import dead_letters
+from pegel_tools.cli.check import check
 from pegel_tools.cli.configs import (
     ConfigOptions,
     change_options,
@@ -45,6 +46,7 @@ def topics() -> None:
 
 
 topics.add_command(trim)
+topics.add_command(check)
 topics.add_command(dead_letters)
 
 

@@ -27,6 +27,7 @@ from pegel.protocol.partitioning import partition_for
 from pegel.runtime.plurals import no_partition
 from pegel_tools.health.addon_checks import GROUP_DIAGNOSES
 from pegel_tools.health.collector import collect
+from pegel_tools.health.damage import reported_damage
 from pegel_tools.health.explain import (
     Explanation,
     Obstacle,
@@ -76,11 +77,13 @@ async def explain_partitions(
     behind = {r for p in chosen for r in p.replicas if r in live and r not in p.isr}
     full = await _full_disks(client, sorted(behind), timeout / 3) if behind else set()
     slow: dict[int, str] = {}
+    damaged = reported_damage(())
     silent: set[int] = set()
     writable: set[tuple[str, int]] = set()
     if undecided is None:
         nodes = await read_nodes(client, timeout / 3)
         slow = {node.node_id: node.slow for node in nodes if node.slow}
+        damaged = reported_damage(nodes)
     else:  # dead brokers stay in the metadata, so each one has to be asked
         replicas = {r for p in chosen for r in p.replicas} & live
         _, silent = await read_levels(client, replicas, timeout / 3)
@@ -99,6 +102,7 @@ async def explain_partitions(
             undecided="" if undecided is None else f"{undecided.text}: {undecided.command}",
             goes_on=(topic, p.partition) in writable,
             silent=silent,
+            damaged=damaged.get((topic, p.partition)),
         )
         for p in chosen
     ]

@@ -20,11 +20,12 @@ from pegel.admin.events import (
     TOPIC_CREATED,
     ClusterEvent,
 )
-from pegel.admin.types import HeldBack, PartitionDescription
+from pegel.admin.types import DamagedReplica, HeldBack, PartitionDescription
 from pegel.monitoring.accepted import Accepted, accepted
 from pegel.monitoring.reasons import Election, Reason
 from pegel.protocol.fixed_texts import tells_of_lost_disk, with_brokers_named
 from pegel.runtime.plurals import counted
+from pegel_tools.health.damage import with_repair
 
 # Explanations of the controller's keywords for causes. Unknown ones are shown as they are.
 CAUSES: Mapping[str, str] = {
@@ -181,6 +182,9 @@ def failed_replicas(history: Iterable[ClusterEvent]) -> dict[tuple[str, int], di
         elif event.kind == BROKER_REGISTERED:
             for of_partition in found.values():
                 of_partition.pop(event.broker, None)
+        elif event.kind == PARTITION_CHANGED:
+            for broker in set(event.isr) - set(event.old_isr):  # It is back in service.
+                found.get((event.topic, event.partition), {}).pop(broker, None)
     return found
 
 
@@ -202,6 +206,7 @@ def explain_partition(
     undecided: str = "",
     goes_on: bool = False,
     silent: Collection[int] = (),
+    damaged: Mapping[int, DamagedReplica] | None = None,
 ) -> Explanation:
     """Explain one partition.
 
@@ -215,6 +220,7 @@ def explain_partition(
         undecided: why there is no active controller, if so.
         goes_on: the leader accepts writes although there is no active controller.
         silent: brokers that do not respond, and that no controller can fence.
+        damaged: what brokers report about their damaged replicas of this partition.
     """
     goes_on = goes_on and not any(replica in silent for replica in partition.isr)
     events = list(history or ())
@@ -248,8 +254,17 @@ def explain_partition(
             undecided=undecided,
             goes_on=goes_on,
             silent=silent,
+            repairs=_repairs(damaged or {}),
         ),
         timeline,
+    )
+
+
+def _repairs(damaged: Mapping[int, DamagedReplica]) -> tuple[str, ...]:
+    return tuple(
+        f"the replica on broker {broker} is damaged: {with_repair(replica)}"
+        + (f": {replica.advice}" if replica.advice else "")
+        for broker, replica in damaged.items()
     )
 
 
@@ -340,6 +355,7 @@ def outlook(
     undecided: str = "",
     goes_on: bool = False,
     silent: Collection[int] = (),
+    repairs: Sequence[str] = (),
 ) -> Outlook:
     """What works now, what is missing for full redundancy, and the effect of the next failure."""
     needed = min(min_insync_replicas, len(p.replicas))
@@ -367,6 +383,7 @@ def outlook(
         for broker, evidence in (slow or {}).items()
         if broker in p.replicas
     ]
+    sentences += repairs
     if undecided:
         if goes_on:
             sentences.append("writes go on, as with acks=all, until an in-sync replica fails")

@@ -25,6 +25,7 @@ from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import counted, span
 from pegel.runtime.reserved_space import AUTOMATIC, reserve_of
 from pegel.types import TopicPartition
+from pegel_tools.health.damage import reported_damage, with_repair
 from pegel_tools.health.local_nodes import NOWHERE, LocalNodes
 from pegel_tools.health.losses import (
     Loss,
@@ -95,7 +96,7 @@ def find_problems(
         if d.error
     ]
     problems += _short_of_room(log_dirs, reserved or {}, topics, nodes)
-    damaged = _damaged(topics, failed or {})
+    damaged = _damaged(topics, failed or {}, nodes)
     problems += damaged[:_NAMED_MAX]
     if len(damaged) > _NAMED_MAX:
         more = len(damaged) - _NAMED_MAX
@@ -538,16 +539,33 @@ def damaged_replicas(
 
 
 def _damaged(
-    topics: Sequence[TopicDescription], failed: Mapping[tuple[str, int], Mapping[int, str]]
+    topics: Sequence[TopicDescription],
+    failed: Mapping[tuple[str, int], Mapping[int, str]],
+    nodes: Sequence[NodeDescription],
 ) -> list[Problem]:
-    return [
-        Problem(
-            Health.DEGRADED if p.leader >= 0 else Health.UNAVAILABLE,
-            f"the replica of {topic.name}-{p.partition} on broker {broker} is damaged: {why}",
-            f"pegel explain {topic.name} {p.partition}",
-            "replica damaged",
-            {"partition": f"{topic.name}-{p.partition}", "broker": broker, "why": why},
-        )
-        for topic in topics
-        for p, broker, why in damaged_replicas(topic, failed)
-    ]
+    """Brokers report their damage. For those before 0.5.0, only the history (``failed``) has it."""
+    reported, problems = reported_damage(nodes), []
+    for topic in topics:
+        for p in topic.partitions:
+            for broker, replica in reported.get((topic.name, p.partition), {}).items():
+                problems.append(
+                    _damage(topic.name, p, broker, with_repair(replica), replica.advice)
+                )
+        problems += [
+            _damage(topic.name, p, broker, why)
+            for p, broker, why in damaged_replicas(topic, failed)
+            if broker not in reported.get((topic.name, p.partition), ())
+        ]
+    return problems
+
+
+def _damage(
+    topic: str, p: PartitionDescription, broker: int, why: str, advice: str = ""
+) -> Problem:
+    return Problem(
+        Health.DEGRADED if p.leader >= 0 else Health.UNAVAILABLE,
+        f"the replica of {topic}-{p.partition} on broker {broker} is damaged: {why}",
+        advice if advice and p.leader >= 0 else f"pegel explain {topic} {p.partition}",
+        "replica damaged",
+        {"partition": f"{topic}-{p.partition}", "broker": broker, "why": why},
+    )

@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.record_batch.batch import check_crc, iter_batches
-from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.control import EndMarker
-from pegel_broker.log.errors import LogError
+from pegel_broker.log.errors import CorruptLogError, LogError
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
@@ -47,6 +45,10 @@ class LocalReplicaLog:
             try:
                 found = log.read(offset, max_bytes, limit_offset=self.high_watermark)
                 result = await found if isinstance(found, asyncio.Future) else found
+            except CorruptLogError as error:
+                # No coordinator can be loaded from this replica, so it must not lead.
+                log.fail(log.finding or str(error))
+                raise
             except LogError as error:
                 # Retry after a storage error if the log is still online. In that case the cause was
                 # temporary, such as too many open files.
@@ -61,17 +63,6 @@ class LocalReplicaLog:
                     what = f"nothing can be read at {offset}"
                     raise LogError(ErrorCode.KAFKA_STORAGE_ERROR, what)
             await asyncio.sleep(READ_RETRY)
-
-    def fail_if_damaged(self, pieces: Sequence[memoryview]) -> bool:
-        """If a checksum is wrong, take the replica offline so that another replica takes over."""
-        log, data = self.replica.log, b"".join(pieces)
-        for position, header in iter_batches(data):
-            try:
-                check_crc(data, position, header)
-            except CorruptBatchError as error:
-                log.fail(f"{log.folder}: {error}")
-                return True
-        return False
 
     def epoch_at(self, offset: int) -> int | None:
         log = self.replica.log

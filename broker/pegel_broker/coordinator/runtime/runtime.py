@@ -22,12 +22,12 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import cached_property, partial
 from typing import Generic, Protocol, TypeVar, TypeVarTuple
 
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.record_batch.compression import Codec, CorruptBatchError
+from pegel.protocol.record_batch.compression import Codec
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime import Clock
@@ -49,6 +49,7 @@ from pegel_broker.coordinator.runtime.effects import (
 )
 from pegel_broker.coordinator.runtime.load_order import LoadOrder
 from pegel_broker.coordinator.runtime.standby import Standbys
+from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.expiry import Jumps
 
 _log = logging.getLogger("pegel.broker")
@@ -132,10 +133,6 @@ class CoordinatorLog(Protocol):
 
         Raises LogError.
         """
-        ...
-
-    def fail_if_damaged(self, pieces: Sequence[memoryview]) -> bool:
-        """Take this replica offline and return True if its copy of the batches is damaged."""
         ...
 
     def watch(self, on_high_watermark: Callable[[], None] | None) -> None:
@@ -321,7 +318,7 @@ class CoordinatorRuntime(Generic[S]):
             # Skipping a record would leave the state wrong, so this broker refuses to coordinate
             # the partition.
             shard.failed = f"{type(error).__name__}: {error}"
-            if not (isinstance(error, CorruptBatchError) and log.fail_if_damaged(pieces)):
+            if not isinstance(error, CorruptLogError):  # The log has reported its damage.
                 _log.exception("cannot load %s-%d at offset %d", self.topic, partition, offset)
             return
         finally:

@@ -13,10 +13,9 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Generic, Protocol, TypeVar
 
-from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.runtime import Clock
 from pegel.runtime.ticks import TICK, next_tick
 from pegel_broker.coordinator.runtime import replaying
@@ -46,10 +45,6 @@ class LocalLog(Protocol):
 
     async def read(self, offset: int, max_bytes: int) -> tuple[list[memoryview], int]:
         """See ``CoordinatorLog.read``."""
-        ...
-
-    def fail_if_damaged(self, pieces: Sequence[memoryview]) -> bool:
-        """See ``CoordinatorLog.fail_if_damaged``."""
         ...
 
     def epoch_at(self, offset: int) -> int | None:
@@ -156,11 +151,7 @@ class Standby(Generic[S]):
         epoch = self.log.epoch_at(offset - 1)
         if epoch is None or self._is_outdated():
             return False
-        try:
-            await replaying.replay_batches(self.machine, pieces)
-        except CorruptBatchError:
-            self.log.fail_if_damaged(pieces)
-            raise
+        await replaying.replay_batches(self.machine, pieces)
         self.offset, self._epoch = offset, epoch
         return True
 

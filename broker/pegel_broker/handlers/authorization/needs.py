@@ -207,6 +207,7 @@ NEEDS: Mapping[ApiKey, tuple[Need, ...] | NoRightNeeded] = {
         Need(_R.CLUSTER, _O.DESCRIBE, when=ALTERNATIVELY),
     ),
     _A.DESCRIBE_NODES: _cluster(_O.DESCRIBE),
+    _A.CHECK_REPLICA: _cluster(_O.ALTER),
     _A.RESTORE_RECORDS: _cluster(_O.ALTER),
     _A.DESCRIBE_CREDENTIALS: _cluster(_O.ALTER),
     _A.RESTORE_CREDENTIALS: _cluster(_O.ALTER),

@@ -264,7 +264,7 @@ class Cleaner:
                 _log.warning("cannot compact %s-%d now: %s", log.topic, log.partition, error)
                 return False
             if isinstance(error, CorruptLogError):
-                log.fail(str(error))
+                log.on_damage(error)
             elif isinstance(error, OSError):
                 log.checkpoints.directory.fail(f"{type(error).__name__}: {error}")
             else:
@@ -340,7 +340,7 @@ def _timed(call: Callable[[], T], thread_time: Callable[[], float]) -> tuple[T, 
 def _may_compact(log: PartitionLog) -> bool:
     return (
         log.config.compact_policy
-        and log.offline is None
+        and log.finding is None
         and not log.deleted
         and log.truncation is None
     )

@@ -245,6 +245,9 @@ def compact(chunk: Buffer, keys: KeyMap, rules: Rules, *, ends_segment: bool) ->
     changed = False
     transactions = keys.transactions
     for position, header in iter_batches(chunk):
+        # A rewritten batch gets a new checksum, which would hide any damage. And a damaged header
+        # could have a batch removed, or end another batch's transaction.
+        check_crc(chunk, position, header)
         end = position + header.size
         batch: Buffer | None = memoryview(chunk)[position:end]
         if header.last_offset < keys.end_offset:
@@ -287,8 +290,6 @@ def _compact_batch(
     is_aborted = not counts and keys.transactions.is_aborted(header)
     keep: Keep = (lambda *_: False) if is_aborted else keys.survivors(keep_tombstones=not expired)
     whole = memoryview(chunk)[position : position + header.size]
-    # Verify the checksum first. A rewritten batch gets a new checksum, which would hide any damage.
-    check_crc(chunk, position, header)
     if not header.record_count:
         return whole if keep_empty else None
     try:
@@ -303,8 +304,7 @@ def _compact_batch(
         )
     except CorruptBatchError:
         # Brokers before 0.3.0 did not check all records, so a client may have written invalid ones.
-        # Keep the batch as it is, because invalid records are no reason to take the replica
-        # offline.
+        # Keep the batch as it is, because invalid records are no damage to this replica.
         return whole
 
 
@@ -352,7 +352,6 @@ def _compact_marker(
         renews = True
     if not renews or rules.horizon_ms is None:
         return whole
-    check_crc(chunk, position, header)
     return retain_records(
         chunk,
         position,

@@ -250,6 +250,8 @@ class LogDirectory:
         self._on_offline = on_offline
         # Called with the topic and partition of a log that has closed a segment.
         self.on_rolled: Callable[[str, int], None] = lambda _topic, _partition: None
+        # Called with the topic and partition of a log in which damage was found.
+        self.on_damage: Callable[[str, int], None] = lambda _topic, _partition: None
         self._dirty: dict[WritableLog, None] = {}
         self._writing: list[WriteBatch] | None = None
         self._writing_since = 0.0  # when the current write began, in monotonic seconds

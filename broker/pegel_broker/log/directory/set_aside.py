@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 from pegel_broker.log.directory.log_directory import LogDirectory
 
 # The broker checks this often (in seconds) whether the operator has removed the folders that were
@@ -20,6 +22,21 @@ class SetAsideFolders:
     def add(self, path: str) -> None:
         self._paths[path] = None
 
+    async def remove(self, name: str) -> None:
+        """Delete the folder with this name, if it is one of them."""
+        directory, path = self._directory, f"{self._directory.path}/{name}"
+        disk, is_gone = directory.disk, asyncio.Event()
+
+        def remove() -> None:
+            if disk.exists(path):
+                disk.remove_tree(path)
+            disk.sync_directory(directory.path)
+
+        if path in self._paths:
+            directory.run("background", remove, lambda _: is_gone.set(), makes_room=True)
+            await is_gone.wait()
+            self._paths.pop(path, None)
+
     def paths(self) -> list[str]:
         """Return the paths, oldest first.
 
@@ -36,4 +53,4 @@ class SetAsideFolders:
     def _forget(self, gone: list[str]) -> None:
         self._check_at = self._directory.clock.monotonic() + CHECK_INTERVAL
         for path in gone:
-            del self._paths[path]
+            self._paths.pop(path, None)

@@ -117,6 +117,7 @@ class LoadedLog:
     cleaned_offset: int = 0
     epochs: LeaderEpochs = field(default_factory=LeaderEpochs)
     transactions_known_from: int | None = None
+    gaps: bool = False
 
 
 def load_log(disk: Disk, folder: str, options: LoadOptions, progress: LoadProgress) -> LoadedLog:
@@ -131,6 +132,7 @@ def load_log(disk: Disk, folder: str, options: LoadOptions, progress: LoadProgre
         options = options._replace(gaps=True)
     loaded = _Loader(disk, folder, options, progress).load()
     loaded.transactions_known_from = int(mark) if mark and mark.isdigit() else None
+    loaded.gaps = mark is not None
     return loaded
 
 

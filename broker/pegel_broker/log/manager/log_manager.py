@@ -204,6 +204,11 @@ class LogManager:
             paths += checkpoints.set_aside.paths()
         return paths
 
+    async def remove_set_aside(self, name: str) -> None:
+        """Delete a folder that was set aside."""
+        for checkpoints in self._checkpoints:
+            await checkpoints.set_aside.remove(name)
+
     def stalled_seconds(self) -> float:
         """Return the longest time for which any directory has not responded to a request."""
         return max((d.stalled_seconds() for d in self.directories), default=0.0)

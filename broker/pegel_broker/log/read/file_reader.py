@@ -5,18 +5,17 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from functools import partial
-from typing import NamedTuple
 
 from pegel.runtime.disk import Buffer, File
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX
 from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.read.checked_read import CheckedRead, Wanted
 from pegel_broker.log.read.file_slice import FileSlice
 from pegel_broker.log.read.read_queue import ReadQueue
 from pegel_broker.log.results import ReadResult
 from pegel_broker.log.segments.index import find_indexed_byte, find_position
 from pegel_broker.log.segments.reading import (
     FileRead,
-    MisreadError,
     Reader,
     WouldBlockError,
     find_batches,
@@ -35,18 +34,6 @@ _WINDOW_BYTES = 16 << 10
 _DEVICE_WINDOW_BYTES = 1 << 20
 
 Reading = ReadResult | asyncio.Future[ReadResult]
-
-
-class _Wanted(NamedTuple):
-    """The arguments of ``read_batches``, apart from the file and the position."""
-
-    offset: int
-    limit_offset: int
-    max_bytes: int
-    min_one: bool
-    end: int
-    end_offset: int
-    slack: int
 
 
 class FileReader:
@@ -81,7 +68,7 @@ class FileReader:
                 file or only in memory.
 
         Raises:
-            CorruptLogError: the log is now offline.
+            CorruptLogError: a wanted batch is damaged.
         """
         segments = self._state.segments
         number = segments.number_of(offset)
@@ -91,22 +78,24 @@ class FileReader:
         segment = segments.all[number]
         # Capture these three limits at the same moment, before the read begins. That way, records
         # that are written during the read lie beyond all three.
-        end, end_offset = segment.written, self._end_offset(number)
+        end, end_offset = segment.written, self._state.end_offset_of(number)
         gap_end = min(end_offset, self._state.written_offset, limit_offset)
         if not end:
             return read_from(gap_end)
         position, slack = self._start(segment, offset)
-        wanted = _Wanted(offset, limit_offset, max_bytes, min_one, end, end_offset, slack)
-        found = self._read_cached(segment, position, wanted, to_send=to_send)
+        wanted = Wanted(offset, limit_offset, max_bytes, min_one, end, end_offset, slack)
+        checked = CheckedRead(self._state, segment, wanted)
+        found = self._read_cached(checked, position, to_send=to_send)
         if found is None:
-            queued = self._read_blocking(segment, position, wanted, to_send=to_send)
+            queued = self._read_blocking(checked, position, to_send=to_send)
             return asyncio.ensure_future(_read_on(queued, partial(read_from, gap_end)))
-        return self._result(segment, found, end) or read_from(gap_end)
+        return self._result(checked, found) or read_from(gap_end)
 
     def _read_cached(
-        self, segment: Segment, position: int, wanted: _Wanted, *, to_send: bool
+        self, checked: CheckedRead, position: int, *, to_send: bool
     ) -> FileRead | None:
         """Read from the page cache. Return None if the read would block."""
+        segment, wanted = checked.segment, checked.wanted
         if segment.reader is None or position == _UNKNOWN:
             return None
         pick = read_batches
@@ -117,19 +106,18 @@ class FileReader:
             if not self._state.has_gaps:
                 pick = partial(pick, known=_indexed(segment, wanted.limit_offset))
         try:
-            return pick(_nowait(segment.reader), position, **wanted._asdict())
+            return checked.run(pick, _nowait(segment.reader), position)
         except WouldBlockError:
             return None
-        except MisreadError as error:
-            damage = CorruptLogError(segment.path(), error.position, error.problem)
+        except CorruptLogError as damage:
             raise self._reads.damaged(damage) from None
 
     def _read_blocking(
-        self, segment: Segment, position: int, wanted: _Wanted, *, to_send: bool
+        self, checked: CheckedRead, position: int, *, to_send: bool
     ) -> asyncio.Future[ReadResult | None]:
         """Do the read in the read queue. The future's value is what ``_result`` returns."""
         state, directory = self._state, self._reads.directory
-        disk = directory.disk
+        disk, segment, wanted = directory.disk, checked.segment, checked.wanted
         pick = partial(find_batches, window=_DEVICE_WINDOW_BYTES) if to_send else read_batches
 
         def read() -> tuple[FileRead, File | None]:
@@ -140,12 +128,10 @@ class FileReader:
                 if at == _UNKNOWN:
                     index = IndexFile(disk, segment.path(OFFSET_INDEX_SUFFIX))
                     at = index.find_position(wanted.offset - segment.base_offset)
-                return pick(file.read, at, **wanted._asdict()), opened
-            except BaseException as error:
+                return checked.run(pick, file.read, at), opened
+            except BaseException:
                 if opened is not None:
                     opened.close()
-                if isinstance(error, MisreadError):
-                    raise CorruptLogError(segment.path(), error.position, error.problem) from None
                 raise
 
         def finish(outcome: tuple[FileRead, File | None]) -> ReadResult | None:
@@ -156,14 +142,9 @@ class FileReader:
                     directory.handles.close_file(opened)
                 else:
                     directory.handles.keep_reader(segment, opened)
-            return self._result(segment, found, wanted.end)
+            return self._result(checked, found)
 
         return self._reads.run(read, finish)
-
-    def _end_offset(self, number: int) -> int:
-        """Return an offset that is higher than every offset in this segment."""
-        following = self._state.segments.all[number + 1 : number + 2]
-        return following[0].base_offset if following else self._state.log_end_offset
 
     def _start(self, segment: Segment, offset: int) -> tuple[int, int]:
         """Return the byte position at which to start searching for the batch with ``offset``.
@@ -186,14 +167,14 @@ class FileReader:
         position = find_position(segment.index.offsets, relative)
         return position, self._state.config.index_interval_bytes + 4096
 
-    def _result(self, segment: Segment, found: FileRead, written: int) -> ReadResult | None:
+    def _result(self, checked: CheckedRead, found: FileRead) -> ReadResult | None:
         """Turn the batches in ``found`` into the result of the read.
 
-        ``written`` is the number of bytes that the segment's file had when the read began. Returns
-        None if those bytes had no batch to return.
+        Returns None if the segment's file had no batch to return when the read began.
         """
         result, end = found
-        if not result.size and end >= written:
+        segment = checked.segment
+        if not result.size and end >= checked.wanted.end:
             return None
         if result.size:
             if not result.records:
@@ -201,8 +182,8 @@ class FileReader:
                     # The file was closed or removed during the read. Return nothing; the client
                     # will fetch again.
                     return ReadResult([], 0, result.first_offset, result.first_offset)
-                directory, size = self._reads.directory, result.size
-                stored = FileSlice(directory, segment, end - size, size, result.next_offset)
+                check = checked.check_of(found)
+                stored = FileSlice(self._reads, segment, check, result.size, result.next_offset)
                 result.stored = stored
             self._next_read = (result.next_offset, segment, end)
         return result

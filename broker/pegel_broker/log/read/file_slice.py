@@ -7,7 +7,9 @@ from collections.abc import Callable
 from pegel.protocol.schema import Buffer
 from pegel.runtime.disk import DiskResult
 from pegel.runtime.disk_retry import is_temporary
-from pegel_broker.log.directory.log_directory import LogDirectory
+from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.read.read_queue import ReadQueue
+from pegel_broker.log.segments.batch_check import BatchCheck
 from pegel_broker.log.segments.segment import Segment
 
 
@@ -16,9 +18,11 @@ class SliceLostError(Exception):
 
 
 class FileSlice:
-    """A range of ``size`` bytes in a file, starting at ``position``.
+    """A range of ``size`` bytes in a file, starting where ``batches`` is about to check.
 
-    The range consists of whole batches, all of which are below ``end_offset``.
+    The range consists of whole batches, all of which are below ``end_offset``. They are checked
+    as they are read, so the slice must be read from front to back. A response with a damaged batch
+    is never completed.
 
     The file stays open while a slice refers to it. So retention, compaction and topic deletion,
     which remove or replace files, do not affect a response that is being sent. A truncation, which
@@ -26,24 +30,28 @@ class FileSlice:
     """
 
     __slots__ = (
+        "_batches",
         "_closed",
         "_directory",
         "_end_offset",
         "_file",
         "_position",
+        "_reads",
         "_segment",
         "_size",
     )
 
     def __init__(
-        self, directory: LogDirectory, segment: Segment, position: int, size: int, end_offset: int
+        self, reads: ReadQueue, segment: Segment, batches: BatchCheck, size: int, end_offset: int
     ) -> None:
         """Create the slice. ``segment.reader`` must be an open file."""
         self._closed = True
         assert segment.reader is not None
-        self._directory = directory
+        self._reads = reads
+        self._directory = directory = reads.directory
+        self._batches = batches
         self._segment = segment
-        self._position = position
+        self._position = batches.position
         self._size = size
         self._end_offset = end_offset
         self._file = segment.reader
@@ -70,10 +78,13 @@ class FileSlice:
         Returns False if that would have to wait for the device.
 
         Raises:
-            SliceLostError: the data is gone, or its directory is offline.
+            SliceLostError: the data is gone or damaged, or its directory is offline.
         """
         self._check()
-        return self._file.fill_nowait(self._position + start, buffer)
+        if not self._file.fill_nowait(self._position + start, buffer):
+            return False
+        self._check_batches(start, buffer)
+        return True
 
     def read(self, start: int, size: int, done: Callable[[Buffer | SliceLostError], None]) -> None:
         """Queue a read of ``size`` bytes. ``done`` gets the bytes, or the error.
@@ -94,6 +105,7 @@ class FileSlice:
                 data = outcome.result()
                 if len(data) != size:
                     raise SliceLostError(f"{self._segment.path()} is shorter than it was")
+                self._check_batches(start, data)
             except SliceLostError as lost:
                 done(lost)
             else:
@@ -101,6 +113,14 @@ class FileSlice:
 
         file, position = self._file, self._position + start
         self._directory.read(lambda: file.read(position, size), on_read)
+
+    def _check_batches(self, start: int, data: Buffer) -> None:
+        repeated = self._batches.position - self._position - start
+        assert repeated >= 0
+        try:
+            self._batches.feed(memoryview(data)[repeated:])
+        except CorruptLogError as error:
+            raise SliceLostError(str(self._reads.damaged(error))) from None
 
     def _check(self) -> None:
         if self._directory.offline is not None:

@@ -11,6 +11,7 @@ from pegel.runtime.disk import DiskResult
 from pegel.runtime.disk_retry import is_temporary
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.errors import CorruptLogError, LogError
+from pegel_broker.log.read.damage import note_damage
 from pegel_broker.log.state import LogState
 
 T = TypeVar("T")
@@ -18,19 +19,13 @@ R = TypeVar("R")
 
 
 class ReadQueue:
-    """Runs the blocking reads of one log, and handles their errors.
+    """Runs the blocking reads of one log, and handles their errors."""
 
-    ``on_damage(reason)`` is called if a file does not contain what was written to it.
-    """
+    __slots__ = ("_state", "directory")
 
-    __slots__ = ("_on_damage", "_state", "directory")
-
-    def __init__(
-        self, state: LogState, directory: LogDirectory, on_damage: Callable[[str], None]
-    ) -> None:
+    def __init__(self, state: LogState, directory: LogDirectory) -> None:
         self._state = state
         self.directory = directory
-        self._on_damage = on_damage
 
     def run(self, call: Callable[[], T], finish: Callable[[T], R]) -> asyncio.Future[R]:
         """Run ``call`` in the read queue, then pass its result to ``finish`` on the event loop.
@@ -66,8 +61,14 @@ class ReadQueue:
         return done
 
     def damaged(self, error: CorruptLogError) -> CorruptLogError:
-        """Take the log offline because of this error."""
-        self._on_damage(str(error))
+        """Mark the log as damaged, and return the error for the client.
+
+        Clients silently retry after KAFKA_STORAGE_ERROR, which is right while another replica is
+        about to take over. They pass CORRUPT_MESSAGE on to the application.
+        """
+        note_damage(self._state, self.directory, error)
+        if self._state.is_damage_lasting:
+            error.code = ErrorCode.CORRUPT_MESSAGE
         return error
 
     def _judge(self, error: BaseException) -> LogError:

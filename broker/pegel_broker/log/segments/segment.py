@@ -277,7 +277,8 @@ class IndexFile:
     def find_position(self, relative_offset: int) -> int:
         """Like ``index.find_position``, but searches the file."""
         entry = self._find(OFFSET_ENTRY, 0, relative_offset)
-        return entry[1] if entry else 0
+        # A damaged entry may be negative. A read there would fail as if the disk had failed.
+        return max(entry[1], 0) if entry else 0
 
     def find_indexed_byte(self, position: int) -> int:
         """Like ``index.find_indexed_byte``, but searches the file."""

@@ -19,6 +19,7 @@ def remove_directory(
     done: asyncio.Future[None],
     *,
     keeps_files: bool,
+    name: str = "",
 ) -> None:
     """Rename the log's directory once the log's queued file operations have finished.
 
@@ -33,7 +34,7 @@ def remove_directory(
         directory.handles.drop_reader(segment)
     unique = f"{checkpoints.next_unique():032x}"
     ending = STRAY_DIRECTORY_SUFFIX if keeps_files else DELETED_DIRECTORY_SUFFIX
-    name = renamed_directory_name(state.topic, state.partition, unique, ending)
+    name = name or renamed_directory_name(state.topic, state.partition, unique, ending)
     target = f"{directory.path}/{name}"
 
     def release() -> None:

@@ -16,6 +16,7 @@ from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_broker.log.producers.aborted_transactions import replaced_between
+from pegel_broker.log.read.damage import note_damage
 from pegel_broker.log.segments.reading import newest_in_file
 from pegel_broker.log.segments.retention import SegmentFacts, expired_segments, removal_reason
 from pegel_broker.log.segments.segment import (
@@ -208,7 +209,7 @@ class LogStart:
             if state.truncation is not None or segment not in state.segments.all:
                 return  # The file was truncated, or now belongs to another segment.
             if isinstance(found, CorruptLogError):
-                self._writer.fail(str(found))
+                note_damage(state, directory, found)
                 return
             newest, position = found
             if newest > segment.max_timestamp:

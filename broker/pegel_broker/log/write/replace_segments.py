@@ -32,6 +32,7 @@ def replace_segments(
     """
     segments = state.segments
     next_base = segments.all[segments.all.index(old[-1]) + 1].base_offset
+    state.gaps = True  # They stay even if the topic's cleanup policy changes.
     stale = segments.replace(old, compacted.segment)
     if aborted is not None:
         state.aborted = replaced_between(state.aborted, old[0].base_offset, next_base, aborted)

@@ -310,8 +310,10 @@ class LogWriter:
         if self._state.offline is not None:
             return
         self._state.offline = reason
-        if self._directory.offline is None:  # The disk works, but this log's content is damaged.
+        if self._directory.offline is None and self._state.damage is None:
+            # The disk works, so this log's content is damaged.
             self._directory.stats.corrupt += 1
+            self._directory.on_damage(self._state.topic, self._state.partition)
         self._stop_writing()
         self._on_offline(reason)
 

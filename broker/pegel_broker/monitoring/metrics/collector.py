@@ -117,6 +117,9 @@ class NodeCollector:
         rooms = [(x.path, x.room) for x in logs.directories]
         yield by_label(d.dir_full, [(path, float(room.refuses_clients)) for path, room in rooms])
         yield by_label(d.dir_reserved, [(path, float(room.reserve)) for path, room in rooms])
+        damaged = replicas.repairs.damaged()
+        yield by_label(d.damaged_replica, dict.fromkeys((x.finding for x in damaged), 1.0).items())
+        yield one(d.check_completed, replicas.repairs.journal.progress.completed_ms / 1000)
         yield one(d.producer_ids, self._partitions.producers)
 
     # -- controller
@@ -191,6 +194,8 @@ def _logs(directories: Sequence[LogDirectory]) -> Iterator[Reading]:
     )
     yield one(d.recovery_seconds, max((s.recovery_seconds for s in stats), default=0.0))
     yield one(d.corrupt_batches, sum(s.corrupt for s in stats))
+    yield one(d.repairs, sum(s.repairs for s in stats))
+    yield one(d.checked_bytes, sum(s.checked_bytes for s in stats))
 
 
 def _directories(

@@ -13,6 +13,7 @@ from pegel_broker.coordinator.group.counters import REBALANCE_SECONDS, GroupCoun
 from pegel_broker.log.stats import ApiStats, ReplicationStats, TopicStats
 from pegel_broker.quota.clients import KINDS, ThrottleCounters
 from pegel_controller.raft.stats import RaftStats
+from pegel_controller.rpc.node_messages import DAMAGED_NAMED_MAX
 
 # With more replicas on a broker, there are no series per partition.
 MAX_PARTITION_SERIES_REPLICAS = 2_000
@@ -57,6 +58,7 @@ LABELS = {
     "reason": (", ".join(DELETE_REASONS), len(DELETE_REASONS)),
     "state": ("the states that the meaning lists", len(GROUP_STATES)),
     "follower": ("controllers", 32),
+    "finding": (f"damaged replicas, at most {DAMAGED_NAMED_MAX}", DAMAGED_NAMED_MAX),
     "slow_broker": ("brokers that are slow", 32),
     "node_id": ("one value", 1), "roles": ("one value", 1), "rack": ("one value", 1),
     "version": ("one value", 1), "python": ("one value", 1),
@@ -259,8 +261,17 @@ segments_deleted = BROKER.counter("log_segments_deleted_total", "Segments remove
 recovery_seconds = BROKER.gauge(
     "log_recovery_seconds", "Time to open and check the logs at the last start."
 )
-corrupt_batches = BROKER.counter(
-    "log_corrupt_batches_total", "Damage found in log files; the replica goes offline."
+corrupt_batches = BROKER.counter("log_corrupt_batches_total", "Damage found in log files.")
+damaged_replica = BROKER.gauge(
+    "log_damaged_replica",
+    "1 for a damaged replica until it is repaired. The finding names the file and the offsets.",
+    "finding",
+)
+repairs = BROKER.counter("log_repairs_total", "Damaged replicas that were copied again.")
+checked_bytes = BROKER.counter("log_checked_bytes_total", "Bytes that were read to find damage.")
+check_completed = BROKER.gauge(
+    "log_check_completed_timestamp_seconds",
+    "When the background check last finished reading all replicas; 0 if it never has.",
 )
 dir_free = BROKER.gauge("log_dir_free_bytes", "Free space of the file system.", "dir")
 dir_total = BROKER.gauge("log_dir_total_bytes", "Size of the file system.", "dir")

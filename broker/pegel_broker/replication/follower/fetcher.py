@@ -81,6 +81,11 @@ THROTTLED_AT_ONCE = 50
 # further turn delays the acknowledgement, and needs a write of its own.
 PARTITIONS_AT_ONCE, TURN_SECONDS = 100, 0.005
 THROTTLED_TURN_SECONDS = 0.001
+_INVALID_BATCH = (
+    ErrorCode.CORRUPT_MESSAGE,
+    ErrorCode.INVALID_RECORD,
+    ErrorCode.OFFSET_OUT_OF_RANGE,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,6 +115,8 @@ class ReplicaFetcher:
     which are those that a reassignment adds and those under a replication quota (KIP-73).
     ``has_room`` returns whether this broker's disk can take more records. While the disk is full,
     the fetcher tells the leader so by sending ``NO_ROOM_BYTES`` as its byte limit.
+
+    ``on_refused(replica, leader_id)`` is called when the leader has sent an invalid batch.
     """
 
     def __init__(
@@ -122,6 +129,7 @@ class ReplicaFetcher:
         stats: ReplicationStats,
         throttled: ThrottledFetchers | None = None,
         has_room: Callable[[], bool] = lambda: True,
+        on_refused: Callable[[LocalReplica, int], None] = lambda _replica, _leader: None,
     ) -> None:
         self.leader_id = leader_id
         self._clock = world.clock
@@ -131,6 +139,7 @@ class ReplicaFetcher:
         self._stats = stats
         self._throttled = throttled
         self._has_room = has_room
+        self._on_refused = on_refused
         self._reported_no_room = False  # whether the latest request said that the disk is full
         self._delays = ResponseDelays()
         self._loop = asyncio.get_running_loop()
@@ -505,6 +514,8 @@ class ReplicaFetcher:
             self._on_records_refused(key, following, data)
         except LogError as error:
             _log.warning("following %s-%d: %s", *replica.key, error)
+            if error.code in _INVALID_BATCH:
+                self._on_refused(replica, self.leader_id)
             self._back_off(key, following)
         return False
 

@@ -39,6 +39,7 @@ class ReplicaFetchers:
         stats: ReplicationStats,
         clients: ClientActivity,
         has_room: Callable[[], bool],
+        on_refused: Callable[[LocalReplica, int], None],
     ) -> None:
         # This limit enforces the setting follower.replication.throttled.rate.
         self.limit = RateLimit()
@@ -56,6 +57,7 @@ class ReplicaFetchers:
         self._pending_replicas = pending_replicas
         self._stats = stats
         self._has_room = has_room
+        self._on_refused = on_refused
         self._fetchers: dict[_Key, ReplicaFetcher] = {}
         self._closing: dict[asyncio.Task[None], None] = {}
 
@@ -84,12 +86,13 @@ class ReplicaFetchers:
                 stats=self._stats,
                 throttled=self._throttled if replica.throttled else None,
                 has_room=self._has_room,
+                on_refused=self._on_refused,
             )
         fetcher.add(replica)
 
     def change_throttling(self, replica: LocalReplica) -> None:
         """Move a follower to the right fetcher, after its throttling has changed."""
-        if isinstance(replica.core.state, Follower) and replica.log.offline is None:
+        if replica.may_fetch:
             self.follow(replica)
 
     def _on_caught_up(self, replica: LocalReplica) -> None:

@@ -44,6 +44,12 @@ class Succession:
         ends = [(replica, replica.log.log_end_offset) for replica in replicas]
         await followed_up_to(ends, self._clock.monotonic() + timeout)
 
+    def may_any_succeed(self, replica: LocalReplica) -> bool:
+        """Whether there are in-sync followers, and each has all acknowledged records."""
+        state = replica.core.state
+        assert isinstance(state, Leader)
+        return len(state.isr) > 1 and _missing_records(replica).keys().isdisjoint(state.maximal_isr)
+
     def shortfalls(self) -> tuple[Shortfall, ...]:
         """Return the followers that lack acknowledged records, in all partitions led here."""
         return tuple(

@@ -41,7 +41,7 @@ _Key = tuple[UUID, int]
 class MetadataApplier:
     """Applies metadata to replicas. No other class adds or removes replicas in ``partitions``.
 
-    ``on_offline()`` is called each time the log of a replica fails.
+    ``on_offline()`` is called each time a replica goes offline or returns.
     """
 
     def __init__(
@@ -244,11 +244,37 @@ class MetadataApplier:
         offline[replica.topic_id, replica.core.partition] = reason if by_itself else ""
         self._on_offline()
 
-    def _drop(self, replica: LocalReplica) -> None:
-        """Remove a replica that the metadata no longer assigns to this broker."""
+    def withdraw(self, replica: LocalReplica, reason: str) -> None:
+        """Report a damaged replica as offline. If it leads, it must have resigned."""
+        _log.error(Event("replica_offline", partition=replica.name, reason=reason))
+        self._roles.set_withdrawn(replica, is_withdrawn=True)
+        self._partitions.offline[replica.topic_id, replica.core.partition] = reason
+        self._on_offline()
+
+    def readmit(self, replica: LocalReplica) -> None:
+        """Stop reporting a replica as offline, so that it can join the ISR or be elected."""
+        assert replica.log.offline is None
+        self._roles.set_withdrawn(replica, is_withdrawn=False)
+        del self._partitions.offline[replica.topic_id, replica.core.partition]
+        self._on_offline()
+
+    def replace(self, replica: LocalReplica, folder_name: str) -> None:
+        """Set an offline replica's files aside, and create an empty replica that stays offline."""
+        key = replica.topic_id, replica.core.partition
+        reason = self._partitions.offline[key]
+        self._remove(replica)
+        replica.log.delete(keeps_files=True, name=folder_name)
+        self._partitions.offline[key] = reason
+        self._update_replica(key)
+
+    def _remove(self, replica: LocalReplica) -> None:
         self._partitions.remove(replica)
         replica.log.on_stable = replica.log.on_log_start = None
         self._roles.end(replica)
+
+    def _drop(self, replica: LocalReplica) -> None:
+        """Remove a replica that the metadata no longer assigns to this broker."""
+        self._remove(replica)
         drop_log(self._logs, self._metadata.image, replica.log, was_in_sync=replica.in_sync)
 
     def _find_strays(self) -> None:

@@ -57,9 +57,11 @@ class ReplicaRoles:
         else:
             replica.fail_waiting(ErrorCode.NOT_LEADER_OR_FOLLOWER)
         if isinstance(state, Leader):
+            # The controller replaces a withdrawn leader without waiting for its lease to end.
+            state.resigned |= replica.is_withdrawn
             replica.log.assign_epoch(state.epoch)
             self._isr.watch_lag(replica)
-        elif isinstance(state, Follower) and replica.log.offline is None:
+        elif replica.may_fetch:
             self._fetchers.follow(replica)
         # Only the old and the new leader log the change at INFO, not every follower.
         news = isinstance(before, Leader) or isinstance(state, Leader)
@@ -93,6 +95,14 @@ class ReplicaRoles:
         """Stop using a failed log. The replica keeps its role until the metadata changes."""
         self._fetchers.forget(replica)
         replica.fail_waiting(ErrorCode.KAFKA_STORAGE_ERROR)
+
+    def set_withdrawn(self, replica: LocalReplica, *, is_withdrawn: bool) -> None:
+        """Stop or resume fetching for a damaged replica."""
+        if replica.is_withdrawn != is_withdrawn:
+            replica.is_withdrawn = is_withdrawn
+            self._fetchers.forget(replica)
+            if replica.may_fetch:
+                self._fetchers.follow(replica)
 
     def end(self, replica: LocalReplica) -> None:
         """End the role of a replica that this broker no longer has."""

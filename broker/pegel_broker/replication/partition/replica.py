@@ -63,6 +63,7 @@ class LocalReplica:
         "delayed_delete_records",
         "delayed_list_offsets",
         "in_sync",
+        "is_withdrawn",
         "log",
         "min_insync_replicas",
         "on_committed",
@@ -96,6 +97,8 @@ class LocalReplica:
         # Whether this replica is a throttled follower that has reached the leader's high watermark.
         self.caught_up = False
         self.in_sync = False  # whether this replica is in the ISR, according to the metadata
+        # Whether this replica is reported as offline although its damaged log could still be used.
+        self.is_withdrawn = False
         self.throttled_as_leader = False
         self.throttled_as_follower = False
         # Produce requests in offset order. Those in ``acks_all`` wait for the high watermark, and
@@ -133,6 +136,12 @@ class LocalReplica:
     @property
     def key(self) -> tuple[str, int]:
         return self.core.topic, self.core.partition
+
+    @property
+    def may_fetch(self) -> bool:
+        """Whether this replica is a follower that is in service."""
+        is_in_service = self.log.offline is None and not self.is_withdrawn
+        return is_in_service and isinstance(self.core.state, Follower)
 
     @property
     def name(self) -> str:

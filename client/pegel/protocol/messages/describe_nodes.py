@@ -12,6 +12,16 @@ class DescribeNodesRequest(Message):
     pass
 
 
+class DescribedDamage(Struct):
+    topic: str = string("0+")
+    partition: int = int32("0+")
+    # The file and the offsets.
+    finding: str = string("0+")
+    # Why the repair waits, and what to do about that; empty while the repair goes on.
+    obstacle: str = string("0+")
+    advice: str = string("0+")
+
+
 class DescribedNode(Struct):
     node_id: int = int32("0+")
     # How far its clock is at least ahead of the active controller's; negative if it is behind.
@@ -38,6 +48,8 @@ class DescribedNode(Struct):
     wall_ms: int = int64("0+", -1, tag=9)
     # The evidence that it holds up writes, if the controller puts that down to load.
     overloaded: str = string("0+", tag=10)
+    # Some of its replicas that are damaged, or are being copied again.
+    damaged: list[DescribedDamage] = array(DescribedDamage, "0+", tag=11)
 
 
 class DescribeNodesResponse(Message):

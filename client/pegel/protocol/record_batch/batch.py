@@ -130,8 +130,15 @@ def unreadable(header: BatchHeader, error: CorruptBatchError) -> CorruptBatchErr
 
 def explain_unreadable(header: BatchHeader, error: CorruptBatchError) -> str:
     """For the user of a program that stops at a stored batch: its offsets, and what to do."""
+    return f"{unreadable(header, error).message}; {advise_on_damage(header.next_offset)}"
+
+
+def advise_on_damage(next_offset: int | None = None) -> str:
+    """What to do about a stored batch that cannot be read. Skipping it is the last resort."""
+    skip = "seek past it" if next_offset is None else f"seek to offset {next_offset}"
     return (
-        f"{unreadable(header, error).message}; seek to offset {header.next_offset} to go on, or "
+        "run `pegel topics check TOPIC --partition N`, which has a damaged replica repaired, and "
+        f"start again; if that does not help, {skip} to go on without these records, or "
         'see "A batch that consumers cannot read" in the runbook'
     )
 

@@ -1,0 +1,1 @@
+"""Finds damage in the files of a log."""

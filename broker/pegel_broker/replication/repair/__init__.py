@@ -1,0 +1,1 @@
+"""Looks for damaged replicas, and copies them again from intact ones."""

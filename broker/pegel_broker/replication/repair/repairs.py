@@ -1,0 +1,146 @@
+"""Starts a repair for each damaged replica of this broker, and reports how the repairs stand."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Coroutine
+from itertools import islice
+
+from pegel.runtime import Clock
+from pegel.runtime.timeouts import end_tasks
+from pegel_broker.log.manager.log_manager import LogManager
+from pegel_broker.replication.leader.authority import Authority
+from pegel_broker.replication.leader.succession import Succession
+from pegel_broker.replication.leader.without_lease import AskBroker
+from pegel_broker.replication.metadata.apply_metadata import MetadataApplier
+from pegel_broker.replication.partition.metadata_cache import MetadataCache
+from pegel_broker.replication.partition.replica import LocalReplica
+from pegel_broker.replication.partition.replicas import LocalReplicas
+from pegel_broker.replication.repair.journal import Journal, Key
+from pegel_broker.replication.repair.old_files import OldFiles
+from pegel_broker.replication.repair.peer_checks import PeerChecks
+from pegel_broker.replication.repair.replica_repair import RepairContext, ReplicaRepair
+from pegel_broker.replication.repair.requested_checks import RequestedChecks
+from pegel_controller.rpc.node_messages import DAMAGED_NAMED_MAX, DamagedReplica
+
+_log = logging.getLogger("pegel.broker")
+
+# Seconds until a follower that keeps refusing a batch asks its leader for another check.
+REFUSAL_INTERVAL = 60.0
+# Seconds until a repair that has failed unexpectedly goes on.
+RETRY_INTERVAL = 10.0
+
+
+class Repairs:
+    """The repairs and the requested checks of one broker. Nothing is repaired before ``start``."""
+
+    def __init__(
+        self,
+        *,
+        clock: Clock,
+        logs: LogManager,
+        metadata: MetadataCache,
+        partitions: LocalReplicas,
+        applier: MetadataApplier,
+        authority: Authority,
+        succession: Succession,
+        ask: AskBroker,
+    ) -> None:
+        self.checks = RequestedChecks()
+        self.journal = Journal(logs.directories[0])
+        self.journal.load()
+        self.old_files = OldFiles(clock, logs, self.journal)
+        self._logs = logs
+        self._context = RepairContext(
+            clock=clock,
+            metadata=metadata,
+            partitions=partitions,
+            applier=applier,
+            authority=authority,
+            succession=succession,
+            ask=ask,
+            checks=self.checks,
+            journal=self.journal,
+            old_files=self.old_files,
+            bytes_to_copy=lambda: sum(repair.bytes_to_copy for repair in self._repairs.values()),
+        )
+        self._repairs: dict[Key, ReplicaRepair] = {}
+        self._refusing: set[LocalReplica] = set()
+        self._tasks: dict[asyncio.Task[None], None] = {}
+        self._is_running = False
+
+    def start(self) -> None:
+        """Take up what an earlier run has left. The broker must have opened all its replicas."""
+        self._is_running = True
+        for directory in self._logs.directories:
+            directory.on_damage = self._on_damage
+        for key in {**self.journal.damaged, **self.journal.repairs}:
+            self._begin(key, checks_first=key in self.journal.damaged)
+        for log in self._logs.logs():
+            self._on_damage(log.topic, log.partition)
+
+    def _on_damage(self, topic: str, partition: int) -> None:
+        replica = self._context.partitions.get(topic, partition)
+        if replica is not None and replica.log.finding is not None:
+            self._begin((replica.topic_id, partition))
+
+    def _begin(self, key: Key, *, checks_first: bool = False) -> None:
+        if self._is_running and key not in self._repairs:
+            repair = self._repairs[key] = ReplicaRepair(self._context, key)
+            self._spawn(self._repair(key, repair, checks_first))
+
+    async def _repair(self, key: Key, repair: ReplicaRepair, checks_first: bool) -> None:
+        if checks_first and repair.replica is not None:
+            await asyncio.shield(self.checks.start(repair.replica.log))
+        self.journal.damaged[key] = None
+        self._spawn(self.journal.save())
+        while True:
+            try:
+                await repair.run()
+                break
+            except Exception:
+                _log.exception("the repair of a replica has failed, and will be tried again")
+                await asyncio.sleep(RETRY_INTERVAL)
+        del self._repairs[key], self.journal.damaged[key]
+        if repair.replica is not None:
+            self._on_damage(*repair.replica.key)  # in case that was found during the last step
+        await self.journal.save()
+
+    def on_refused(self, replica: LocalReplica, leader: int) -> None:
+        """Have the leader check its log, because it has sent this follower an invalid batch."""
+        if self._is_running and replica not in self._refusing:
+            self._refusing.add(replica)
+            self._spawn(self._ask_leader(replica, leader))
+
+    async def _ask_leader(self, replica: LocalReplica, leader: int) -> None:
+        await PeerChecks(self._context.ask, *replica.key).ask([leader])
+        await asyncio.sleep(REFUSAL_INTERVAL)
+        self._refusing.remove(replica)
+
+    def _spawn(self, work: Coroutine[None, None, None]) -> None:
+        task = asyncio.create_task(work, name="repair")
+        self._tasks[task] = None
+        task.add_done_callback(self._tasks.pop)
+
+    def describe(self, key: Key) -> DamagedReplica | None:
+        """Describe the replica, if it is damaged or is being copied again."""
+        repair = self._repairs.get(key)
+        if repair is None or (replica := repair.replica) is None:
+            return None
+        finding = replica.log.finding or next((r.finding for r in self.old_files.of(key)), None)
+        if finding is None:
+            return None
+        obstacle = repair.obstacle
+        return DamagedReplica(*replica.key, finding, *(obstacle.value if obstacle else ("", "")))
+
+    def damaged(self) -> tuple[DamagedReplica, ...]:
+        """Describe some damaged replicas, those with an obstacle first. Safe on any thread."""
+        repairs = self._repairs.copy()
+        keys = sorted(repairs, key=lambda key: repairs[key].obstacle is None)
+        return tuple(islice(filter(None, map(self.describe, keys)), DAMAGED_NAMED_MAX))
+
+    async def close(self) -> None:
+        self._is_running = False
+        await end_tasks(list(self._tasks))
+        await self.checks.close()
