@@ -184,13 +184,19 @@ class AsyncClient:
             if self._heartbeat_runner is not None:
                 last_first.push_async_callback(self._heartbeat_runner.close)
             last_first.push_async_callback(self._services.aclose)
-            closing = [reader.close() for reader in list(self._readers)]
-            closing += [member._close_with_client() for member in list(self._other_members)]
-            closing += [producer._close_with_client() for producer in list(self._producers)]
-            closing.append(unclosed.close_dropped(self._cluster))
-            for outcome in await asyncio.gather(*closing, return_exceptions=True):
-                if outcome is not None:
-                    raise outcome
+            last_first.push_async_callback(self._close_together)
+            for reader in list(self._readers):
+                if reader._has_hooks:  # which run in the caller's task, and may use producers
+                    last_first.push_async_callback(reader.close)
+
+    async def _close_together(self) -> None:
+        closing = [reader.close() for reader in list(self._readers)]
+        closing += [member._close_with_client() for member in list(self._other_members)]
+        closing += [producer._close_with_client() for producer in list(self._producers)]
+        closing.append(unclosed.close_dropped(self._cluster))
+        for outcome in await asyncio.gather(*closing, return_exceptions=True):
+            if outcome is not None:
+                raise outcome
 
     async def create_topic(
         self,
@@ -358,8 +364,10 @@ class AsyncClient:
         Args:
             on_assigned, on_revoked, on_lost: called with the partitions that were assigned, that
                 are being revoked (if you commit manually, do it now), and that were lost (too late
-                to commit); plain or async functions, called between two batches. Closing the
-                consumer calls ``on_revoked`` too. The next read raises a callback's exception.
+                to commit); plain or async functions. They run in the caller's thread or task,
+                inside a read or ``wait_for_assignment``, which raises their exceptions. Closing
+                the consumer calls ``on_revoked`` too, and logs its exception. After ``on_revoked``
+                has failed, nothing more is committed for its partitions.
             key_deserializer, value_deserializer: convert the bytes of keys and values. If one
                 fails, using that key or value raises a ``DeserializationError``.
             interceptors: see each batch before it is returned, and the offsets that are committed.

@@ -7,6 +7,7 @@ does not return within ``max_poll_interval`` leaves the group, so that others ge
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
@@ -23,6 +24,8 @@ from pegel.protocol.messages.leave_group import (
 )
 from pegel.runtime import Clock
 from pegel.runtime.plurals import span
+
+_log = logging.getLogger("pegel.consumer")
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,6 +68,14 @@ class PollTimer:
     def reason(self) -> str:
         """Why an overdue member leaves."""
         return f"its reader did not come back within {span(self.max_poll_interval)}"
+
+    def warn(self, group: str) -> None:
+        """Tell the user that the member has left, and which options prevent that."""
+        _log.warning(
+            "group %r: this member left: %s; raise max_poll_interval, or lower max_records",
+            group,
+            self.reason,
+        )
 
 
 class ClassicHeartbeats:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import logging
 from collections.abc import Sequence
 from contextlib import suppress
 
@@ -24,7 +23,6 @@ from pegel.protocol.messages.share_group_describe import (
 )
 from pegel.protocol.messages.sync_group import SyncGroupResponse
 
-_log = logging.getLogger("pegel.consumer")
 _numbers = itertools.count(1)
 _LOOK_AGAIN = 1.0  # for a subscribed topic that does not exist yet
 
@@ -171,9 +169,8 @@ class ClassicMember:
         if code is not None:
             self.core.on_member_error(generation, code)
         elif generation == self.core.generation:
-            reason = "its reader did not come back in time"
-            _log.warning("group %r: this member left: %s", self._context.group, reason)
-            self.core.on_left(reason)
+            self._context.reader.warn(self._context.group)
+            self.core.on_left("its reader did not come back in time")
         self._context.woken()
 
     def _on_topics(self, names: tuple[str, ...]) -> None:

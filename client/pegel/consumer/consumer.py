@@ -112,6 +112,7 @@ class Consumer(Generic[K, V]):
         self._stats = clients.watch_consumer(self)
         self._closed = False
         self._departing = False
+        self._request_timeout = cluster.options.request_timeout
         self._stopped = False
         self._turns = LoopTurns(cluster.clock)
         self._committing: asyncio.TimerHandle | None = None  # while records are read singly
@@ -147,7 +148,7 @@ class Consumer(Generic[K, V]):
 
     async def _start(self, timeout: float | None) -> None:
         metadata, options = self._cluster.metadata, self._options
-        wait = self._cluster.options.request_timeout if timeout is None else timeout
+        wait = self._request_timeout if timeout is None else timeout
         ends = asyncio.get_running_loop().time() + wait
         assigned = await find_partitions(metadata, self._topics.names, self._partitions, wait)
         if self._topics.patterns and not self._cluster.pool.greeted:
@@ -191,6 +192,10 @@ class Consumer(Generic[K, V]):
                 await self._group.offsets.start_at(states, found, wait)
         if any(state.reset_time == LATEST for state in self._subscription.states.values()):
             fetcher.wake()  # the longer the look-up waits, the more records it skips
+
+    @property
+    def _has_hooks(self) -> bool:
+        return self._hooks != RebalanceCallbacks()
 
     @property
     def _is_member(self) -> bool:
@@ -265,7 +270,8 @@ class Consumer(Generic[K, V]):
 
         The record or batch currently being processed is not committed.
 
-        Waits for the coordinator for at most ``timeout`` seconds.
+        Waits for the coordinator for at most ``timeout`` seconds. ``on_revoked`` runs inside this
+        call, for as long as it needs.
         """
         if self._closed:
             return
@@ -284,6 +290,7 @@ class Consumer(Generic[K, V]):
         fetcher.close()
         if self._group is not None:
             self._departing = True
+            self._request_timeout = min(self._request_timeout, timeout)  # for calls in the hook
             try:
                 await self._group.close(timeout)
             finally:
@@ -312,20 +319,15 @@ class Consumer(Generic[K, V]):
             GroupError, PegelError: the rebalance cannot complete.
         """
         ends = None if timeout is None else asyncio.get_running_loop().time() + timeout
-        fetcher, buffer = await self._started(timeout)
+        _, buffer = await self._started(timeout)
         group = self._group
         if isinstance(group, GroupSession):
             group.came_back()
             try:
-                async with asyncio.timeout_at(ends):
-                    while not group.stable.is_set() and fetcher.error is None:
-                        if group.failure is not None:
-                            raise group.failure.with_traceback(None)
-                        await group.stepped()
-            except TimeoutError:
-                raise RequestTimeoutError(
-                    f"group {self._options.group!r} did not settle in {span(timeout or 0)}"
-                ) from None
+                if not await group.settle(ends):
+                    raise RequestTimeoutError(
+                        f"group {self._options.group!r} did not settle in {span(timeout or 0)}"
+                    )
             finally:
                 group.went_away(busy=self._progress.busy)
             buffer.raise_trouble()
@@ -345,7 +347,7 @@ class Consumer(Generic[K, V]):
         """Return the assigned partitions; a new group member waits for its first assignment."""
         if not self._is_new:
             return self.assignment
-        wait = self._cluster.options.request_timeout if timeout is None else timeout
+        wait = self._request_timeout if timeout is None else timeout
         return await self.wait_for_assignment(wait)
 
     # -- reading
@@ -467,6 +469,9 @@ class Consumer(Generic[K, V]):
         batch = None
         try:
             while (batch := self._poll(buffer, reader, take)) is None and not self._stopped:
+                if isinstance(group, GroupSession) and group.reader_work.due is not None:
+                    await group.reader_work.run()
+                    continue
                 try:
                     await fetcher.wait(ends)
                 except TimeoutError:
@@ -566,7 +571,7 @@ class Consumer(Generic[K, V]):
         else:
             chosen = next_offsets(offsets)
         if chosen:
-            wait = self._cluster.options.request_timeout if timeout is None else timeout
+            wait = self._request_timeout if timeout is None else timeout
             try:
                 await group.offsets.commit(chosen, wait, in_hook=group.is_in_hook)
             except CommitFailedError as error:
@@ -587,7 +592,7 @@ class Consumer(Generic[K, V]):
         group = await self._keeper(timeout)
         if group is None:
             raise ValueError("offsets are kept by a group, and this consumer has none")
-        wait = self._cluster.options.request_timeout if timeout is None else timeout
+        wait = self._request_timeout if timeout is None else timeout
         chosen = [as_partition(p) for p in partitions] or await self._assigned(wait)
         return await group.offsets.committed(chosen, wait)
 
@@ -712,7 +717,7 @@ class Consumer(Generic[K, V]):
         state = self._state(partition)
         tp = state.topic_partition
         if group is not None and state.needs_start:  # one request serves all partitions
-            wait = self._cluster.options.request_timeout
+            wait = self._request_timeout
             await group.offsets.find_positions(self.assignment, wait)
         while state.reset_time is not None and self._subscription.states.get(tp) is state:
             generation = state.generation
@@ -774,7 +779,7 @@ class Consumer(Generic[K, V]):
         return await self._offsets(dict.fromkeys(await self._assigned(), time))
 
     async def _offsets(self, times: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
-        timeout, level = self._cluster.options.request_timeout, self._options.isolation_level
+        timeout, level = self._request_timeout, self._options.isolation_level
         return await find_offsets(self._cluster, times, timeout=timeout, isolation_level=level)
 
     def pause(self, *partitions: TopicPartition | tuple[str, int]) -> None:

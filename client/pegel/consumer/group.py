@@ -2,9 +2,10 @@
 
 The member speaks the consumer protocol (``modern_member``) or the classic one (``classic_member``).
 
-Partitions are revoked, and the user's rebalance hooks run, only while the reader waits here for
-more records ("at rest"): by then it has processed everything that it was given, so all of it can be
-committed. An open transaction gets some time to commit what it has read. Heartbeats are independent
+Partitions are revoked only after the reader has come back for more records ("at rest"): by then it
+has processed everything that it was given, so all of it can be committed. An open transaction gets
+some time to commit what it has read. A step with a rebalance hook is done by the reader itself,
+inside a call of the consumer, so that no hook runs beside the program. Heartbeats are independent
 of all this (``cluster/keep_alive.py``).
 """
 
@@ -14,6 +15,7 @@ import asyncio
 import logging
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
+from functools import partial
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
@@ -25,9 +27,9 @@ from pegel.consumer.classic_member import ClassicMember
 from pegel.consumer.fetcher import Fetcher
 from pegel.consumer.group_offsets import NewOffsets
 from pegel.consumer.group_protocol import NO_GENERATION
-from pegel.consumer.hooks import Hook, RebalanceCallbacks, call_hook
+from pegel.consumer.hooks import Hook, ReaderWork, RebalanceCallbacks, call_hook
 from pegel.consumer.member import Member, MemberContext
-from pegel.consumer.member_steps import Fail, MemberState, Revoke, Take, UseClassic, Wait
+from pegel.consumer.member_steps import Fail, MemberState, Revoke, Take, UseClassic, Wait, without
 from pegel.consumer.modern_heartbeats import fits
 from pegel.consumer.modern_member import ModernMember
 from pegel.consumer.offsets import Keep
@@ -112,6 +114,8 @@ class GroupSession:
         self._step_needs_rest = False  # its current step does
         self._is_grace_over = False  # that step no longer waits for a transaction
         self.is_in_hook = False
+        self.reader_work = ReaderWork(self._wake_reader)
+        self._unannounced: list[TopicPartition] = []  # assigned, and waiting for ``on_assigned``
         self._task: asyncio.Task[None] | None = None
         self._has_begun = False
         self._joined_as: tuple[str, int] | None = None  # member id, and earlier memberships
@@ -156,10 +160,23 @@ class GroupSession:
         """Why no more records are returned: other members may own the partitions now."""
         return self._crash or self.core.failure
 
-    async def stepped(self) -> None:
-        """Return after the member's next step, or after a failure."""
-        self._stepped.clear()
-        await self._stepped.wait()
+    async def settle(self, ends: float | None) -> bool:
+        """Wait for the end of a rebalance, or for an error; False if the time ``ends`` before."""
+        runs_hooks = not self._progress.is_read_by_another()
+        while True:
+            if runs_hooks and self.reader_work.due is not None:
+                await self.reader_work.run()
+            elif self.stable.is_set() or self._fetcher.error is not None:
+                return True
+            elif self.failure is not None:
+                raise self.failure.with_traceback(None)
+            else:
+                self._stepped.clear()
+                try:
+                    async with asyncio.timeout_at(ends):
+                        await self._stepped.wait()
+                except TimeoutError:
+                    return False
 
     @property
     def is_ready(self) -> bool:
@@ -212,7 +229,10 @@ class GroupSession:
     # -- leaving
 
     async def close(self, timeout: float) -> None:
-        """Commit what was processed, revoke all partitions, leave; within ``timeout`` seconds."""
+        """Commit what was processed, revoke all partitions, and leave.
+
+        That takes at most ``timeout`` seconds, and the time of the user's hook.
+        """
         self._member.fall_silent()
         try:
             if self._options.commit == "batch":
@@ -221,15 +241,12 @@ class GroupSession:
                     await self.offsets.flush(timeout / 4)
                 timeout *= 3 / 4
             await self._end()
-            async with asyncio.timeout(timeout):
-                await self._depart(timeout)
-        except (TimeoutError, PegelError) as error:
-            _log.warning(
-                "group %r: this member could not say that it leaves, so the others get its "
-                "partitions only when its session ends: %s",
-                self._context.group,
-                in_words(error),
-            )
+            if self.core.generation != NO_GENERATION and self.core.owned:
+                await self.offsets.hand_over(timeout / 2)
+            try:
+                await self._call_last_hook()
+            finally:
+                await self._leave(timeout / 2)
         finally:  # even if the caller is cancelled
             await self._end()
             await self.offsets.close()
@@ -242,14 +259,34 @@ class GroupSession:
             self._task.cancel()
             await asyncio.wait([self._task])
 
-    async def _depart(self, timeout: float) -> None:
-        core = self.core
-        if core.generation != NO_GENERATION and core.owned:
-            await self.offsets.hand_over(timeout / 2)
-            if core.owned:
-                await self._call("on_revoked", self._hooks.revoked, core.owned)
-        if self._has_begun:
-            await self._member.leave(timeout / 2)
+    async def _call_last_hook(self) -> None:
+        """Tell the program that it gives up all its partitions. A failure is logged."""
+        partitions = without(tuple(self._subscription.states), self._unannounced)
+        if not partitions or self.is_in_hook:
+            return
+        name, hook = self._parting_hook(lost=self.core.generation == NO_GENERATION)
+        try:
+            await self._call(name, hook, partitions)
+        except BaseException as error:
+            self._drop(partitions)
+            if not isinstance(error, Exception):
+                raise
+            _log.exception("group %r: %s failed", self._context.group, name)
+
+    async def _leave(self, timeout: float) -> None:
+        if not self._has_begun:
+            return
+        try:
+            async with asyncio.timeout(timeout):
+                await self._member.leave(timeout)
+        except (TimeoutError, PegelError) as error:
+            _log.warning(
+                "group %r: this member could not say that it leaves, so the others get its "
+                "partitions only when its session ends: %s",
+                self._context.group,
+                in_words(error),
+            )
+        else:
             _log.info("group %r: left, because the consumer was closed", self._context.group)
 
     # -- the member's task
@@ -257,7 +294,7 @@ class GroupSession:
     async def _run(self) -> None:
         options = self._cluster.options
         pause = Backoff(options.retry_backoff, options.retry_backoff_max, self._cluster.random)
-        while not self._ended:  # a hook may have swallowed the cancellation
+        while not self._ended:
             try:
                 self._publish()
                 self._stepped.set()
@@ -340,33 +377,44 @@ class GroupSession:
             )
 
     async def _revoke(self, step: Revoke) -> None:
-        core = self.core
         self.stable.clear()
         # Partitions that were just being added are lost too: the user has been told about them.
         partitions = tuple(self._subscription.states) if step.lost else step.partitions
-        if partitions:
-            async with self._reader_at_rest():
-                if self._member.next_step() != step:
-                    return  # lost while the reader was busy
-                if not step.lost:
-                    await self.offsets.hand_over(self._cluster.options.request_timeout)
-                    if self._member.next_step() != step:
-                        return  # the commit revealed that they are lost
-                await self._give_up(partitions, lost=step.lost)
-        core.on_revoked(step)
+        if not partitions:
+            self.core.on_revoked(step)
+            return
+        async with self._reader_at_rest():
+            if not step.lost and self._member.next_step() == step:
+                await self.offsets.hand_over(self._cluster.options.request_timeout)
+            _, hook = self._parting_hook(lost=step.lost)
+            if hook is None:
+                await self._give_up(step, partitions)
+            else:
+                await self.reader_work.submit(partial(self._give_up, step, partitions))
 
-    async def _give_up(self, partitions: Sequence[TopicPartition], *, lost: bool) -> None:
-        if lost:
+    def _parting_hook(self, *, lost: bool) -> tuple[str, Hook | None]:
+        return ("on_lost", self._hooks.lost) if lost else ("on_revoked", self._hooks.revoked)
+
+    async def _give_up(self, step: Revoke, partitions: Sequence[TopicPartition]) -> None:
+        if self._member.next_step() != step:
+            return  # the partitions were lost while this step waited for the reader or a commit
+        if step.lost:
             _log.warning(
                 "group %r went on without this member, which has lost %s; what was processed since "
                 "the last commit will be read again",
                 self._context.group,
                 some(partitions),
             )
-            await self._call("on_lost", self._hooks.lost, partitions)
         else:
             _log.info("group %r: revoked %s", self._context.group, some(partitions))
-            await self._call("on_revoked", self._hooks.revoked, partitions)
+        try:
+            await self._call(*self._parting_hook(lost=step.lost), partitions)
+        finally:  # before the program gets the hook's error, and perhaps commits
+            self._drop(partitions)
+            self.core.on_revoked(step)
+
+    def _drop(self, partitions: Sequence[TopicPartition]) -> None:
+        """Read and commit nothing more of these partitions."""
         self.offsets.forget(partitions)
         self._progress.on_revoked(partitions)
         for tp in partitions:
@@ -379,12 +427,22 @@ class GroupSession:
         if new:  # otherwise this step is a retry, and the hook has run already
             _log.info("group %r: assigned %s", self._context.group, some(new))
             if self._hooks.assigned is not None:
+                self._unannounced = new
                 async with self._reader_at_rest():
-                    await self._call("on_assigned", self._hooks.assigned, new)
+                    while self._unannounced:
+                        await self.reader_work.submit(self._announce)
         await self.offsets.find_positions(step.added, timeout)
         self._stats.rebalances += 1
         self.core.on_taken(step)
         self._changed()
+
+    async def _announce(self) -> None:
+        partitions, self._unannounced = self._unannounced, []
+        try:
+            await self._call("on_assigned", self._hooks.assigned, partitions)
+        except asyncio.CancelledError:  # no error tells the program that its seeks are missing
+            self._unannounced = partitions
+            raise
 
     @asynccontextmanager
     async def _reader_at_rest(self) -> AsyncIterator[None]:
@@ -409,20 +467,17 @@ class GroupSession:
     async def _call(
         self, name: str, hook: Hook | None, partitions: Sequence[TopicPartition]
     ) -> None:
-        """Call a hook. If it fails, the reader gets the error, and the member carries on."""
         if hook is None:
             return
         self.is_in_hook = True
         try:
-            error = await call_hook(name, hook, partitions)
+            await call_hook(name, hook, partitions)
         finally:
             self.is_in_hook = False
-        if error is None:
-            return
-        if self._ended or self._fetcher.error is not None:  # the reader would never get this one
-            _log.error("group %r: %s failed", self._context.group, name, exc_info=error)
-        else:
-            self._fetcher.fail(error)
+
+    def _wake_reader(self) -> None:
+        self._fetcher.wake_readers()
+        self._stepped.set()
 
     def _publish(self) -> None:
         had_to_revoke, self._must_revoke = self._must_revoke, self.core.gives_back

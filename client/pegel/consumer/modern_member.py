@@ -155,9 +155,8 @@ class ModernMember:
             case None:
                 self._left.set()
             case Left() if attempt == core.attempt and core.beats:
-                reason = "its reader did not come back in time"
-                _log.warning("group %r: this member left: %s", self._context.group, reason)
-                core.on_left(reason)
+                self._context.reader.warn(self._context.group)
+                core.on_left("its reader did not come back in time")
             case PegelError(code=ErrorCode.UNSUPPORTED_VERSION):
                 core.on_refused(attempt, ErrorCode.UNSUPPORTED_VERSION, str(answer))
             case PegelError() if not (

@@ -94,6 +94,10 @@ class Progress:
             reader.owner = me
             self._loop = reader
 
+    def is_read_by_another(self) -> bool:
+        """Whether a thread or task other than the caller is in a loop over the consumer."""
+        return self._loop is not None and self._loop.is_run_by_another(current_caller())
+
     def hand(self, batch: ConsumerBatch, reader: object) -> None:
         """Give a whole batch to ``reader`` (a loop, or ``BY_HAND``)."""
         state = self._subscription.states[TopicPartition(batch.topic, batch.partition)]

@@ -53,7 +53,7 @@ async def end_tasks(tasks: Iterable[asyncio.Future[Any]]) -> None:
     await asyncio.gather(*ended, return_exceptions=True)
 
 
-def refuse(future: asyncio.Future[T], error: Exception) -> None:
+def refuse(future: asyncio.Future[T], error: BaseException) -> None:
     """Set ``error`` as the result of ``future``; it does not matter if nobody retrieves it."""
     if not future.done():
         future.set_exception(error)

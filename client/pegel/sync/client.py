@@ -264,8 +264,10 @@ class Client:
         Args:
             on_assigned, on_revoked, on_lost: called with the partitions that were assigned, that
                 are being revoked (if you commit manually, do it now), and that were lost (too late
-                to commit); plain or async functions, called between two batches. Closing the
-                consumer calls ``on_revoked`` too. The next read raises a callback's exception.
+                to commit); plain or async functions. They run in the caller's thread or task,
+                inside a read or ``wait_for_assignment``, which raises their exceptions. Closing
+                the consumer calls ``on_revoked`` too, and logs its exception. After ``on_revoked``
+                has failed, nothing more is committed for its partitions.
             key_deserializer, value_deserializer: convert the bytes of keys and values. If one
                 fails, using that key or value raises a ``DeserializationError``.
             interceptors: see each batch before it is returned, and the offsets that are committed.

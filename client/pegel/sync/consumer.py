@@ -78,7 +78,8 @@ class Consumer(ABC, Generic[K, V]):
 
         The record or batch currently being processed is not committed.
 
-        Waits for the coordinator for at most ``timeout`` seconds.
+        Waits for the coordinator for at most ``timeout`` seconds. ``on_revoked`` runs inside this
+        call, for as long as it needs.
         """
         return self._portal.call(self._inner.close(timeout))
 

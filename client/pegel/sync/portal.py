@@ -19,7 +19,9 @@ from collections.abc import (
     Iterator,
 )
 from contextlib import suppress
-from contextvars import copy_context
+from contextvars import ContextVar, copy_context
+from functools import partial
+from queue import Empty, SimpleQueue
 from types import BuiltinFunctionType
 from typing import Any, Generic, TypeVar
 
@@ -31,6 +33,7 @@ from pegel.errors import ClosedError, RequestTimeoutError
 from pegel.producer import unclosed
 from pegel.runtime.caller import caller_fails, calling_thread
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import refuse
 from pegel.types import TopicPartition
 
 T = TypeVar("T")
@@ -41,6 +44,10 @@ _STOP_TIMEOUT = 5.0
 # Seconds after which a call that waits checks whether the client's thread is still there.
 _LOOK_AGAIN = 1.0
 _CLOSED_MEANWHILE = "the client was closed meanwhile"
+
+_Inbox = SimpleQueue[Callable[[], None] | None]
+# The inbox of the thread that waits for the current task.
+_callers_inbox: ContextVar[_Inbox | None] = ContextVar("callers_inbox", default=None)
 
 _portals: weakref.WeakSet[Portal] = weakref.WeakSet()
 
@@ -53,7 +60,7 @@ def _end_threads() -> None:
         portal.end_thread()
 
 
-class _HookExitError(Exception):
+class _HookExitError(BaseException):
     """Carries a callback's ``sys.exit()`` to the reader's thread, past the event loop's."""
 
     def __init__(self, cause: SystemExit | KeyboardInterrupt) -> None:
@@ -89,18 +96,17 @@ class _Call(Generic[T]):
     callbacks between them, which take longer than sending a record.
 
     Attributes:
-        ended: can be acquired once ``task`` has a result.
+        inbox: functions for the waiting thread to run, and ``None`` once ``task`` has a result.
     """
 
-    __slots__ = ("_loop", "_work", "ended", "task")
+    __slots__ = ("_loop", "_work", "inbox", "task")
 
     task: asyncio.Task[T] | None
 
     def __init__(self, work: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop) -> None:
         self._work, self._loop = work, loop
         self.task = None
-        self.ended = threading.Lock()
-        self.ended.acquire()
+        self.inbox: _Inbox = SimpleQueue()
 
     def start(self) -> None:
         self.task = self._loop.create_task(self._work)
@@ -109,7 +115,7 @@ class _Call(Generic[T]):
     def _on_done(self, task: asyncio.Task[T]) -> None:
         if not task.cancelled():
             task.exception()  # perhaps nobody waits for it any more
-        self.ended.release()
+        self.inbox.put(None)
 
     def cancel(self) -> None:
         if self.task is None:  # the caller was interrupted before it could ask for ``start``
@@ -176,14 +182,15 @@ class Portal(Caller):
             finally:
                 self.finish_sends()
         call = _Call(work, self._loop)
+        context.run(_callers_inbox.set, call.inbox)
         try:
             try:
                 self._loop.call_soon_threadsafe(call.start, context=context)
             except RuntimeError:  # the loop was closed since the check
                 work.close()
                 raise ClosedError("the client is closed") from None
-            if not call.ended.acquire(timeout=_LOOK_AGAIN):
-                self._wait(call)
+            while (callback := self._wait(call.inbox)) is not None:
+                callback()
         except BaseException:
             self.soon(call.cancel)
             raise
@@ -197,10 +204,14 @@ class Portal(Caller):
         finally:
             del call  # otherwise an error would refer to itself, through its traceback
 
-    def _wait(self, call: _Call[Any]) -> None:
-        """Wait until ``call`` has ended; raise ClosedError if the client's thread ends first."""
+    def _wait(self, inbox: _Inbox) -> Callable[[], None] | None:
+        """Return the inbox's next item; raise ClosedError if the client's thread ends first."""
         is_served = True
-        while not call.ended.acquire(timeout=_LOOK_AGAIN):
+        while True:
+            try:
+                return inbox.get(timeout=_LOOK_AGAIN)
+            except Empty:
+                pass
             if not is_served:
                 raise forked(self._process) if self.foreign else ClosedError(_CLOSED_MEANWHILE)
             is_served = self._thread.is_alive()
@@ -281,7 +292,7 @@ class Portal(Caller):
                 raise
 
     def hook(self, function: Hook | None) -> Hook | None:
-        """Wrap the user's callback to run in a separate thread, so that it may call this client."""
+        """Wrap the user's callback to run in the thread that is calling the consumer."""
         if function is None:
             return None
 
@@ -294,11 +305,31 @@ class Portal(Caller):
                 raise RuntimeError("a rebalance callback raised StopIteration") from error
 
         async def call(partitions: list[TopicPartition]) -> None:
-            result = await asyncio.to_thread(run, partitions)
+            result = await self._in_calling_thread(partial(run, partitions))
             if isinstance(result, Awaitable):
                 await result
 
         return call
+
+    async def _in_calling_thread(self, function: Callable[[], T]) -> T:
+        """Run ``function`` in the thread that waits for this task; it may call this client."""
+        inbox = _callers_inbox.get()
+        if inbox is None:  # after ``end_thread``, the caller runs the event loop itself
+            return function()
+        outcome: asyncio.Future[T] = self._loop.create_future()
+
+        def succeed(result: T) -> None:
+            if not outcome.done():
+                outcome.set_result(result)
+
+        def run() -> None:
+            try:
+                self.soon(partial(succeed, function()))
+            except BaseException as error:
+                self.soon(partial(refuse, outcome, error))
+
+        inbox.put(run)
+        return await outcome
 
     def end_thread(self) -> None:
         """When the process exits: from now on, the main thread runs the event loop itself.

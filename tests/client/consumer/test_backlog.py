@@ -85,13 +85,17 @@ def test_an_exit_in_a_synchronous_hook_ends_the_reading_thread(caplog):
 
 
 @simulated
-async def test_stop_ends_a_read_that_waits_for_a_hook(site):
-    async def hang(partitions):
-        consumer.stop()
-        await asyncio.Event().wait()
+async def test_stop_ends_a_read_once_its_hook_has_finished(site):
+    finished = []
 
-    async with site.member(on_assigned=hang) as consumer:
+    async def prepare(partitions):
+        consumer.stop()
+        await asyncio.sleep(1.0)
+        finished.extend(partitions)
+
+    async with site.member(on_assigned=prepare) as consumer:
         assert await consumer.next_batch() is None
+        assert len(finished) == 3
 
 
 async def test_a_reader_that_blocks_the_event_loop_pauses_in_proportion():

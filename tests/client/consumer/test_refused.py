@@ -104,10 +104,12 @@ async def test_partitions_lost_while_they_are_being_added_are_reported_as_lost()
             on_lost=lambda gone: told.append(f"lost {len(gone)}"),
         ) as consumer:
             while not told:
-                await asyncio.sleep(0.001)
+                with suppress(AuthorizationError):
+                    await consumer.next_batch(timeout=0.001)
             cluster.group("g").expel(next(iter(cluster.group("g").members)))
             while len(told) < 2:
-                await asyncio.sleep(0.001)
+                with suppress(AuthorizationError):
+                    await consumer.next_batch(timeout=0.001)
             cluster._scripts[ApiKey.OFFSET_FETCH].clear()
             got: list[bytes | None] = []
             while len(got) < 40:
