@@ -264,6 +264,7 @@ class ProducerOptions:
 DEFAULT_ASSIGNORS: tuple[AssignorName, ...] = ("cooperative-sticky",)
 _BROKERS_ASSIGNORS: list[tuple[AssignorName, ...]] = [("uniform",), ("range",)]
 _SESSION_TIMEOUT = 45.0
+DEFAULT_MAX_RECORDS = 1000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -285,6 +286,8 @@ class ConsumerOptions:
         max_records: maximum number of records in a returned batch. While the reader processes a
             batch, new members of the group wait for the reader's partitions; smaller batches take
             longer in total.
+        fill_batches: a read returns ``max_records`` from a backlog, however slow the reader is.
+            Passing ``max_records`` to ``consumer`` sets this option.
         rack: read from an in-sync replica in this rack if there is one (KIP-392).
         group: share the topics with the other members of this group, and store offsets there.
         commit: "batch" commits each batch soon after the reader asks for the next one, and in a
@@ -314,7 +317,8 @@ class ConsumerOptions:
     fetch_bytes: int = 16 * 1024 * 1024
     partition_fetch_bytes: int = 1024 * 1024
     prefetch_bytes: int = 32 * 1024 * 1024
-    max_records: int = 1000
+    max_records: int = DEFAULT_MAX_RECORDS
+    fill_batches: bool = False
     rack: str = ""
     group: str | None = None
     commit: CommitMode = "batch"

@@ -23,6 +23,7 @@ HARMLESS = {
         "commands: pegel deploy kubernetes --n*: default: * became None*",
         "commands: pegel deploy kubernetes --storage: default: '20Gi' became None",
         "members: *Client.consumer: the default of assignors was * and is None",
+        "members: *Client.consumer: the default of max_records was 1000 and is None",
     ],
     "as in Kafka, they are shown as unset, which has the effect of the former default": [
         "settings: broker *: default: '' became None",

@@ -83,24 +83,27 @@ class CompletedFetch:
             and state.position_epoch == self.last.partition_leader_epoch
         )
 
-    def add_to(self, columns: RecordColumns, wanted: int) -> None:
+    def add_to(self, columns: RecordColumns, wanted: int, room: int) -> None:
         """Extend ``columns`` to ``wanted`` records; the next read raises any error."""
         missing = wanted - len(columns)
         try:
-            more = self.next_columns(missing, missing)
+            more = self.next_columns(missing, missing, room)
         except CorruptBatchError as error:
             self._error = error
             return
         if more is not None:
             columns.extend(more)
 
-    def next_columns(self, most: int, wanted: int = 0) -> RecordColumns | None:
+    def next_columns(
+        self, most: int, wanted: int = 0, room: int = JOINED_BYTES
+    ) -> RecordColumns | None:
         """The next ``most`` records of a batch, or its last ones; advances the position.
 
         ``None`` at the end.
 
         Args:
             wanted: if there are fewer records, those of the following batches are added.
+            room: the most decompressed bytes to add.
         """
         if self._error is not None:
             raise self._error
@@ -108,7 +111,7 @@ class CompletedFetch:
             columns = self._read(most)
             if columns.offsets:
                 try:
-                    self._fill(columns, min(wanted, most))
+                    self._fill(columns, min(wanted, most), room)
                 except CorruptBatchError as error:
                     self._error = error
                 return columns
@@ -130,9 +133,9 @@ class CompletedFetch:
         state.position_epoch = header.partition_leader_epoch
         return columns_from(columns, position)
 
-    def _fill(self, columns: RecordColumns, wanted: int) -> None:
+    def _fill(self, columns: RecordColumns, wanted: int, room: int) -> None:
         """Add records of the same leader epoch: it is committed with the offset of any of them."""
-        state, room, epoch = self.state, JOINED_BYTES, self.state.position_epoch
+        state, epoch = self.state, self.state.position_epoch
         while self._open is None and len(columns) < wanted and room > 0:
             self._at, state.position = read_series(
                 self._buffer,

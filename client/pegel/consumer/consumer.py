@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime
 from functools import partial
 from types import TracebackType
@@ -57,6 +58,8 @@ from pegel.types import (
 # The default of ``auto.commit.interval.ms`` in Kafka's own consumer, in seconds.
 _COMMIT_INTERVAL = 5.0
 _CLOSE_TIMEOUT = 5.0
+# Seconds for which a read may wait for a backlog to be fetched, to return ``max_records``.
+_FILL_TIMEOUT = 0.5
 # How a call takes its records out of the buffer.
 _Take = Callable[[FetchBuffer], ConsumerBatch | None]
 # A mapping's key type is invariant, and users write plain pairs, so both types are listed.
@@ -116,6 +119,7 @@ class Consumer(Generic[K, V]):
         self._stopped = False
         self._turns = LoopTurns(cluster.clock)
         self._committing: asyncio.TimerHandle | None = None  # while records are read singly
+        self._batch_size = options.max_records if options.fill_batches else None
         self._reset_time = LATEST if options.offset_reset == "latest" else EARLIEST
 
     async def __aenter__(self) -> Consumer[K, V]:
@@ -175,8 +179,7 @@ class Consumer(Generic[K, V]):
             fetcher,
             self._stats,
             self._cluster.clock,
-            max_records=options.max_records,
-            prefetch_bytes=options.prefetch_bytes,
+            options=options,
             moved=self._on_moved,
         )
         metadata.listen(self._on_metadata)
@@ -365,7 +368,7 @@ class Consumer(Generic[K, V]):
         record = self._next_of_batch(reader)
         if record is not None:
             return record
-        take = partial(FetchBuffer.next_batch, singly=reader is not BY_HAND)
+        take = partial(FetchBuffer.next_batch, records=None, singly=reader is not BY_HAND)
         batch = await self._next(None, reader, take)
         if batch is None:
             raise StopAsyncIteration  # ``stop`` was called
@@ -417,13 +420,14 @@ class Consumer(Generic[K, V]):
     ) -> list[ConsumerBatch[K, V]]:
         """The records that have arrived from all partitions, in one batch for each partition.
 
-        Waits only for the first record. The list is empty if none arrives within ``timeout``
-        seconds, or after ``stop``. As with ``next_batch``, calling this means that everything
-        returned by the previous call has been processed.
+        Waits only for the first record, and briefly for the rest of a backlog. The list is empty if
+        no record arrives within ``timeout`` seconds, or after ``stop``. As with ``next_batch``,
+        calling this means that everything returned by the previous call has been processed.
 
         Args:
-            max_records: the most records in all batches together; by default, about a second's
-                work, between 100 records and the consumer's ``max_records``.
+            max_records: how many records to return from a backlog, in all batches together. The
+                default is the consumer's ``max_records``, or else 100 to 1,000 records, depending
+                on the program's speed.
 
         Raises:
             PegelError: as ``next_batch``. ValueError: ``max_records`` is not 1 or more.
@@ -431,11 +435,12 @@ class Consumer(Generic[K, V]):
         if max_records is not None and (type(max_records) is not int or max_records < 1):
             raise ValueError(f"max_records must be 1 or more, not {max_records!r}")
         batches: dict[TopicPartition, ConsumerBatch[K, V]] = {}
+        records = max_records or self._batch_size
 
         def take(buffer: FetchBuffer) -> ConsumerBatch | None:
-            return buffer.next_share(max_records, batches)
+            return buffer.next_share(records, batches)
 
-        batch = await self._next(timeout, BY_HAND, take)
+        batch = await self._next(timeout, BY_HAND, take, records, across=True)
         while batch is not None:
             batches[TopicPartition(batch.topic, batch.partition)] = batch
             batch = self._hand_out(BY_HAND, take)
@@ -443,12 +448,22 @@ class Consumer(Generic[K, V]):
 
     async def _read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
         """``next_batch`` for ``reader``: a loop, or ``BY_HAND``."""
-        return await self._next(timeout, reader, FetchBuffer.next_batch)
+        take = partial(FetchBuffer.next_batch, records=self._batch_size)
+        return await self._next(timeout, reader, take, self._batch_size)
 
     async def _next(
-        self, timeout: float | None, reader: object, take: _Take
+        self,
+        timeout: float | None,
+        reader: object,
+        take: _Take,
+        records: int | None = None,
+        *,
+        across: bool = False,
     ) -> ConsumerBatch[K, V] | None:
-        """The next batch, to be returned or to be read record by record."""
+        """The next batch, to be returned or to be read record by record.
+
+        For ``records`` and ``across``, see ``FetchBuffer.is_filling``.
+        """
         self._progress.enter(reader)
         ends = None if timeout is None else asyncio.get_running_loop().time() + timeout
         try:
@@ -468,7 +483,11 @@ class Consumer(Generic[K, V]):
             group.came_back()
         batch = None
         try:
-            while (batch := self._poll(buffer, reader, take)) is None and not self._stopped:
+            while True:
+                if records is not None and buffer.is_filling(records, across=across):
+                    await self._wait_while(partial(buffer.is_filling, records, across=across), ends)
+                if (batch := self._poll(buffer, reader, take)) is not None or self._stopped:
+                    break
                 if isinstance(group, GroupSession) and group.reader_work.due is not None:
                     await group.reader_work.run()
                     continue
@@ -483,6 +502,14 @@ class Consumer(Generic[K, V]):
             if group is not None:
                 group.went_away(busy=batch is not None)
         return batch
+
+    async def _wait_while(self, is_filling: Callable[[], bool], ends: float | None) -> None:
+        assert self._fetcher is not None
+        self._fetcher.wake()
+        soon = asyncio.get_running_loop().time() + _FILL_TIMEOUT
+        with suppress(TimeoutError):
+            while is_filling() and not self._stopped:
+                await self._fetcher.wait(soon if ends is None else min(soon, ends))
 
     def _poll(self, buffer: FetchBuffer, reader: object, take: _Take) -> ConsumerBatch[K, V] | None:
         """Return a batch if the reader may have one now. Errors come before any backlog."""

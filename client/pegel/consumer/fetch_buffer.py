@@ -13,7 +13,8 @@ from collections import deque
 from collections.abc import Callable, Collection
 from typing import NamedTuple
 
-from pegel.consumer.batch_sizing import BatchSizer
+from pegel.config import ConsumerOptions
+from pegel.consumer.batch_sizing import SHORTEST_RUN, BatchSizer, Shares
 from pegel.consumer.completed_fetch import JOINED_BYTES, CompletedFetch
 from pegel.consumer.fetcher import Fetcher
 from pegel.consumer.subscription import PartitionState
@@ -23,10 +24,12 @@ from pegel.protocol.record_batch import CorruptBatchError, RecordColumns
 from pegel.runtime.clock import Clock
 from pegel.types import ConsumerBatch, TopicPartition
 
-# A partition's turn has at least so many records, because each batch has a cost of its own.
-_SHORTEST_RUN = 10
 # A read across partitions may have so many records, however slow the reader is.
 _SHORTEST_ROUND = 100
+# Batches grow only while they are expected to take at most this share of ``max_poll_interval``.
+_POLL_INTERVAL_SHARE = 0.25
+# Returns the most records to take from a partition, and up to how many to join small batches.
+_Size = Callable[[TopicPartition], tuple[int, int]]
 
 
 class _Rest(NamedTuple):
@@ -42,8 +45,6 @@ class FetchBuffer:
     """Takes batches out of ``fetcher.ready``, decoding one at a time.
 
     Args:
-        max_records: of one batch.
-        prefetch_bytes: half of this may be kept for paused partitions; the others need the rest.
         moved: called with a partition and its earlier position, after the position has passed
             batches without records for the reader, such as those of an aborted transaction.
     """
@@ -54,34 +55,50 @@ class FetchBuffer:
         stats: ConsumerStats,
         clock: Clock,
         *,
-        max_records: int,
-        prefetch_bytes: int,
+        options: ConsumerOptions,
         moved: Callable[[PartitionState, int], None],
     ) -> None:
         self._fetcher, self._stats, self._clock = fetcher, stats, clock
-        self._max_records, self._moved = max_records, moved
-        self._sizer = BatchSizer()
-        self._in_round = 0  # records of the current read across partitions
+        self._options, self._moved = options, moved
+        self._sizer = BatchSizer(options.max_poll_interval * _POLL_INTERVAL_SHARE)
+        self._shares = Shares(0, {})  # of the current read across partitions
         self._has_raised = False
         self._rests: dict[TopicPartition, list[_Rest]] = {}  # the last one is read first
         self._paused: dict[TopicPartition, deque[CompletedFetch]] = {}
         self._paused_bytes = 0
-        self._most_paused_bytes = prefetch_bytes // 2
+        self._most_paused_bytes = options.prefetch_bytes // 2  # the others need the rest
         self._open_bytes = 0  # of decompressed batches that have been returned in part
-        self._most_open_bytes = prefetch_bytes
+        self._most_open_bytes = options.prefetch_bytes
 
-    def next_batch(self, *, singly: bool = False) -> ConsumerBatch | None:
+    def is_filling(self, records: int, *, across: bool) -> bool:
+        """Whether a read would get some but fewer than ``records``, while more are on their way.
+
+        Args:
+            across: the read takes from all partitions, not only from the one that has the turn.
+        """
+        waiting = 0
+        for state in self._fetcher.ready:
+            waiting += state.readable
+            if waiting >= records:
+                return False
+            if waiting and not across:
+                return self._fetcher.expects_more(state)
+        return waiting > 0 and self._fetcher.expects_more()
+
+    def next_batch(self, records: int | None, *, singly: bool = False) -> ConsumerBatch | None:
         """The next batch already fetched; ``None`` if there is none.
 
         Args:
+            records: the size that the program has asked for; ``None``: ``BatchSizer`` decides.
             singly: the reader takes single records, and so does not notice where batches end. It
                 gets about a second's work at most, because everything else waits meanwhile.
         """
         self._sizer.on_back(self._clock.monotonic())
-        most, wanted = self._max_records, self._sizer.wanted
+        most = self._options.max_records
+        wanted = records or min(most, self._sizer.wanted)
         if singly:
-            most = wanted = min(most, max(wanted, _SHORTEST_RUN))
-        batch = self._take(most, min(most, wanted), ())
+            most = wanted = min(most, max(self._sizer.per_second, SHORTEST_RUN))
+        batch = self._take(lambda _: (most, wanted), (), is_exact=records is not None)
         if batch is not None:
             self._sizer.on_taken(len(batch), self._clock.monotonic())
         return batch
@@ -92,28 +109,34 @@ class FetchBuffer:
         """The next partition's share in a read across partitions.
 
         Args:
-            records: the most in the whole read; ``None``: about a second's work.
+            records: the most in the whole read; ``None``: ``BatchSizer`` decides.
             served: the partitions that have had their share.
         """
         if not served:
             self._sizer.on_back(self._clock.monotonic())
-            self._in_round = 0
-        if records is None:
-            records = min(self._max_records, max(self._sizer.wanted, _SHORTEST_ROUND))
-        left = records - self._in_round
-        waiting = max(1, len(self._fetcher.ready) - len(served))
-        share = min(left, max(_SHORTEST_RUN, left // waiting))
-        batch = self._take(share, share, served) if left else None
+            usual = min(self._options.max_records, max(self._sizer.wanted, _SHORTEST_ROUND))
+            waiting = {s.topic_partition: n for s in self._fetcher.ready if (n := s.readable)}
+            self._shares = Shares(records or usual, waiting)
+        shares = self._shares
+        if shares.taken == shares.records:
+            return None
+
+        def size(tp: TopicPartition) -> tuple[int, int]:
+            share = shares.claim(tp)
+            return share, share
+
+        batch = self._take(size, served, is_exact=records is not None)
         if batch is not None:
-            self._in_round += len(batch)
-            self._sizer.on_taken(self._in_round, self._clock.monotonic())
+            shares.taken += len(batch)
+            self._sizer.on_taken(shares.taken, self._clock.monotonic())
         return batch
 
     def _take(
-        self, most: int, wanted: int, served: Collection[TopicPartition]
+        self, size: _Size, served: Collection[TopicPartition], *, is_exact: bool
     ) -> ConsumerBatch | None:
-        """Return up to ``most`` records; small batches are joined until there are ``wanted``."""
-        rest = self._next_rest(most, served) if self._rests else None
+        """Return the next partition's records; ``is_exact``: the program has chosen the size."""
+        room = max(JOINED_BYTES, self._options.prefetch_bytes) if is_exact else JOINED_BYTES
+        rest = self._next_rest(size, served) if self._rests else None
         if rest is not None:
             return rest
         ready = self._fetcher.ready
@@ -127,7 +150,7 @@ class FetchBuffer:
             elif state.paused:
                 ready.remove(fetched)
                 self._keep(fetched)
-            elif (columns := self._read(fetched, most, wanted)) is not None:
+            elif (columns := self._read(fetched, size, room)) is not None:
                 # With too much decompressed data waiting, the partition finishes its batch first.
                 if self._open_bytes <= self._most_open_bytes or not ready.first().open_bytes:
                     ready.end_turn(state)
@@ -136,12 +159,13 @@ class FetchBuffer:
         self._fetcher.wake()
         return None
 
-    def _read(self, fetched: CompletedFetch, most: int, wanted: int) -> RecordColumns | None:
+    def _read(self, fetched: CompletedFetch, size: _Size, room: int) -> RecordColumns | None:
         """Decode the next records; data that has none left is discarded."""
         state = fetched.state
+        most, wanted = size(state.topic_partition)
         before, was_open = state.position, fetched.open_bytes
         try:
-            columns = fetched.next_columns(most, wanted)
+            columns = fetched.next_columns(most, wanted, room)
         except CorruptBatchError as error:
             columns = None
             where = f"{state.topic_partition} at offset {state.position}"
@@ -153,12 +177,13 @@ class FetchBuffer:
             if state.position != before:
                 self._moved(state, before)
         elif len(columns) < wanted:
-            self._join(fetched, columns, wanted)
+            self._join(fetched, columns, wanted, room)
         return columns
 
-    def _join(self, fetched: CompletedFetch, columns: RecordColumns, wanted: int) -> None:
+    def _join(
+        self, fetched: CompletedFetch, columns: RecordColumns, wanted: int, room: int
+    ) -> None:
         """Add the records of later responses: those that trickle in come one to a response."""
-        room = JOINED_BYTES
         while len(columns) < wanted:
             room -= max(fetched.size, fetched.decoded_bytes)
             following = self._fetcher.ready.after(fetched)
@@ -166,7 +191,7 @@ class FetchBuffer:
                 return
             self._discard(fetched)
             fetched = following
-            fetched.add_to(columns, wanted)
+            fetched.add_to(columns, wanted, room)
             self._open_bytes += fetched.open_bytes
 
     def _discard(self, fetched: CompletedFetch) -> None:
@@ -183,7 +208,7 @@ class FetchBuffer:
         self._rests.setdefault(state.topic_partition, []).append(rest)
         state.position = batch.offsets[0]
 
-    def _next_rest(self, most: int, served: Collection[TopicPartition]) -> ConsumerBatch | None:
+    def _next_rest(self, size: _Size, served: Collection[TopicPartition]) -> ConsumerBatch | None:
         for tp, rests in list(self._rests.items()):
             state, generation, batch, end = rests[-1]
             if state.fetch_generation != generation:
@@ -193,6 +218,7 @@ class FetchBuffer:
                 if not rests:
                     del self._rests[tp]
                 state.position = end
+                most, _ = size(tp)
                 if len(batch) <= most:
                     return batch
                 self.put_back(state, batch.part(most, len(batch)))

@@ -152,6 +152,19 @@ class Fetcher:
         fetched.state.buffered_bytes -= fetched.size
         self.wake()
 
+    def expects_more(self, only: PartitionState | None = None) -> bool:
+        """Whether a backlog or a first response is on its way, for any partition or ``only``."""
+        if self.buffered_bytes >= int(self._options.prefetch_bytes * _BACKLOG_SHARE):
+            return False
+        most, committed = self._partition_limit(), self._options.isolation_level == 1
+        for state in self._subscription.states.values() if only is None else [only]:
+            if state.paused or state.stopped or state.attempts or state.buffered_bytes >= most:
+                continue
+            end = state.last_stable_offset if committed else state.high_watermark
+            if end > state.fetch_offset or (state.high_watermark < 0 and not state.needs_start):
+                return True
+        return False
+
     def hasten(self, partition: TopicPartition) -> None:
         """After a seek: do not wait for a fetch that is waiting for data at the old position.
 
@@ -242,8 +255,7 @@ class Fetcher:
         wanted: dict[Endpoint, list[PartitionState]] = {}
         full: set[Endpoint] = set()
         busy: set[Endpoint] = set()
-        share = self._options.prefetch_bytes // max(1, len(self._subscription.states))
-        most = max(2 * self._options.partition_fetch_bytes, share)
+        most = self._partition_limit()
         room = self._options.prefetch_bytes - self.buffered_bytes
         backlog_room = int(self._options.prefetch_bytes * _BACKLOG_SHARE) - self.buffered_bytes
         is_tight = backlog_room <= 0 < self.buffered_bytes
@@ -276,6 +288,11 @@ class Fetcher:
                 again = self._fetch(endpoint, states, limit, now, polls=endpoint in full)
                 next_time = min(next_time, again)
         self._set_timer(next_time)
+
+    def _partition_limit(self) -> int:
+        """A partition with so many buffered bytes is not fetched."""
+        share = self._options.prefetch_bytes // max(1, len(self._subscription.states))
+        return max(2 * self._options.partition_fetch_bytes, share)
 
     def _has_backlog(self, state: PartitionState) -> bool:
         unfetched = state.high_watermark - state.fetch_offset

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict, deque
-from collections.abc import Reversible
+from collections.abc import Iterator, Reversible
 
 from pegel.consumer.completed_fetch import CompletedFetch
 from pegel.consumer.subscription import PartitionState
@@ -19,6 +19,10 @@ class Prefetched:
     def __len__(self) -> int:
         """The number of partitions with data."""
         return len(self._queues)
+
+    def __iter__(self) -> Iterator[PartitionState]:
+        """The partitions with data, in the order of their turns."""
+        return iter(self._queues)
 
     def append(self, fetched: CompletedFetch) -> None:
         self._queues.setdefault(fetched.state, deque()).append(fetched)

@@ -104,6 +104,11 @@ class PartitionState:
         """Whether fetched records wait for the reader, or the reader is still processing some."""
         return self.buffered_bytes > 0
 
+    @property
+    def readable(self) -> int:
+        """How many fetched offsets wait for the reader; some of them may have no record."""
+        return 0 if self.paused else self.fetch_offset - self.position
+
     def seek(self, offset: int, epoch: int = UNKNOWN) -> None:
         """Continue reading from ``offset``; ``epoch``: that of the record before it, if known."""
         assert offset >= 0

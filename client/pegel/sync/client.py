@@ -243,7 +243,7 @@ class Client:
         max_wait: float = 0.5,
         partition_fetch_bytes: int = 1024 * 1024,
         prefetch_bytes: int = 32 * 1024 * 1024,
-        max_records: int = 1000,
+        max_records: int | None = None,
         rack: str = "",
         key_deserializer: Callable[[bytes], K] | None = None,
         value_deserializer: Callable[[bytes], V] | None = None,
@@ -268,6 +268,8 @@ class Client:
                 inside a read or ``wait_for_assignment``, which raises their exceptions. Closing
                 the consumer calls ``on_revoked`` too, and logs its exception. After ``on_revoked``
                 has failed, nothing more is committed for its partitions.
+            max_records: how many records a read returns from a backlog. By default, the size
+                follows the program's speed, up to 1,000 records.
             key_deserializer, value_deserializer: convert the bytes of keys and values. If one
                 fails, using that key or value raises a ``DeserializationError``.
             interceptors: see each batch before it is returned, and the offsets that are committed.

@@ -165,13 +165,14 @@ class Consumer(ABC, Generic[K, V]):
     ) -> list[ConsumerBatch[K, V]]:
         """The records that have arrived from all partitions, in one batch for each partition.
 
-        Waits only for the first record. The list is empty if none arrives within ``timeout``
-        seconds, or after ``stop``. As with ``next_batch``, calling this means that everything
-        returned by the previous call has been processed.
+        Waits only for the first record, and briefly for the rest of a backlog. The list is empty if
+        no record arrives within ``timeout`` seconds, or after ``stop``. As with ``next_batch``,
+        calling this means that everything returned by the previous call has been processed.
 
         Args:
-            max_records: the most records in all batches together; by default, about a second's
-                work, between 100 records and the consumer's ``max_records``.
+            max_records: how many records to return from a backlog, in all batches together. The
+                default is the consumer's ``max_records``, or else 100 to 1,000 records, depending
+                on the program's speed.
 
         Raises:
             PegelError: as ``next_batch``. ValueError: ``max_records`` is not 1 or more.

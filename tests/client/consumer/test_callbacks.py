@@ -139,11 +139,14 @@ def test_synchronous_callbacks_can_use_the_threads_database_and_the_consumer():
         calls.append((threading.current_thread(), consumer.position(partitions[0])))
 
     calls = []
-    with served() as cluster, closing(sqlite3.connect(":memory:")) as database:
-        with pegel.Client(cluster.bootstrap) as client:
-            client.create_topic("t")
-            consumer = client.consumer("t", group="g", on_assigned=note, on_revoked=note)
-            consumer.wait_for_assignment(60)
+    with (
+        served() as cluster,
+        closing(sqlite3.connect(":memory:")) as database,
+        pegel.Client(cluster.bootstrap) as client,
+    ):
+        client.create_topic("t")
+        consumer = client.consumer("t", group="g", on_assigned=note, on_revoked=note)
+        consumer.wait_for_assignment(60)
     assert calls == [(threading.current_thread(), 0)] * 2
 
 
