@@ -22,6 +22,7 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.config import ConsumerOptions
+from pegel.consumer.beginning import decode, without_notes
 from pegel.consumer.commit_hold import CommitHold
 from pegel.consumer.fetcher import Fetcher
 from pegel.consumer.offsets import AutoCommit, by_hand, fetch_offsets, not_deleted
@@ -29,7 +30,7 @@ from pegel.consumer.positions import warn_of_deleted
 from pegel.consumer.progress import Progress, RewindPoint
 from pegel.consumer.starts import StartPoints
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
-from pegel.consumer.topic_ids import SendCommit, TopicIds, commit_unless_recreated
+from pegel.consumer.topic_ids import SendCommit, TopicIds, commit_unless_deleted, is_deleted
 from pegel.errors import NoOffsetError, PegelError
 from pegel.runtime.caller import has_failed, has_finished
 from pegel.runtime.limited_log import LimitedLog, some
@@ -84,7 +85,7 @@ class GroupOffsets:
     async def committed(
         self, partitions: Sequence[TopicPartition], timeout: float
     ) -> dict[TopicPartition, CommittedOffset]:
-        return await fetch_offsets(self._coordinator, partitions, timeout=timeout)
+        return without_notes(await fetch_offsets(self._coordinator, partitions, timeout=timeout))
 
     async def _all_committed(self, timeout: float) -> dict[TopicPartition, CommittedOffset]:
         return await fetch_offsets(self._coordinator, None, timeout=timeout, require_stable=False)
@@ -92,7 +93,7 @@ class GroupOffsets:
     # -- where reading starts
 
     async def before_joining(self, timeout: float) -> None:
-        """Find out whether the group is new. Raises a retriable PegelError.
+        """Find out when the group began. Raises a retriable PegelError.
 
         After joining, the starts that the other first members commit would make it look old.
         """
@@ -110,7 +111,8 @@ class GroupOffsets:
         unset = [states[tp] for tp in partitions if tp in states and states[tp].needs_start]
         found: dict[TopicPartition, CommittedOffset] = {}
         if unset and self._options.commit != "none":
-            found = await self.committed([state.topic_partition for state in unset], timeout)
+            wanted = [state.topic_partition for state in unset]
+            found = await fetch_offsets(self._coordinator, wanted, timeout=timeout)
         await self.start_at(unset, found, timeout)
 
     async def start_at(
@@ -129,24 +131,56 @@ class GroupOffsets:
             if (committed := found.get(tp)) is not None:
                 _log.debug("%s: reading from the committed offset %d", tp, committed.offset)
                 state.seek(committed.offset, committed.leader_epoch)
+                self._renew_note(tp, committed)
                 if tp in self._given_up:
                     self._given_up[tp] = RewindPoint(state, state.generation, committed.offset)
             elif self._options.offset_reset == "none":
                 self._fetcher.stop(state, _no_offset(self._coordinator.name, tp))
+            elif self._starts is not None and (time := self._starts.start_time(tp)) is not None:
+                state.request_reset(time)
             elif (start := self._choose_start(tp)) in {EARLIEST, LATEST}:
                 state.request_reset(start)
             else:
                 self._save_start(tp, start)
                 chosen.append((state, start))
         if chosen:
-            listed = some(f"{state.topic_partition} at {start}" for state, start in chosen)
-            _log.info("group %r has no offsets yet; starting %s", self._coordinator.name, listed)
+            self._log_starts({state.topic_partition: start for state, start in chosen})
             try:
                 await self._flush_or_warn(timeout)  # the first record may crash the program
             finally:
                 for state, start in chosen:
                     if state.needs_start:
                         state.seek(start)
+
+    def _log_starts(self, ends: Mapping[TopicPartition, int]) -> None:
+        assert self._starts is not None
+        group, listed = self._coordinator.name, some(f"{tp} at {end}" for tp, end in ends.items())
+        if self._starts.is_new_group or not any(ends.values()):
+            _log.info("group %r has no offsets yet; starting %s", group, listed)
+        else:
+            _log.warning(
+                'group %r has offsets only for other partitions, so offset_reset="latest" starts '
+                "%s; to read the earlier records, use `pegel groups reset-offsets`",
+                group,
+                listed,
+            )
+
+    def _renew_note(self, tp: TopicPartition, committed: CommittedOffset) -> None:
+        """Commit an offset again if its note is missing or outdated, even without records."""
+        if self._starts is None or self._defers_starts:
+            return
+        is_programs = committed.metadata and decode(committed.metadata) is None
+        if not is_programs and committed.metadata != self._starts.note(tp.topic):
+            self._commit_soon(tp, committed._replace(metadata=""))
+
+    def _with_notes(
+        self, offsets: Mapping[TopicPartition, CommittedOffset]
+    ) -> Mapping[TopicPartition, CommittedOffset]:
+        """Record the group's beginning wherever the program has no metadata of its own."""
+        if self._starts is None:
+            return offsets
+        notes = {topic: self._starts.note(topic) for topic in {tp.topic for tp in offsets}}
+        return {tp: o._replace(metadata=o.metadata or notes[tp.topic]) for tp, o in offsets.items()}
 
     def _choose_start(self, tp: TopicPartition) -> int:
         if self._starts is not None:
@@ -235,8 +269,13 @@ class GroupOffsets:
         self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, ids: TopicIds
     ) -> None:
         revoked = self._subscription.revoked
-        owned = {tp: offset for tp, offset in offsets.items() if tp not in revoked}
-        await commit_unless_recreated(self._cluster.metadata, self._send, owned, timeout, ids)
+        metadata = self._cluster.metadata
+        owned = {
+            tp: offset
+            for tp, offset in self._with_notes(offsets).items()
+            if tp not in revoked and not is_deleted(metadata.view, ids, tp.topic)
+        }
+        await commit_unless_deleted(metadata, self._send, owned, timeout, ids)
 
     # -- the program's commits
 
@@ -316,7 +355,8 @@ class GroupOffsets:
         async with by_hand(self._auto, offsets, timeout) as left:
             await self._send_with_starts({}, left, ids)
             self._forget_waiting(offsets)
-            await commit_unless_recreated(self._cluster.metadata, send, offsets, left, ids)
+            noted = self._with_notes(offsets)
+            await commit_unless_deleted(self._cluster.metadata, send, noted, left, ids)
 
     # -- giving partitions up
 

@@ -8,6 +8,7 @@ from typing import Any, Generic
 
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.coordinator import Coordinator
+from pegel.consumer.beginning import without_notes
 from pegel.consumer.classic_heartbeats import Identity
 from pegel.consumer.consumer import Consumer
 from pegel.consumer.progress import Progress
@@ -114,6 +115,6 @@ class InterceptedConsumer(Consumer[K, V]):
         await super()._keep(coordinator, offsets, who, timeout, ids)
         for one in self._interceptors:
             try:
-                one.on_commit(dict(offsets))
+                one.on_commit(without_notes(offsets))
             except Exception:
                 _log.exception("on_commit of %r failed", one)

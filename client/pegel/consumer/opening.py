@@ -83,7 +83,7 @@ class Opening:
         starts = await find_start_points(
             cluster,
             topics,
-            [tp for tp in partitions if tp not in committed],
+            [tp for tp in partitions if tp not in committed or not committed[tp].metadata],
             isolation_level=options.isolation_level,
             timeout=timeout,
         )

@@ -214,12 +214,13 @@ class Positions:
         generations = {state.topic_partition: state.generation for state in states}
         if not times:
             return
+        # If no record is recent enough, reading starts at the end. The end is looked up first, or
+        # a record that arrives between the two requests would be skipped.
+        timed = {tp: LATEST for tp, time in times.items() if time >= 0}
+        ends, no_end = await self._ask_offsets(leader, timed) if timed else ({}, {})
         found, failed = await self._ask_offsets(leader, times)
-        late = [tp for tp, answer in found.items() if answer.offset < 0]
-        if late:  # no record is that recent: continue at the end
-            ends, no_end = await self._ask_offsets(leader, dict.fromkeys(late, LATEST))
-            found |= ends
-            failed |= no_end
+        found |= {tp: end for tp, end in ends.items() if tp in found and found[tp].offset < 0}
+        failed |= no_end
         started: list[str] = []
         for state in states:
             tp = state.topic_partition

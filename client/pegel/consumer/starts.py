@@ -3,23 +3,26 @@
 "Latest" is one moment: when the consumer was opened, or for a group, when its first members were.
 If it meant the moment at which each partition is first read, the records that are written until
 then would be skipped, such as all that a new partition gets before the group has assigned it.
+A consumer knows of an earlier beginning of its group only from the notes of ``beginning.py``.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Mapping, Sequence
+from collections import Counter
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST, LATEST, find_offsets
 from pegel.cluster.metadata_cache import ClusterView
 from pegel.cluster.network.pool import Endpoint
+from pegel.consumer.beginning import Beginning, checksum, decode
 from pegel.consumer.topic_ids import is_recreated
 from pegel.consumer.topics import Topics, find_topics
 from pegel.errors import PegelError
 from pegel.protocol.schema import NULL_UUID
-from pegel.types import TopicPartition
+from pegel.types import CommittedOffset, TopicPartition
 
 # Seconds for which a leader that does not respond may delay the opening of a consumer.
 _LONGEST_LOOK_UP = 3.0
@@ -31,42 +34,81 @@ class StartPoints:
     Args:
         topics: the consumer's subscription; empty if the program chooses the partitions.
         ends: ``LATEST`` for a partition whose leader did not respond.
+
+    Attributes:
+        is_new_group: the group had no offsets before this consumer.
     """
 
     def __init__(
-        self, topics: Topics, ends: Mapping[TopicPartition, int], view: ClusterView
+        self, topics: Topics, ends: Mapping[TopicPartition, int], view: ClusterView, now_ms: int
     ) -> None:
         self._topics, self._ends, self._view = topics, dict(ends), view
         known = [view.topics[tp.topic] for tp in ends if tp.topic in view.topics]
         self._topic_ids = {t.name: t.topic_id for t in known if t.topic_id != NULL_UUID}
+        self._patterns = checksum(topics)
+        self._opened_ms = now_ms
+        # When the group began to read each topic, if its commits say so.
+        self._topic_began_ms: dict[str, int] = {}
+        # The partitions of each topic then, or at the opening; 0 if it was created later.
         self._partition_counts = {topic.name: len(topic.partitions) for topic in known}
-        self._begun: set[str] = set()  # the topics in which the group had offsets
+        if topics:  # a topic may have grown while the ends were looked up
+            self._partition_counts = dict(Counter(tp.topic for tp in ends))
+        self._matches = self._count_matches()
+        self.is_new_group = True
 
-    def on_earlier_offsets(self, committed: Iterable[TopicPartition]) -> None:
-        """The group had offsets for these partitions before this consumer joined it.
+    def _count_matches(self) -> int:
+        return sum(self._topics.match(name) for name, n in self._partition_counts.items() if n)
 
-        So the group began earlier with their topics, and with the patterns that match them. It
-        stored a start for each partition then, and a partition without one has been added since.
-        """
-        names = self._begun = {tp.topic for tp in committed}
-        begun = Topics(patterns=tuple(p for p in self._topics.patterns if any(map(p.match, names))))
-        self._ends = {
-            tp: end
-            for tp, end in self._ends.items()
-            if tp.topic not in names and not begun.match(tp.topic)
-        }
+    def on_earlier_offsets(self, committed: Mapping[TopicPartition, CommittedOffset]) -> None:
+        """Learn the group's beginning from the offsets that it had before this consumer joined."""
+        self.is_new_group = not committed
+        notes: dict[str, Beginning] = {}
+        for tp, offset in committed.items():
+            if (note := decode(offset.metadata)) is not None:
+                notes[tp.topic] = min(note, notes.get(tp.topic, note))
+        for name, note in notes.items():
+            self._topic_began_ms[name] = note.time_ms
+            self._partition_counts[name] = note.partitions
+        same = [
+            n for t, n in notes.items() if n.patterns == self._patterns and self._topics.match(t)
+        ]
+        if same:
+            self._on_earlier_patterns(same, {tp.topic for tp in committed})
+        self._matches = self._count_matches()
+
+    def _on_earlier_patterns(self, notes: Sequence[Beginning], with_offsets: set[str]) -> None:
+        """A topic without offsets is new if the notes account for all that matched at first."""
+        began_ms = max(note.time_ms for note in notes)
+        is_complete = sum(n.partitions > 0 for n in notes) >= max(n.matches for n in notes)
+        for name in self._partition_counts:
+            if name not in with_offsets and self._topics.match(name):
+                self._topic_began_ms[name] = began_ms
+                if is_complete:
+                    self._partition_counts[name] = 0
+
+    def note(self, topic: str) -> str:
+        """Return the metadata for a commit in this topic; empty if its beginning is unknown."""
+        if (count := self._first_count(topic)) is None:
+            return ""
+        began_ms = self._topic_began_ms.get(topic, self._opened_ms)
+        return Beginning(began_ms, count, self._patterns, self._matches).encode()
+
+    def start_time(self, tp: TopicPartition) -> int | None:
+        """Return when the group began, if the partition existed then but got no offset."""
+        return None if self._is_added(tp) else self._topic_began_ms.get(tp.topic)
 
     def start(self, tp: TopicPartition) -> int:
         """Return the first offset to read, or ``EARLIEST`` or ``LATEST`` to look that offset up."""
-        if tp not in self._ends:
-            return EARLIEST if self._is_added(tp) else LATEST
-        return EARLIEST if is_recreated(self._view, self._topic_ids, tp.topic) else self._ends[tp]
+        return EARLIEST if self._is_added(tp) else self._ends.get(tp, LATEST)
+
+    def _first_count(self, topic: str) -> int | None:
+        if is_recreated(self._view, self._topic_ids, topic):
+            return 0
+        return self._partition_counts.get(topic, 0 if self._topics else None)
 
     def _is_added(self, tp: TopicPartition) -> bool:
-        """Whether a partition without a known end came after the consumer or its group began."""
-        if self._topics or tp.topic in self._begun:
-            return True
-        count = self._partition_counts.get(tp.topic)
+        """Whether a partition is known to have come after the consumer or its group began."""
+        count = self._first_count(tp.topic)
         return count is not None and tp.partition >= count
 
 
@@ -93,7 +135,7 @@ async def find_start_points(
         partitions = [TopicPartition(t.name, p.index) for t in known for p in t.partitions]
     left = deadline - cluster.clock.monotonic()
     ends = await _look_up_ends(cluster, partitions, isolation_level=isolation_level, timeout=left)
-    return StartPoints(topics, ends, metadata.view)
+    return StartPoints(topics, ends, metadata.view, cluster.clock.wall_ms())
 
 
 async def _look_up_ends(

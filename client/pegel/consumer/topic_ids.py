@@ -63,14 +63,22 @@ def is_recreated(view: ClusterView, ids: TopicIds, name: str) -> bool:
     return topic is not None and name in ids and topic.topic_id not in (ids[name], NULL_UUID)
 
 
-async def commit_unless_recreated(
+def is_deleted(view: ClusterView, ids: TopicIds, name: str) -> bool:
+    """Whether the topic in ``ids`` is gone, with or without a successor of the same name."""
+    return (name in ids and name not in view.topics) or is_recreated(view, ids, name)
+
+
+async def commit_unless_deleted(
     metadata: Metadata,
     send: SendCommit,
     offsets: Mapping[TopicPartition, CommittedOffset],
     timeout: float,
     ids: TopicIds,
 ) -> None:
-    """Commit the offsets, except those of topics that have been replaced. Raises PegelError."""
+    """Commit the offsets, except those of topics that have been deleted. Raises PegelError.
+
+    One broker's metadata may be behind, so a missing topic is left out only after a refusal.
+    """
     loop = asyncio.get_running_loop()
     ends = loop.time() + timeout
     while offsets := {
@@ -82,6 +90,8 @@ async def commit_unless_recreated(
             return await send(offsets, ends - loop.time(), ids)
         except TopicNotFoundError:
             await metadata.refresh(timeout=ends - loop.time(), total_timeout=timeout)
-            if not any(is_recreated(metadata.view, ids, tp.topic) for tp in offsets):
+            gone = {tp for tp in offsets if is_deleted(metadata.view, ids, tp.topic)}
+            if not gone:
                 raise
+            offsets = {tp: offset for tp, offset in offsets.items() if tp not in gone}
     return None

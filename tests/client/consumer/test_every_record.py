@@ -225,9 +225,11 @@ async def test_calls_that_never_wait_are_enough_to_start(site, group, topic):
 
 @simulated
 async def test_records_that_an_added_partition_has_lost_are_named(site, caplog):
-    await site.client.admin.alter_group_offsets("g", {("orders", 0): 0})
-    await site.write(b"order", 1, count=10)
-    await site.client.admin.delete_records({("orders", 1): 4})
+    async with site.member() as consumer:
+        await consumer.wait_for_assignment()
+    await site.client.admin.grow_topic("orders", 4)
+    await site.write(b"order", 3, count=10)
+    await site.client.admin.delete_records({("orders", 3): 4})
     async with site.member() as consumer:
         assert len(await read(consumer, 3.0)) == 6
     assert "offsets 0 to 3 were deleted before they were read" in caplog.text

@@ -28,7 +28,7 @@ ROWS = [
     Row(
         "a consumer starts where the partitions ended when it was opened",
         "pegel.consumer.starts:StartPoints.start",
-        "else self._ends[tp]",
+        "else self._ends.get(tp, LATEST)",
         "else LATEST",
         "test_every_record.py::test_latest_is_the_moment_at_which_the_consumer_was_opened",
         1,
@@ -36,8 +36,8 @@ ROWS = [
     Row(
         "a group reads an added partition from its beginning",
         "pegel.consumer.starts:StartPoints.start",
-        "EARLIEST if self._is_added(tp) else LATEST",
-        "LATEST",
+        "EARLIEST if self._is_added(tp) else ",
+        "",
         "test_every_record.py::test_added_partitions_are_read_from_their_beginning",
         6,
     ),
@@ -130,7 +130,7 @@ ROWS = [
         231,
     ),
     Row(
-        "a callback cannot cancel its member's task",
+        "a callback cannot end its reader's loop silently",
         "pegel.consumer.hooks:call_hook",
         "task.cancelling() > cancellations",
         "True",
