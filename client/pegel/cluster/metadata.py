@@ -351,6 +351,7 @@ class Metadata:
         self.trouble = error
         if error is not None:
             self._failures += 1
+            self._reachability.on_refresh_failed()
             if self.outage is not None:
                 self.outage.on_failure(error, self._clock.monotonic())
             shut = is_shut_out(error)

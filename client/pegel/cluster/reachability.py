@@ -26,6 +26,9 @@ class Reachability:
         self._log = LimitedLog(_log, clock)
         self._brokers: dict[int, Endpoint] = {}
         self._refreshed_at = float("-inf")
+        # Since when refreshes, without a gap, have listed each broker. Failures from before that,
+        # as during an outage, say nothing about the broker's address.
+        self._listed_since: dict[int, float] = {}
         self._leaderless_since: dict[TopicPartition, float] = {}
 
     def on_refreshed(self) -> None:
@@ -35,6 +38,10 @@ class Reachability:
         self._report_unreachable(now)
         self._report_leaderless(now)
         self._refreshed_at = now
+
+    def on_refresh_failed(self) -> None:
+        """No broker has responded."""
+        self._listed_since = {}
 
     def _report_changes(self) -> None:
         before, self._brokers = self._brokers, dict(self._view.brokers)
@@ -46,11 +53,12 @@ class Reachability:
                 self._log.info("broker %d has joined the cluster at %s", node_id, broker)
 
     def _report_unreachable(self, now: float) -> None:
+        self._listed_since = {node: self._listed_since.get(node, now) for node in self._brokers}
         for node_id, broker in self._brokers.items():
             failure = self._pool.failure(broker)
             if failure is None or now - failure.last > _RECENTLY:
                 continue
-            if failure.last - failure.since >= _UNREACHABLE_FOR:
+            if failure.last - max(failure.since, self._listed_since[node_id]) >= _UNREACHABLE_FOR:
                 led = self._led_by(node_id)
                 self._log.warning(
                     "cannot reach broker %d%s at its advertised address %s (%s); still trying. If "

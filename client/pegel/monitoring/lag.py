@@ -74,8 +74,11 @@ def known_part(found: Number, *, complete: bool) -> Number | None:
 
 
 def total_lag(lags: Collection[int | None]) -> int | None:
-    """Return the ``known_part`` of the sum of these partitions' lags."""
-    return known_part(sum(lag or 0 for lag in lags), complete=None not in lags)
+    """Return the ``known_part`` of the sum of these partitions' lags.
+
+    A group without offsets and members has no partitions, and nothing shows what it has to read.
+    """
+    return known_part(sum(lag or 0 for lag in lags), complete=bool(lags) and None not in lags)
 
 
 def reads_whole_topics(protocol_type: str | None) -> bool:

@@ -49,6 +49,7 @@ from pegel.protocol.messages.produce import (
     ProduceResponse,
 )
 from pegel.protocol.schema import Message
+from pegel.runtime.plurals import counted
 
 _WATCH_INTERVAL = 0.1
 # A program that adds records without a pause lets the event loop go on after so many seconds.
@@ -287,6 +288,7 @@ class Sender:
                 continue
             leader = self._view.leader(*key)
             if leader is None:
+                self._fail_if_gone(queue, now)
                 next_time = min(next_time, self._pause(queue, now))
                 self._cluster.metadata.want((queue.topic,))  # others may have stopped asking for it
                 self._cluster.metadata.request_refresh()
@@ -298,6 +300,20 @@ class Sender:
         if self._encoded >= _ENCODED_AT_ONCE:
             self.wake()
         self._set_timer(next_time)
+
+    def _fail_if_gone(self, queue: PartitionQueue, now: float) -> None:
+        """Fail the records of a partition that the topic lacks since it was created again."""
+        topic = self._view.topics.get(queue.topic)
+        if topic is None or queue.partition < len(topic.partitions):
+            return
+        if now - queue.pending[0].created < self._cluster.options.topic_grace:
+            return  # the broker that has described the topic may be behind
+        why = (
+            f"the topic was created again with {counted(len(topic.partitions), 'partition')}; "
+            "send the records again"
+        )
+        where = f"{queue.topic}-{queue.partition}"
+        self._fail_pending(queue, broker_error(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, where, why))
 
     def _due(self, queue: PartitionQueue, now: float) -> float:
         if queue.sequences is None and self._identity is not None:

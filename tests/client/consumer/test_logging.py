@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import logging
 
+import pytest
+
 from tests.client.consumer.simulated import read, simulated
 
 
@@ -62,3 +64,19 @@ async def test_a_partition_that_stays_without_a_leader_is_named(site, caplog):
         await read(consumer, 15.0)
     (warning,) = _warnings(caplog)
     assert "topic 'single' has partitions without a leader: 0" in warning
+
+
+@pytest.mark.parametrize("seconds", [8.0, 15.0, 40.0])
+@simulated
+async def test_the_end_of_an_outage_does_not_blame_the_brokers_addresses(site, caplog, seconds):
+    async with site.new_client(connect_timeout=1.0, request_timeout=3.0) as client:
+        consumer = client.consumer("orders")
+        await read(consumer)
+        for node in "n1", "n2", "n3":
+            site.cluster.network.cut("client", node)
+        await read(consumer, seconds)
+        for node in "n1", "n2", "n3":
+            site.cluster.network.mend("client", node)
+        await read(consumer, 10.0)
+    assert _warnings(caplog)
+    assert "advertised.listeners" not in caplog.text

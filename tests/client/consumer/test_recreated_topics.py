@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+import pegel
 from tests.client.consumer.simulated import read, simulated
 
 # With a full buffer, a consumer sends no fetch whose response could tell it of the deletion.
@@ -148,3 +149,43 @@ async def test_a_transaction_with_nothing_but_old_offsets_commits(site):
         async with producer.transaction(consumer):
             assert (await read(consumer, 5.0))[-100:] == NEW
     assert await read_as_next_owner(site) == []
+
+
+@pytest.mark.parametrize("protocol", ["consumer", "classic"])
+@pytest.mark.parametrize("in_transaction", [False, True])
+@simulated
+async def test_commits_leave_a_deleted_topic_out(site, protocol, in_transaction):
+    await site.client.create_topic("offers", partitions=1)
+    options = {"group": "g", "commit": "manual", "group_protocol": protocol}
+    async with (
+        site.new_client() as client,
+        client.consumer("^o", **options) as consumer,
+        client.producer(transactional_id="shop") as producer,
+    ):
+        await site.write(b"offer", 0, topic="offers")
+        await site.write(b"order")
+        assert len(await read(consumer, 3.0)) == 4
+        await site.client.delete_topic("offers")
+        for _ in range(2):
+            if in_transaction:
+                async with producer.transaction(consumer):
+                    await producer.send("t", b"bill")
+            else:
+                await consumer.commit()
+            await read(consumer)
+    assert await site.offsets() == {0: 1, 1: 1, 2: 1}
+
+
+@simulated
+async def test_a_send_to_a_partition_that_the_new_topic_lacks_fails_soon(site):
+    async with site.new_client() as client:
+        await client.send("orders", b"old", partition=2)
+        await site.client.delete_topic("orders")
+        await site.client.create_topic("orders", partitions=1)
+        with pytest.raises(pegel.PegelError, match="1 partition") as caught:
+            await client.send("orders", b"new", partition=2)
+        assert caught.value.code.name == "UNKNOWN_TOPIC_OR_PARTITION"
+        assert (await client.send("orders", b"new")).partition == 0
+        await client.admin.grow_topic("orders", 3)
+        await client._cluster.metadata.refresh()
+        assert (await client.send("orders", b"new", partition=2)).offset == 0
