@@ -19,6 +19,7 @@ import os
 import re
 import shlex
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -682,6 +683,7 @@ def main() -> None:
         sys.exit("Pegel needs Python 3.11 or newer: name one with PYTHON=python3.11 sh install.sh")
     if os.geteuid() != 0:
         sys.exit("run install.sh as root")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     os.umask(0o022)  # the service's user has to read what is installed
     try:
         with open("/run/pegel-install.lock", "w") as lock:

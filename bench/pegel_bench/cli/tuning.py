@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import signal
 from typing import Any
 
 import click
@@ -165,6 +166,7 @@ def profile(
         in_flight=in_flight,
         batch_records=records_in(batch_bytes, record_bytes),
     )
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         found = profile(modes, load, lambda text: click.echo(text, err=True))
     except (PegelError, ClusterError, OSError) as error:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import signal
 import sys
 
 import click
@@ -29,8 +30,10 @@ def demo(lines: int | None, data_dir: str | None) -> None:
     from pegel_bench.demo.corpus import standard_library
     from pegel_bench.demo.report import Screen, show
     from pegel_bench.demo.run import Demo
+    from pegel_tools.cli.signals import interrupted_by_sigterm
 
     console = Console()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         with LocalCluster(brokers=3, data_dir=data_dir) as cluster, Screen(console) as screen:
             screen.say(
@@ -42,7 +45,7 @@ def demo(lines: int | None, data_dir: str | None) -> None:
             )
             run = Demo(cluster, files, screen.say, screen.progress).run()
             with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
-                outcome = runner.run(run)
+                outcome = runner.run(interrupted_by_sigterm(run))
     except ClusterError as error:
         click.echo(f"demo: {error}", err=True)
         sys.exit(1)

@@ -7,22 +7,23 @@ import json
 import shlex
 import sys
 from base64 import b64encode
-from collections.abc import Sequence
+from collections.abc import Awaitable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Literal, NamedTuple, Protocol
 
 import click
 
+from pegel.runtime.plurals import counted
 from pegel.runtime.untrusted_text import visible_json
 from pegel_tools.addons.schemas.decoding import add_decoder_option
 from pegel_tools.cli.options import (
     arguments_checked,
     cluster_options,
     connect,
-    leave_broken_pipe,
     run,
 )
 from pegel_tools.cli.output import echo, put_bytes
+from pegel_tools.cli.piped_records import PipedRecords
 from pegel_tools.cli.value_types import PARTITION, TIME
 
 if TYPE_CHECKING:
@@ -97,7 +98,7 @@ def consume(
     as_json: bool,
     decoder: Decoder | None = None,  # from the option of an add-on
 ) -> None:
-    """Print the records of TOPIC as lines, until Ctrl-C.
+    """Print the records of TOPIC as lines, until Ctrl-C or SIGTERM.
 
     A TOPIC that begins with ^ is a regular expression: all topics that match it are read, including
     topics that are created later.
@@ -137,18 +138,18 @@ def consume(
                 if exit_at_end:
                     await _check_match(client, topic)
                 await _seek(consumer, offset, since)
-                with suppress(asyncio.CancelledError):  # Ctrl-C: commit what was printed
-                    silence = _Silence(client, topic, group, timeout)
-                    await _print(
-                        consumer,
-                        silence,
-                        style,
-                        max_records=max_records,
-                        exit_at_end=exit_at_end,
-                        decoder=decoder,
-                        since=since,
-                    )
-                await _commit_printed(consumer)
+                output = PipedRecords()
+                printing = _print(
+                    consumer,
+                    _Silence(client, topic, group, timeout),
+                    output,
+                    style,
+                    max_records=max_records,
+                    exit_at_end=exit_at_end,
+                    decoder=decoder,
+                    since=since,
+                )
+                await _commit_after(printing, consumer, output)
 
     # Ctrl-C is the normal way to end this command.
     run(work(), interrupt_code=0)
@@ -241,6 +242,29 @@ class _Silence:
         more = f"`pegel explain --group {shlex.quote(self._group)}` says more"
         self._tell_once(f"group {self._group} is {state}: {why}; {more}")
 
+    async def check_others(self, consumer: Consumer) -> None:
+        """Report records that wait for other members; raise PegelError if this one got nothing."""
+        from pegel.errors import PegelError
+
+        if self._group is None or not consumer.rebalances:
+            return
+        admin, waiting = self._client.admin, 0
+        with suppress(PegelError):  # the report is no reason to fail after printing everything
+            members = (await admin.describe_group(self._group, timeout=self._timeout)).members
+            if others := {tp for m in members for tp in m.partitions} - set(consumer.assignment):
+                lags = await admin.group_lag(self._group, timeout=self._timeout)
+                waiting = sum(p.records or 0 for p in lags if (p.topic, p.partition) in others)
+        if not waiting:
+            return
+        text = (
+            f"other members of group {self._group} have partitions with "
+            f"{counted(waiting, 'unread record')}; a member that was killed keeps its partitions "
+            "until its session ends"
+        )
+        if not consumer.assignment:
+            raise PegelError(text)
+        self._tell_once(text)
+
     def _tell_once(self, text: str) -> None:
         if text != self._told_once:
             echo(f"pegel: {text}", err=True)
@@ -294,18 +318,21 @@ class _Silence:
 async def _print(
     consumer: Consumer,
     silence: _Silence,
+    output: PipedRecords,
     style: Style,
     max_records: int | None,
     exit_at_end: bool,
     decoder: Decoder | None,
     since: int | None,
-) -> None:
+) -> bool:
+    """Print records; return whether there were ``max_records`` of them."""
     left = sys.maxsize if max_records is None else max_records
     ends: dict[TopicPartition, int] = {}
     begun: set[TopicPartition] = set()
     if exit_at_end:
         await silence.wait_for_group(consumer)
     while left > 0 and not (exit_at_end and await _at_end(consumer, ends)):
+        output.check()
         batch = await consumer.next_batch(timeout=_END_POLL if exit_at_end else _SILENCE)
         if batch is None:
             if not exit_at_end:
@@ -329,10 +356,41 @@ async def _print(
                 count -= 1
         left -= count
         if count:
-            said = None if decoder is None else DecodedColumns(*await decoder(batch, count))
-            write_out(format_batch(batch, count, style, said))
+            try:
+                said = None if decoder is None else DecodedColumns(*await decoder(batch, count))
+            except asyncio.CancelledError:
+                consumer.seek(tp, batch.offsets[0])
+                raise
+            output.write(tp, batch.offsets[0], format_batch(batch, count, style, said))
         if count < len(batch):  # so that a group resumes there
             consumer.seek(tp, batch.offsets[count])
+    if left:
+        await silence.check_others(consumer)
+    return left == 0
+
+
+async def _commit_after(
+    printing: Awaitable[bool], consumer: Consumer, output: PipedRecords
+) -> None:
+    """Print until the end or an interrupt, and commit what the output's reader has got."""
+    is_complete = False
+    try:
+        with suppress(asyncio.CancelledError):
+            is_complete = await printing
+        if consumer.has_group and not is_complete:
+            await output.finish()
+    except BrokenPipeError:
+        if consumer.has_group and (unread := output.in_doubt()):
+            for tp, offset in unread.items():
+                consumer.seek(tp, offset)
+            await _commit_printed(consumer)
+            echo(
+                "pegel: the output was closed, so the group will read the last records again; "
+                "--max-records takes an exact number",
+                err=True,
+            )
+        raise
+    await _commit_printed(consumer)
 
 
 async def _commit_printed(consumer: Consumer) -> None:
@@ -366,14 +424,6 @@ def batch_partition(batch: ConsumerBatch) -> TopicPartition:
     from pegel.types import TopicPartition
 
     return TopicPartition(batch.topic, batch.partition)
-
-
-def write_out(data: bytes) -> None:
-    try:
-        sys.stdout.buffer.write(data)
-        sys.stdout.buffer.flush()
-    except BrokenPipeError:
-        leave_broken_pipe()
 
 
 def format_batch(

@@ -21,6 +21,7 @@ from pegel_tools.cli.login import (
     with_options,
 )
 from pegel_tools.cli.output import echo
+from pegel_tools.cli.signals import interrupted_by_sigterm
 from pegel_tools.cli.times import show_seconds
 from pegel_tools.cli.value_types import SECONDS
 
@@ -192,13 +193,13 @@ def run(work: Coroutine[None, None, None], *, interrupt_code: int = 1) -> None:
     """Run a command's work; errors become one line and exit code 1.
 
     Args:
-        interrupt_code: exit code after Ctrl-C: 0 if that is the normal way to end the command.
+        interrupt_code: exit code after Ctrl-C or SIGTERM: 0 if that is the command's normal end.
     """
     from pegel.errors import PegelError
 
     try:
         with asyncio.Runner(loop_factory=_loop_factory()) as runner:
-            runner.run(work)
+            runner.run(interrupted_by_sigterm(work))
     except PegelError as error:
         fail(explain(error))
     except KeyboardInterrupt:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import signal
 import sys
 from collections.abc import Callable
 from contextlib import suppress
@@ -154,9 +153,6 @@ def produce(
 
         lines = InputLines(sys.stdin.fileno(), encoding)
         ended = ""
-        writer = asyncio.current_task()
-        assert writer is not None
-        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, writer.cancel)
         async with connect(bootstrap, timeout) as client:
             producer = client.producer(
                 acks=cast(Literal[0, 1, "all"], acks if acks == "all" else int(acks)),

@@ -2,7 +2,18 @@
 
 from __future__ import annotations
 
+import asyncio
+import os
 import signal
+import threading
+import time
+from collections.abc import Awaitable
+from typing import TypeVar
+
+T = TypeVar("T")
+
+# Signals within so many seconds count as one: ``timeout`` signals its child and then its group.
+_SAME_SIGNAL = 1.0
 
 
 def ending_signals() -> list[signal.Signals]:
@@ -11,3 +22,41 @@ def ending_signals() -> list[signal.Signals]:
     if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:
         found.append(signal.SIGHUP)
     return found
+
+
+async def interrupted_by_sigterm(work: Awaitable[T]) -> T:
+    """Treat SIGTERM as ``asyncio.run`` treats Ctrl-C.
+
+    The first signal cancels ``work``, and a later one does not wait for its clean-up.
+
+    Raises:
+        KeyboardInterrupt: a signal has ended ``work``.
+    """
+    if threading.current_thread() is not threading.main_thread():
+        return await work
+    task = asyncio.current_task()
+    assert task is not None
+    process = os.getpid()
+    first_at: float | None = None
+
+    def on_signal(*_: object) -> None:
+        nonlocal first_at
+        if os.getpid() != process:  # a forked child has no such task
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+            signal.raise_signal(signal.SIGTERM)
+        elif first_at is None:
+            first_at = time.monotonic()
+            task.get_loop().call_soon_threadsafe(task.cancel)
+        elif time.monotonic() - first_at > _SAME_SIGNAL:
+            raise KeyboardInterrupt
+
+    previous = signal.signal(signal.SIGTERM, on_signal)
+    try:
+        return await work
+    except asyncio.CancelledError:
+        if first_at is None:
+            raise
+        raise KeyboardInterrupt from None
+    finally:
+        if first_at is None and signal.getsignal(signal.SIGTERM) is on_signal:
+            signal.signal(signal.SIGTERM, previous)
