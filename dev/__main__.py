@@ -39,6 +39,9 @@ TOOLS = {
         "dev.campaigns.corrected", "run correct programs under all faults of the pytest fixture"
     ),
     "overload": Tool("dev.campaigns.overload", "overload brokers; no leader may move for slowness"),
+    "sinks": Tool(
+        "dev.campaigns.sinks", "fill SQLite under faults, with our consumer and confluent-kafka"
+    ),
     "small-site": Tool(
         "dev.campaigns.small_site", "write 10 GB through a node with 256 MB and a disk of 1 GB"
     ),

@@ -1,0 +1,1 @@
+"""Consumers that fill a database: the manual's recipe, and five loops beside confluent-kafka."""
