@@ -78,6 +78,7 @@ class _Node:
         "future",
         "generations",
         "given_up",
+        "is_new",
         "names",
         "not_before",
         "sent_at",
@@ -91,11 +92,16 @@ class _Node:
         self.future: asyncio.Future[Message] | None = None
         self.connecting: asyncio.Task[None] | None = None
         self.given_up = False  # its connection was closed on purpose
+        self.is_new = True  # it has neither responded nor failed
         self.sent_at = 0.0
         self.not_before = 0.0
         self.version = 0  # of the outstanding request
         self.generations: dict[TopicPartition, int] = {}
         self.names: dict[object, str] = {}
+
+    @property
+    def awaits_first_response(self) -> bool:
+        return self.is_new and (self.future is not None or self.connecting is not None)
 
 
 _numbers = itertools.count(1)
@@ -161,9 +167,9 @@ class Fetcher:
             if state.paused or state.stopped or state.attempts or state.buffered_bytes >= most:
                 continue
             end = state.last_stable_offset if committed else state.high_watermark
-            if end > state.fetch_offset or (state.high_watermark < 0 and not state.needs_start):
+            if end > state.fetch_offset or state.looking_up:
                 return True
-        return False
+        return only is None and any(node.awaits_first_response for node in self._nodes.values())
 
     def hasten(self, partition: TopicPartition) -> None:
         """After a seek: do not wait for a fetch that is waiting for data at the old position.
@@ -392,7 +398,7 @@ class Fetcher:
     # -- responses
 
     def _on_done(self, node: _Node, future: asyncio.Future[Message]) -> None:
-        node.future = None
+        node.future, node.is_new = None, False
         given_up, node.given_up = node.given_up, False
         if self._closed:
             return
@@ -437,6 +443,7 @@ class Fetcher:
         self.wake()
 
     def _on_failed(self, node: _Node, error: PegelError) -> None:
+        node.is_new = False
         node.session.reset(keep_id=isinstance(error, ConnectionFailedError))
         now = self._loop.time()
         if not error.retriable and error.code is not ErrorCode.UNKNOWN_SERVER_ERROR:

@@ -114,6 +114,7 @@ class GroupSession:
         self._step_needs_rest = False  # its current step does
         self._is_grace_over = False  # that step no longer waits for a transaction
         self.is_in_hook = False
+        self._has_parting_failed = False  # ``on_revoked`` or ``on_lost``, since the last read
         self.reader_work = ReaderWork(self._wake_reader)
         self._unannounced: list[TopicPartition] = []  # assigned, and waiting for ``on_assigned``
         self._task: asyncio.Task[None] | None = None
@@ -136,6 +137,7 @@ class GroupSession:
     def came_back(self) -> None:
         """The reader waits for more records, so it has processed what it was given."""
         self._member.came_back()
+        self._has_parting_failed = False
         self._is_reader_busy = False
         self._reader_changed.notify_all()
         self._waiting += 1
@@ -264,7 +266,10 @@ class GroupSession:
         partitions = without(tuple(self._subscription.states), self._unannounced)
         if not partitions or self.is_in_hook:
             return
-        name, hook = self._parting_hook(lost=self.core.generation == NO_GENERATION)
+        # A failed ``on_revoked`` may have dropped records of any partition, which a second call
+        # would commit.
+        lost = self.core.generation == NO_GENERATION or self._has_parting_failed
+        name, hook = self._parting_hook(lost=lost)
         try:
             await self._call(name, hook, partitions)
         except BaseException as error:
@@ -409,6 +414,9 @@ class GroupSession:
             _log.info("group %r: revoked %s", self._context.group, some(partitions))
         try:
             await self._call(*self._parting_hook(lost=step.lost), partitions)
+        except BaseException:
+            self._has_parting_failed = True
+            raise
         finally:  # before the program gets the hook's error, and perhaps commits
             self._drop(partitions)
             self.core.on_revoked(step)

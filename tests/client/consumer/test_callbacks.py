@@ -72,6 +72,27 @@ async def test_nothing_is_committed_after_a_failed_or_cancelled_on_revoked(site,
 
 
 @protocols
+@simulated
+async def test_closing_after_a_failed_on_revoked_does_not_commit_the_other_partitions(
+    site, protocol
+):
+    async def store(partitions):
+        if rows:
+            rows.clear()
+            raise LookupError
+        await first.commit()
+
+    await site.write(b"order")
+    async with site.member(group_protocol=protocol, on_revoked=store, **MANUAL) as first:
+        rows = await read(first, 3.0)
+        async with site.member(group_protocol=protocol, **MANUAL):
+            with pytest.raises(LookupError):
+                await first.next_batch()
+            await first.close()
+    assert await site.offsets() == {}
+
+
+@protocols
 @pytest.mark.parametrize("reads_on", [True, False])
 @simulated
 async def test_a_program_that_stays_away_is_told_of_the_loss(site, caplog, protocol, reads_on):

@@ -10,6 +10,7 @@ import pytest
 from pegel.consumer.batch_sizing import BatchSizer
 from pegel.protocol.record_batch import Codec, encode_batch
 from tests.client.consumer.group_members import connected, fill
+from tests.client.consumer.simulated import read, simulated
 
 
 def _sizes(seconds_for, count=60):
@@ -86,3 +87,14 @@ async def test_a_busy_partition_makes_up_for_quiet_ones(busy):
         cluster.topics["t"].partitions[busy].append(encode_batch([b""] * 1000, timestamps=0))
         async with client.consumer("t", offset_reset="earliest", max_records=500) as consumer:
             assert await _drained(consumer, 1040, across=True) == [500, 500, 40]
+
+
+@simulated
+async def test_the_first_read_is_full_and_a_single_record_does_not_wait_for_more(site):
+    await site.write(b"order", count=100)
+    async with site.member(offset_reset="earliest", max_records=250) as consumer:
+        assert await _drained(consumer, 300, across=True) == [250, 50]
+        await read(consumer)
+        await site.write(b"order", 0)
+        async with asyncio.timeout(0.2):  # of simulated time
+            assert len(await consumer.next_batches()) == 1
