@@ -55,7 +55,7 @@ ROWS = [
         "processed=group.is_in_hook",
         "processed=False",
         "test_every_record.py::test_a_commit_in_on_revoked_leaves_out_the_batch_that_failed",
-        96,
+        111,
     ),
     Row(
         "a commit from before a revocation does not set the group back",
@@ -95,7 +95,7 @@ ROWS = [
         "self._progress.in_transaction",
         "False",
         "test_in_transactions.py::test_a_rebalance_waits_for_a_transaction_that_reads_on",
-        81,
+        131,
     ),
     Row(
         "a transaction fails if what it gathered was revoked",
@@ -122,12 +122,13 @@ ROWS = [
         11,
     ),
     Row(
-        "a consumer's errors come before its backlog",
-        "pegel.consumer.consumer:Consumer._poll",
-        "buffer.raise_trouble(before_reading=True)",
-        "pass",
-        "test_backlog.py::test_an_error_does_not_wait_for_the_backlog",
-        231,
+        "a callback's error is raised by the read that runs it",
+        "pegel.consumer.hooks:ReaderWork.run",
+        "await work()",
+        "await asyncio.gather(work(), return_exceptions=True)",
+        "test_backlog.py::"
+        "test_any_error_of_a_hook_reaches_the_reader_and_the_member_goes_on[TimeoutError]",
+        6,
     ),
     Row(
         "a callback cannot end its reader's loop silently",
