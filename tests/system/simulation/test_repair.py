@@ -109,23 +109,25 @@ def site() -> Iterator[Site]:
         yield found
 
 
-def test_a_consumer_of_a_damaged_leader_gets_every_record(site: Site) -> None:
-    site.damage(site.a, checks=False)
-    assert site.read([]) == VALUES
-    site.until_repaired()
-    site.told.pass_time(2.0)
-    assert not site.told.run(find_all_problems(site.told.client, 10.0))
+def test_a_consumer_of_a_damaged_leader_gets_every_record() -> None:
+    with _site() as site:
+        site.damage(site.a, checks=False)
+        assert site.read([]) == VALUES
+        site.until_repaired()
+        site.told.pass_time(2.0)
+        assert not site.told.run(find_all_problems(site.told.client, 10.0))
 
 
-def test_the_leader_does_not_count_the_old_log_for_the_new_one(site: Site) -> None:
-    old, link = site.replicas(site.c).replica("t", 0), (f"n{site.c}", f"n{site.a}", CLIENT_PORT)
-    site.damage(site.c)
-    site.until(lambda: old.log.deleted, 0.0005)
-    site.told.cluster.network.cut(*link)
-    site.told.pass_time(1.0)
-    assert site.c not in site.partition.isr
-    site.told.cluster.network.mend(*link)
-    site.until_repaired()
+def test_the_leader_does_not_count_the_old_log_for_the_new_one() -> None:
+    with _site() as site:
+        old, link = site.replicas(site.c).replica("t", 0), (f"n{site.c}", f"n{site.a}", CLIENT_PORT)
+        site.damage(site.c)
+        site.until(lambda: old.log.deleted, 0.0005)
+        site.told.cluster.network.cut(*link)
+        site.told.pass_time(1.0)
+        assert site.c not in site.partition.isr
+        site.told.cluster.network.mend(*link)
+        site.until_repaired()
 
 
 def test_old_files_stay_until_the_new_copy_is_in_sync(site: Site) -> None:
@@ -203,19 +205,20 @@ def test_damage_that_keeps_returning_is_left_even_after_a_restart(site: Site) ->
     site.stays(site.c, Obstacle.RECURRING)
 
 
-def test_nothing_is_copied_from_a_release_that_cannot_check(site: Site) -> None:
-    ask = InterBrokerClient.ask
+def test_nothing_is_copied_from_a_release_that_cannot_check() -> None:
+    with _site() as site:
+        ask = InterBrokerClient.ask
 
-    async def ask_former_release(client, node_id, message, *more, **named):
-        if isinstance(message, CheckReplicaRequest):
-            raise UnsupportedVersionError("unknown API")
-        return await ask(client, node_id, message, *more, **named)
+        async def ask_former_release(client, node_id, message, *more, **named):
+            if isinstance(message, CheckReplicaRequest):
+                raise UnsupportedVersionError("unknown API")
+            return await ask(client, node_id, message, *more, **named)
 
-    with patch.object(InterBrokerClient, "ask", ask_former_release):
-        site.damage(site.a)
-        site.stays(site.a, Obstacle.NO_SOURCE)
-        assert site.read([]) == VALUES
-    site.until_repaired()
+        with patch.object(InterBrokerClient, "ask", ask_former_release):
+            site.damage(site.a)
+            site.stays(site.a, Obstacle.NO_SOURCE)
+            assert site.read([]) == VALUES
+        site.until_repaired()
 
 
 @pytest.mark.parametrize("victim", "ab")
@@ -230,31 +233,34 @@ def test_a_crash_at_any_step_of_a_repair(site: Site, victim: str, after: float) 
     site.until_repaired()
 
 
-def test_a_damaged_leader_keeps_records_that_only_it_has(site: Site) -> None:
-    async def send() -> None:
-        async with site.told.client.producer(acks=1) as producer:
-            await producer.send("t", b"alone")
+def test_a_damaged_leader_keeps_records_that_only_it_has() -> None:
+    with _site() as site:
 
-    for follower in map(site.replicas, (site.b, site.c)):
-        follower._fetchers.forget(follower.replica("t", 0))  # until the next leader epoch
-    site.told.run(send())
-    site.damage(site.a)
-    site.until_repaired()
-    assert all(b"alone" in site.file(n) for n in site.nodes)
+        async def send() -> None:
+            async with site.told.client.producer(acks=1) as producer:
+                await producer.send("t", b"alone")
+
+        for follower in map(site.replicas, (site.b, site.c)):
+            follower._fetchers.forget(follower.replica("t", 0))  # until the next leader epoch
+        site.told.run(send())
+        site.damage(site.a)
+        site.until_repaired()
+        assert all(b"alone" in site.file(n) for n in site.nodes)
 
 
-def test_old_files_stay_if_the_sources_are_lost_during_the_copy(site: Site) -> None:
-    site.damage(site.c)
-    site.until(lambda: site.old_files(site.c), 0.001)
-    for n in (site.a, site.b):
-        site.nodes[n].replace_log_disk()
-        site.nodes[n].start_if_wanted()
-    site.until(lambda: site.partition.unclean_epochs and len(site.partition.isr) == 3)
-    site.told.pass_time(3.0)
-    site.told.cluster.violations.clear()  # The cluster has lost committed records.
-    assert site.old_files(site.c)
-    problems = site.told.run(find_all_problems(site.told.client, 10.0))
-    assert "set aside" in {problem.kind for problem in problems}
+def test_old_files_stay_if_the_sources_are_lost_during_the_copy() -> None:
+    with _site() as site:
+        site.damage(site.c)
+        site.until(lambda: site.old_files(site.c), 0.001)
+        for n in (site.a, site.b):
+            site.nodes[n].replace_log_disk()
+            site.nodes[n].start_if_wanted()
+        site.until(lambda: site.partition.unclean_epochs and len(site.partition.isr) == 3)
+        site.told.pass_time(3.0)
+        site.told.cluster.violations.clear()  # The cluster has lost committed records.
+        assert site.old_files(site.c)
+        problems = site.told.run(find_all_problems(site.told.client, 10.0))
+        assert "set aside" in {problem.kind for problem in problems}
 
 
 def test_a_follower_that_refuses_a_batch_has_its_leader_checked(site: Site) -> None:
