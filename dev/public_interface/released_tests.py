@@ -33,30 +33,9 @@ _HELPERS = ("tests.", "dev.")
 _STARTS_NODES = "dev.support.node."
 _NOT_PRIVATE = {"_asdict", "_exit", "_fields", "_replace"}
 # Tests that expect a result which has been changed on purpose since, each with the reason.
-OUTDATED: dict[str, str] = {
-    f"tests/{test}": "it compares the wording of an error"
-    for test in (
-        "client/addons/locks/test_state.py::test_mistakes_are_explained",
-        "client/producer/test_what_no_record_holds.py::test_it_fails_alone[bad0",
-        "client/producer/test_what_no_record_holds.py::test_it_fails_alone[bad1",
-        "client/producer/test_what_no_record_holds.py::test_it_fails_alone[bad3",
-        "client/producer/test_what_no_record_holds.py::test_it_fails_alone[bad4",
-        "client/suite/test_transactions.py::test_open_transactions_are_listed_and_aborted",
-        "client/test_options.py::test_invalid_durations",
-        "client/test_options.py::test_what_the_consumer_protocol_would_ignore[options0",
-        "client/test_serializers.py::test_an_error_in_a_serializer_is_raised_by_the_call",
-        "client/test_serializers.py::test_mistakes_are_reported_at_once",
-        "client/testing/suite/test_http.py::test_what_makes_no_sense_is_told",
-        "client/testing/suite/test_plugin.py::test_a_wrong_seed_is_told",
-        "system/interop/test_java_settings.py::test_a_setting_is_changed_described_and_reset[top",
-        "system/process/test_reassignment.py::test_rejected_plans_name_one_that_would_work",
-        "tools/cli/test_configs.py::test_resources_are_named_in_words",
-    )
-}
+OUTDATED: dict[str, str] = {}
 # Helpers of the release that are wrong, each with the reason. Today's files take their place.
-REPLACED: dict[str, str] = {
-    "dev/support/fake_broker.py": "it offers commits by topic id, but knows topics only by name",
-}
+REPLACED: dict[str, str] = {}
 
 
 def public_names(release: Interface) -> set[str]:
