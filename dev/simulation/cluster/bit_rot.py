@@ -1,4 +1,4 @@
-"""Bits flip on the disks of all nodes, beside a seed's other faults, and nobody intervenes.
+"""Bits flip on the disks of all nodes, beside a seed's other faults, and brokers repair them.
 
 Every seed runs the background check every second, and fails if a broker finds damage that no fault
 has caused. Some seeds are run a second time, with damage.
@@ -91,6 +91,7 @@ class _Flip:
     file: MemoryNode
     position: int
     value: int
+    original: int
 
 
 class BitRot:
@@ -137,12 +138,35 @@ class BitRot:
             return
         if positions := _positions(log, bytes(file.data), part):
             at = r.choice(positions)
+            original = file.data[at]
             file.data[at] ^= 1 << r.randrange(8)
             file.durable = bytes(file.data)
-            self.flips.append(_Flip(n, (log.topic, log.partition), path, file, at, file.data[at]))
+            self.flips.append(
+                _Flip(n, (log.topic, log.partition), path, file, at, file.data[at], original)
+            )
             self.kinds.update([part, *_kinds_of(log, segment)])
             cluster.rotten.setdefault(n, set()).add(log.folder)
             cluster.note(f"FAULT a bit of the {part} flips at n{n}: {path}, byte {at}")
+
+    def restore_last_copies(self) -> None:
+        """Follow the runbook where other faults have left only damaged replicas that may lead.
+
+        Brokers must keep those files and wait, because the others may lack acknowledged records.
+        The operator restores the files from a copy.
+        """
+        cluster, flips = self._cluster, list(filter(self._is_there, self.flips))
+        for flip in flips:
+            if (state := cluster.image().partition(*flip.key)) is None:
+                continue
+            holders = {*(state.isr or state.elr or state.last_known_elr[:1])}
+            if flip.node_id in holders <= {f.node_id for f in flips if f.key == flip.key}:
+                cluster.note(f"the operator restores {flip.path} at n{flip.node_id}")
+                self.kinds["last copy"] += 1
+                machine = cluster.nodes[flip.node_id]
+                machine.kill()
+                flip.file.data[flip.position] = flip.original
+                flip.file.durable = bytes(flip.file.data)
+                cluster.scheduler.after(0.1, machine.start_if_wanted)
 
     def left(self) -> list[str]:
         """Return the damage that a replica still has, and the repairs that have not ended."""

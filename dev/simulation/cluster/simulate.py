@@ -203,7 +203,7 @@ class _Run:
         self.advance(FAULTS_FROM + FAULTS_FOR)
         heal(cluster)
         if self.rot is not None:
-            self._gets_on("damage is not repaired", HEALTHY_WITHIN, self.rot.left)
+            self._damage_ends(self.rot)
         self._writes_get_on()
         if any(fault.kind == ChangeVoters.name for fault in self.chosen):
             loop, client, _ = cluster.client("operator")
@@ -232,6 +232,13 @@ class _Run:
             elif task.exception() is not None:
                 cluster.fail(f"a client failed: {task.exception()!r}")
         self._final()
+
+    def _damage_ends(self, rot: bit_rot.BitRot) -> None:
+        end = self.cluster.now + HEALTHY_WITHIN
+        while rot.left() and self.cluster.now < end:
+            self.advance(self.cluster.now + 0.1)
+        rot.restore_last_copies()
+        self._gets_on("damage is not repaired", HEALTHY_WITHIN, rot.left)
 
     def _writes_get_on(self) -> None:
         """Records written after the last repair are acknowledged quickly."""

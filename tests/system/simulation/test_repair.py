@@ -303,4 +303,4 @@ def test_the_simulation_damages_every_part_of_every_kind_of_log() -> None:
     reports = [simulate(seed) for seed in (3, 10, 17)]
     assert not [line for report in reports for line in report.violations]
     damaged = sum((report.damaged for report in reports), Counter())
-    assert damaged.keys() == {*PARTS, "active", "closed", "compacted", "internal"}
+    assert damaged.keys() >= {*PARTS, "active", "closed", "compacted", "internal"}
