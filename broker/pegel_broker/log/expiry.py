@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import NamedTuple
 
 
@@ -32,3 +33,15 @@ class Jumps(NamedTuple):
 
 
 NO_JUMPS = Jumps()
+
+
+def time_that_frees(wanted_bytes: int, segments: Iterable[tuple[int, int]], latest_ms: int) -> int:
+    """Return the earliest time by which ``wanted_bytes`` have expired, or else ``latest_ms``.
+
+    ``segments`` has the time at which each segment expires, and its size.
+    """
+    for expires_ms, size in sorted(segments):
+        wanted_bytes -= size
+        if wanted_bytes <= 0:
+            return min(expires_ms, latest_ms)
+    return latest_ms

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
 
@@ -11,7 +12,7 @@ from pegel.runtime.log_events import Event
 from pegel.runtime.timeouts import BroadcastEvent
 from pegel_broker.handlers.context import Broker
 from pegel_broker.log.compaction.cleaner import Cleaner
-from pegel_broker.log.expiry import NO_JUMPS
+from pegel_broker.log.expiry import time_that_frees
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.node.context import NodeContext
 from pegel_broker.node.storage_part import StoragePart
@@ -26,6 +27,8 @@ _log = logging.getLogger("pegel.broker")
 SIZE_CHECK_DELAY = 0.1
 # A disk that is nearly full does not wait for log.retention.check.interval.ms, only these seconds.
 RETENTION_PAUSE_MIN = 2.0
+# The share of the records that one check deletes by a doubtful time, if a disk needs room.
+GIVEN_WAY_SHARE = 0.2
 
 
 class LogMaintenance:
@@ -40,6 +43,7 @@ class LogMaintenance:
         # The logs whose size is about to be checked, by topic and partition.
         self._grown: dict[tuple[str, int], None] = {}
         self._has_grown = asyncio.Event()
+        self._needs_room = False  # whether a disk was found nearly full since the last retention
         self._room_wanted = BroadcastEvent()
         replicas = broker.replicas
         self.cleaner = Cleaner(
@@ -91,19 +95,33 @@ class LogMaintenance:
             with suppress(TimeoutError):
                 await self._room_wanted.wait(interval - pause)
             now_ms, jumps = self._clock.expiry_ms(), self._clock.jumps()
-            if jumps.ahead_ms and self._lacks_room():
-                # Most clocks show the later time, and waiting any longer would stop the writes.
-                now_ms, jumps = now_ms + jumps.ahead_ms, NO_JUMPS
-            elif held_back_ms := self._clock.held_back_ms():
+            if held_back_ms := self._clock.held_back_ms():
                 _log.warning(Event("expiry_held_back", by_ms=held_back_ms))
             self._logs.retention(now_ms, self._leads, jumps)
+            if jumps.ahead_ms:
+                self._give_way(now_ms + jumps.ahead_ms)
+            self._needs_room = False
             self._relieve_full_followers()
 
-    def _lacks_room(self) -> bool:
-        has_full_follower = bool(self._broker.replicas.follower_links.full)
-        return has_full_follower or any(d.room.is_nearly_full for d in self._logs.directories)
+    def _give_way(self, doubtful_ms: int) -> None:
+        """Delete some records that have expired by a doubtful time, if writes would stop otherwise.
+
+        The time may still be wrong, so only the records that are the nearest to their expiry go.
+        """
+        is_short = self._needs_room and any(d.room.is_nearly_full for d in self._logs.directories)
+        logs = [
+            log
+            for log in self._logs.logs()
+            if (is_short or self._has_full_follower(log)) and self._leads(log)
+        ]
+        segments = [segment for log in logs for segment in _expiring_segments(log)]
+        wanted_bytes = int(GIVEN_WAY_SHARE * sum(size for _, size in segments))
+        now_ms = time_that_frees(wanted_bytes, segments, doubtful_ms)
+        for log in logs if segments else ():
+            log.retention(now_ms)
 
     def _make_room(self) -> None:
+        self._needs_room = True
         self._room_wanted.notify_all()
         self._check_all_soon()
 
@@ -170,3 +188,12 @@ class LogMaintenance:
         value = self._broker.value_now("log.cleaner.io.max.bytes.per.second")
         assert isinstance(value, int | float)
         return value
+
+
+def _expiring_segments(log: PartitionLog) -> Iterator[tuple[int, int]]:
+    """Yield the time at which ``retention.ms`` removes each segment, and the segment's size."""
+    if log.config.delete_policy and log.config.retention_ms >= 0:
+        newest_ms = 0  # A segment is removed only after all earlier ones.
+        for segment in log.segments:
+            newest_ms = max(newest_ms, segment.largest_timestamp)
+            yield newest_ms + log.config.retention_ms + 1, segment.size

@@ -118,8 +118,8 @@ def test_a_running_member_that_checks_no_epochs_gets_the_new_records(
 class Member:
     """A member of "g" that commits no leader epochs, and sends requests only when told to."""
 
-    def __init__(self, site):
-        self._site, self._id = site, ""
+    def __init__(self, site, assignor="range"):
+        self._site, self._assignor, self._id = site, assignor, ""
         commit(site, "g", 1)
         self.join()
 
@@ -135,7 +135,7 @@ class Member:
             session_timeout_ms=60_000,
             rebalance_timeout_ms=60_000,
             protocol_type="test",
-            protocols=[jg.JoinGroupRequestProtocol(name="range", metadata=b"")],
+            protocols=[jg.JoinGroupRequestProtocol(name=self._assignor, metadata=b"")],
         )
         joined = self._ask(request)
         self._id, self._generation = joined.member_id, joined.generation_id
@@ -143,7 +143,7 @@ class Member:
             self.join()
         else:
             assert not self._ask(
-                self._request(SyncGroupRequest, protocol_type="test", protocol_name="range")
+                self._request(SyncGroupRequest, protocol_type="test", protocol_name=self._assignor)
             ).error_code
 
     def _request(self, kind, **fields):
@@ -181,6 +181,13 @@ def test_a_member_that_may_have_read_lost_records_joins_again_and_skips_nothing(
     assert member.commit(end + 5) == end + 5
     site.wait(15.0)
     assert (member.heartbeat(), committed(site, "g")) == (ErrorCode.NONE, end + 5)
+
+
+def test_a_member_that_would_keep_its_position_in_a_rebalance_is_removed(site):
+    member = Member(site, "cooperative-sticky")
+    _lose_the_end(site)
+    site.wait(2.0)
+    assert member.heartbeat() == ErrorCode.UNKNOWN_MEMBER_ID
 
 
 def test_a_power_cut_that_loses_nothing_costs_a_member_only_a_rebalance(site):

@@ -99,4 +99,6 @@ def test_a_long_downtime_is_healthy_and_old_records_give_way_to_new_ones():
         assert problems["expiry held"] is Health.HEALTHY
         assert len(read(site)) == len(site.acknowledged) + 20
         write("new", 30)
-        assert (read(site), len(read(site, "new")), committed(site, "idle")) == ([], 30, 1)
+        site.wait(10.0)
+        assert 0 < len(read(site)) < 20, "the clock may be wrong, so only the oldest records go"
+        assert (len(read(site, "new")), committed(site, "idle")) == (30, 1)

@@ -21,7 +21,7 @@ class RunningMembers:
         self._suspected: dict[tuple[str, Question], int] = {}
 
     def remove(self, number: int, group_id: str) -> None:
-        """Remove the members at once, because the group has provably read lost records."""
+        """Remove the members at once, so that their commits are refused."""
         members = self._groups.machine(number).groups[group_id].members
         if leaving := [MemberIdentity(member_id=member_id) for member_id in members]:
             ignored = self._groups.loop.create_future()
@@ -38,7 +38,12 @@ class RunningMembers:
             return False
         if self._suspected.setdefault((group_id, loss), group.generation) != group.generation:
             return False
-        self._groups.call(number, lambda shard, now: shard.rebalance(now, group_id))
+        if "cooperative" in (group.protocol_name or ""):
+            # Such members would keep their positions. Their transactions name their generation
+            # (KIP-447), so a removed member cannot commit results that another writes again.
+            self.remove(number, group_id)
+        else:
+            self._groups.call(number, lambda shard, now: shard.rebalance(now, group_id))
         return True
 
     def forget(self) -> None:

@@ -78,7 +78,7 @@ class DiskReserve:
     @property
     def is_nearly_full(self) -> bool:
         """Whether clients are refused, or soon will be unless something is deleted."""
-        return self.refuses_clients or self.free < 2 * self.reserve
+        return self.refuses_clients or self.free < 1.5 * self.reserve
 
     @property
     def refuses_all(self) -> bool:
