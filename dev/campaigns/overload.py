@@ -9,8 +9,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import os
-import signal
 import subprocess
 import sys
 import threading
@@ -20,6 +18,7 @@ from functools import partial
 from itertools import cycle
 from pathlib import Path
 
+import psutil
 from confluent_kafka import Producer
 
 import pegel
@@ -94,12 +93,14 @@ def _overload(kind: str, seconds: int, neighbours: int, folder: Path) -> list[st
                     nodes = client.admin.describe_nodes(timeout=TIMEOUT)
                     overloaded |= {node.node_id for node in nodes if node.overloaded}
                 time.sleep(LOOK_INTERVAL)
-            os.killpg(load.process.pid, signal.SIGKILL)  # Its worker must not send the backlog.
+            for worker in psutil.Process(load.process.pid).children():
+                worker.kill()  # It would go on sending its backlog.
             running.close()
             recovery = _seconds_until_healthy(cluster)
         late = moves() - early
         say(f"leaders moved for slowness: {early} in the first minute, {late} later")
-        say(f"all elections: {_logged(cluster, ' elected partition=')}")
+        say(f"brokers fenced for silence: {_logged(cluster, ' fenced broker=', Reason.HUNG)}")
+        say(f"elections of a controller: {_logged(cluster, ' active_controller ') - 1}")
         say(f"reported as overloaded: {sorted(overloaded)}; healthy after {recovery:.0f} s")
     findings = ["leaders have moved for slowness after the first minute"] if late else []
     if recovery > HEALTHY_WITHIN:

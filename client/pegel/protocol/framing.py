@@ -300,7 +300,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
             self.transport.pause_reading()
         self._resting = True
         self.partial_since = None  # the delay is ours
-        self._time_slice.rest(self._go_on, had_some=had_some)
+        self._time_slice.rest(self._go_on, had_some=had_some, is_patient=self.is_patient)
 
     def _go_on(self) -> None:
         self._resting = False

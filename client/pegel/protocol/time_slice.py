@@ -26,7 +26,7 @@ class TimeSlice:
     separate limits for many connections would be at least a millisecond each.
     """
 
-    __slots__ = ("__weakref__", "_began", "_began_at", "_busy", "_loop", "_quiet")
+    __slots__ = ("__weakref__", "_began", "_began_at", "_busy", "_loop", "_quiet", "_urgent")
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
@@ -36,6 +36,9 @@ class TimeSlice:
         # those that had none.
         self._busy: deque[Callable[[], None]] = deque()
         self._quiet: deque[Callable[[], None]] = deque()
+        # Connections between nodes have a line of their own. Behind hundreds of busy clients, their
+        # heartbeats would wait for seconds, and the controllers would lose their leader.
+        self._urgent: deque[Callable[[], None]] = deque()
 
     def is_over(self, *, had_some: bool) -> bool:
         """Whether a connection, which has had some of this iteration or not, should wait."""
@@ -45,13 +48,17 @@ class TimeSlice:
             self._loop.call_soon(self._end)
         return now > self._began_at + (HAND_OUT_SECONDS if had_some else QUIET_SECONDS)
 
-    def rest(self, go_on: Callable[[], None], *, had_some: bool) -> None:
+    def rest(self, go_on: Callable[[], None], *, had_some: bool, is_patient: bool = True) -> None:
         """Call ``go_on`` in another iteration; for connections that ``is_over`` told to wait."""
-        (self._busy if had_some else self._quiet).append(go_on)
+        patient = self._busy if had_some else self._quiet
+        (patient if is_patient else self._urgent).append(go_on)
 
     def _end(self) -> None:
         self._began = False
+        if self._urgent:
+            self._call(self._urgent, had_some=True)
         if self._busy:
+            self._began_at = self._loop.time()
             self._call(self._busy, had_some=True)
         if self._quiet:  # a long request of a busy connection must not use up their time
             self._began_at = self._loop.time()

@@ -264,8 +264,9 @@ async def test_a_complete_request_that_waits_does_not_time_out(
     assert client.partial_since is None
 
 
-def test_slow_requests_of_one_connection_leave_time_for_quiet_ones(
-    monkeypatch: pytest.MonkeyPatch,
+@pytest.mark.parametrize("is_node", [False, True])
+def test_slow_requests_of_one_connection_leave_time_for_quiet_ones_and_for_nodes(
+    monkeypatch: pytest.MonkeyPatch, is_node: bool
 ) -> None:
     monkeypatch.setattr(time_slice, "HAND_OUT_SECONDS", 1.0)
     monkeypatch.setattr(time_slice, "QUIET_SECONDS", 1.0)
@@ -290,7 +291,7 @@ def test_slow_requests_of_one_connection_leave_time_for_quiet_ones(
     shared.is_over(had_some=True)
     take_long()
     for number in range(10):
-        shared.rest(partial(served.append, number), had_some=False)
+        shared.rest(partial(served.append, number), had_some=is_node, is_patient=not is_node)
     loop.next()
     assert served == list(range(10))
 
