@@ -594,6 +594,8 @@ class Consumer(Generic[K, V]):
                 "the open transaction commits what this consumer reads: leave out this commit()"
             )
         if offsets is None:
+            if isinstance(group, GroupSession):
+                group.check_positions()
             chosen = self._progress.positions(processed=group.is_in_hook)
         else:
             chosen = next_offsets(offsets)

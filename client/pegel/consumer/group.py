@@ -49,6 +49,10 @@ _log = logging.getLogger("pegel.consumer")
 _FEATURE = "group.version"  # finalized at 1 or more: all brokers know the consumer protocol
 # Seconds for which a rebalance waits for a transaction whose reader keeps asking for more records.
 _TRANSACTION_GRACE = 10.0
+_CANCELLED = (
+    "on_revoked was cancelled with the read that ran it, and may not have stored its records; "
+    "open a new consumer to read them again, and use next_batch(timeout=…) to limit a wait"
+)
 
 
 class GroupSession:
@@ -115,6 +119,7 @@ class GroupSession:
         self._is_grace_over = False  # that step no longer waits for a transaction
         self.is_in_hook = False
         self._has_parting_failed = False  # ``on_revoked`` or ``on_lost``, since the last read
+        self._is_cancellation_unreported = False  # of ``on_revoked``
         self.reader_work = ReaderWork(self._wake_reader)
         self._unannounced: list[TopicPartition] = []  # assigned, and waiting for ``on_assigned``
         self._task: asyncio.Task[None] | None = None
@@ -135,7 +140,15 @@ class GroupSession:
     # -- called by the reader
 
     def came_back(self) -> None:
-        """The reader waits for more records, so it has processed what it was given."""
+        """The reader waits for more records, so it has processed what it was given.
+
+        Raises:
+            GroupError: once after ``on_revoked`` was cancelled, which the program may have taken
+                for a read without records.
+        """
+        if self._is_cancellation_unreported:
+            self._is_cancellation_unreported = False
+            raise GroupError(f"group {self._context.group!r}: {_CANCELLED}")
         self._member.came_back()
         self._has_parting_failed = False
         self._is_reader_busy = False
@@ -150,6 +163,11 @@ class GroupSession:
         self._reader.polling = self._waiting > 0
         if busy:
             self._is_reader_busy = True
+
+    def check_positions(self) -> None:
+        """Raise CommitFailedError if the program may have dropped records without knowing it."""
+        if self._is_cancellation_unreported:
+            raise CommitFailedError(f"group {self._context.group!r} took no commit: {_CANCELLED}")
 
     def on_transaction_end(self) -> None:
         """A rebalance that has waited for the transaction can go on."""
@@ -237,6 +255,7 @@ class GroupSession:
         """
         self._member.fall_silent()
         try:
+            await self.reader_work.wait_for_other_caller(timeout)
             if self._options.commit == "batch":
                 # During a rebalance, the group accepts commits only from members that rejoin.
                 with suppress(PegelError):
@@ -414,8 +433,11 @@ class GroupSession:
             _log.info("group %r: revoked %s", self._context.group, some(partitions))
         try:
             await self._call(*self._parting_hook(lost=step.lost), partitions)
-        except BaseException:
+        except BaseException as error:
             self._has_parting_failed = True
+            keeps_some = len(partitions) < len(self._subscription.states)
+            if keeps_some and self._options.commit == "manual":
+                self._is_cancellation_unreported = isinstance(error, asyncio.CancelledError)
             raise
         finally:  # before the program gets the hook's error, and perhaps commits
             self._drop(partitions)

@@ -6,8 +6,10 @@ import asyncio
 import inspect
 import logging
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 
+from pegel.runtime.caller import Caller, current_caller
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
@@ -34,6 +36,7 @@ class ReaderWork:
     def __init__(self, wake: Callable[[], None]) -> None:
         self._wake = wake
         self._ended = asyncio.Event()
+        self._runner: Caller = None
         self.due: Callable[[], Awaitable[None]] | None = None
 
     async def submit(self, work: Callable[[], Awaitable[None]]) -> None:
@@ -50,10 +53,19 @@ class ReaderWork:
         """Do the work that is due, in the current task."""
         work, self.due = self.due, None
         assert work is not None
+        self._runner = current_caller()
         try:
             await work()
         finally:
+            self._runner = None
             self._ended.set()
+
+    async def wait_for_other_caller(self, timeout: float) -> None:
+        """Give another thread or task ``timeout`` seconds to end the work that it has begun."""
+        if self._runner not in (None, current_caller()):
+            with suppress(TimeoutError):
+                async with asyncio.timeout(timeout):
+                    await self._ended.wait()
 
 
 async def call_hook(name: str, hook: Hook, partitions: Sequence[TopicPartition]) -> None:

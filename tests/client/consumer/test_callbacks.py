@@ -93,6 +93,51 @@ async def test_closing_after_a_failed_on_revoked_does_not_commit_the_other_parti
 
 
 @protocols
+@simulated
+async def test_a_cancelled_on_revoked_does_not_pass_for_a_read_without_records(site, protocol):
+    async def store(partitions):
+        await asyncio.sleep(60.0)
+        await first.commit()
+
+    await site.write(b"order")
+    async with site.member(group_protocol=protocol, on_revoked=store, **MANUAL) as first:
+        await read(first, 3.0)
+        with pytest.raises(TimeoutError):  # this cancels no callback, and is harmless
+            await asyncio.wait_for(first.next_batch(), 1.0)
+        async with site.member(group_protocol=protocol, **MANUAL):
+            with pytest.raises(TimeoutError):
+                await asyncio.wait_for(first.next_batch(), 10.0)
+            with pytest.raises(pegel.CommitFailedError):
+                await first.commit()
+            with pytest.raises(pegel.GroupError):
+                await first.next_batch(timeout=0)
+            await first.close()
+    assert await site.offsets() == {}
+
+
+@protocols
+@simulated
+async def test_closing_from_another_task_lets_a_running_on_revoked_commit(site, protocol):
+    has_begun = asyncio.Event()
+
+    async def store(partitions):
+        has_begun.set()
+        await asyncio.sleep(1.0)
+        await first.commit()
+
+    await site.write(b"order")
+    async with site.member(group_protocol=protocol, on_revoked=store, **MANUAL) as first:
+        await read(first, 3.0)
+        reading = asyncio.create_task(first.next_batch())
+        async with site.member(group_protocol=protocol, **MANUAL):
+            await has_begun.wait()
+            await first.close()
+            with pytest.raises(pegel.ClosedError):
+                await reading
+    assert await site.offsets() == {0: 1, 1: 1, 2: 1}
+
+
+@protocols
 @pytest.mark.parametrize("reads_on", [True, False])
 @simulated
 async def test_a_program_that_stays_away_is_told_of_the_loss(site, caplog, protocol, reads_on):
