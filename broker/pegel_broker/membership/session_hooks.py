@@ -53,7 +53,8 @@ class BrokerStatus:
         has_unreported_failures: whether logs have failed that the controller does not know of. It
             must not elect this broker until it does.
         has_pending_replicas: whether some replicas have yet to apply the newest metadata.
-        loading: (topic id, partition) whose standby coordinators are still replaying their logs.
+        loading: (topic id, partition) whose standby coordinators are still replaying their logs,
+            or whose replicas await a repair.
         unreachable: the nodes that do not respond to this one.
         slow_brokers: the brokers that keep holding up writes to the partitions led here.
         shortfalls: the followers that lack records which this broker has acknowledged.

@@ -252,7 +252,7 @@ class BrokerPart:
                 disk_full=lambda: logs.is_full,
                 has_unreported_failures=self.offline.pending,
                 has_pending_replicas=replicas.pending_replicas.pending,
-                loading=self.broker.coordinators.loading,
+                loading=self._not_ready_to_lead,
                 unreachable=self._unreachable,
                 slow_brokers=replicas.slow_brokers,
                 shortfalls=replicas.succession.shortfalls,
@@ -458,6 +458,9 @@ class BrokerPart:
             return self._config.encrypts_clients
         brokers = self.replicas.image.brokers.values()
         return any(b.encrypted for b in brokers if (b.host, b.port) == (host, port))
+
+    def _not_ready_to_lead(self) -> tuple[tuple[uuid.UUID, int], ...]:
+        return self.broker.coordinators.loading() + self.replicas.repairs.unfit_to_lead()
 
     def _set_aside(self) -> SetAside | None:
         of_repairs = self.replicas.repairs.old_files.names()

@@ -23,7 +23,7 @@ class Handicaps:
         missing: for each replica that lacks acknowledged records, how many it lacks.
         full: the brokers whose disk is full.
         slow: the brokers that keep holding up writes.
-        loading: the replicas that are still loading a coordinator's state.
+        loading: the replicas that are still loading a coordinator's state, or await a repair.
     """
 
     missing: Mapping[Replica, int] = field(default_factory=dict)

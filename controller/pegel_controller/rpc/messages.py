@@ -111,7 +111,8 @@ class HeartbeatRequest(Wire):
     `lease_remaining_ms` is for information only. `disk_full`: the broker rejects records, and a
     replica with free space should lead instead. `features`: as in the registration, which only an
     earlier controller may have received. `clock_ahead_ms` and `unreachable`: see `NodeStatus`.
-    `loading`: (topic id, partition) whose standby coordinators have much left to replay.
+    `loading`: (topic id, partition) whose standby coordinators have much left to replay, or whose
+    replicas await a repair.
     `slow_brokers`: as measured in the partitions that this broker leads. `is_punctual`: only
     earlier releases use it. `wall_ms`: its host's clock; -1 from an earlier release.
     `shortfalls`: of its followers, if it asks to be fenced or to shut down. `may_wait`: its

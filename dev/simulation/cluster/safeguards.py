@@ -830,7 +830,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a repair keeps the new copy offline until it has caught up",
-        "pegel_broker.replication.repair.replica_repair:ReplicaRepair._readmit",
+        "pegel_broker.replication.repair.replica_repair:ReplicaRepair._may_return",
         "source is None",
         "True",
     ),

@@ -174,10 +174,21 @@ def test_a_repair_waits_while_writes_need_the_replica(site: Site, who: str) -> N
     site.nodes[site.c].kill()
     site.until(lambda: len(site.partition.isr) == 2)
     site.damage(getattr(site, who))
+    assert site.read([]) == VALUES
+    epoch = site.partition.leader_epoch
     site.stays(getattr(site, who), Obstacle.NEEDED_FOR_WRITES)
+    assert site.partition.leader_epoch == epoch  # The intact replica keeps the leadership.
     site.nodes[site.c].down = 0
     site.nodes[site.c].start_if_wanted()
     site.until_repaired()
+
+
+def test_a_withdrawn_replica_returns_if_another_broker_stops(site: Site) -> None:
+    site.damage(site.a)
+    site.until(lambda: site.a not in site.partition.isr, 0.001)
+    site.nodes[site.c].down = 1
+    site.nodes[site.c].kill()
+    site.stays(site.a, Obstacle.NEEDED_FOR_WRITES)
 
 
 def test_a_repair_waits_for_room_but_leadership_moves(site: Site) -> None:

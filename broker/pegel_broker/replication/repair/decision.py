@@ -57,7 +57,7 @@ class Situation:
         live: the brokers that are not fenced.
         verdicts: what the other in-sync replicas have said about their logs, if they answered.
         is_withdrawn: whether the metadata lists the replica as offline.
-        can_serve: false if the log has failed, so that it cannot return to service.
+        can_serve: false if the log has failed or is an unfinished copy, and so cannot return.
         recent_repairs: how often the replica was copied within ``REPAIRS_WITHIN_DAYS``.
     """
 
@@ -76,12 +76,16 @@ def decide(now: Situation) -> tuple[Step, Obstacle | None]:
     """Return the next step, and the obstacle if the repair cannot finish as things are."""
     state, obstacle = now.partition, _obstacle(now)
     is_leader_intact = now.verdicts.get(state.leader) is Verdict.INTACT
+    if _must_return(now):
+        return Step.SERVE, obstacle or Obstacle.NEEDED_FOR_WRITES
     if now.is_withdrawn and is_leader_intact and obstacle is None:
         return Step.COPY, None
     if not now.can_serve:
         return Step.WITHDRAW, obstacle
     if state.leader == NO_LEADER:
         return Step.SERVE, obstacle
+    if state.leader == now.node_id and set(now.verdicts.values()) == {Verdict.INTACT}:
+        return Step.WITHDRAW, obstacle  # If writes need the replica, it returns as a follower.
     can_be_spared = len(_staying(now)) >= now.needed
     if now.is_withdrawn or state.leader == now.node_id:
         # Consumers need another leader, even one that is unchecked, and even without a repair.
@@ -105,9 +109,21 @@ def _obstacle(now: Situation) -> Obstacle | None:
     return None if now.has_room else Obstacle.NO_ROOM
 
 
+def _must_return(now: Situation) -> bool:
+    """Whether the replica is out of the ISR, and writes depend on it because a broker is down."""
+    state = now.partition
+    if not now.can_serve or now.node_id in state.isr:
+        return False
+    down = (set(state.replicas) - now.live) | (set(state.isr) - now.verdicts.keys())
+    return bool(down) and len(set(state.isr) - down) + 1 == now.needed
+
+
 def _staying(now: Situation) -> set[int]:
-    """Return the other in-sync replicas. Of two damaged followers, the lower id leaves first."""
-    others = set(now.partition.isr) - {now.node_id}
+    """Return the other in-sync replicas that answer.
+
+    Of two damaged followers, the one with the lower id leaves first.
+    """
+    others = set(now.verdicts)
     if now.partition.leader == now.node_id or now.is_withdrawn:
         return others
     return {r for r in others if r > now.node_id or now.verdicts.get(r) is not Verdict.DAMAGED}

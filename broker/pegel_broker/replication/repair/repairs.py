@@ -140,6 +140,10 @@ class Repairs:
         keys = sorted(repairs, key=lambda key: repairs[key].obstacle is None)
         return tuple(islice(filter(None, map(self.describe, keys)), DAMAGED_NAMED_MAX))
 
+    def unfit_to_lead(self) -> tuple[Key, ...]:
+        """Return the replicas whose repair has not finished. Safe on any thread."""
+        return tuple(filter(self.describe, self._repairs.copy()))
+
     async def close(self) -> None:
         self._is_running = False
         await end_tasks(list(self._tasks))

@@ -168,7 +168,7 @@ class ReplicaRepair:
             live={n for n, broker in self._metadata.image.brokers.items() if not broker.fenced},
             verdicts={n: Verdict(answer.verdict) for n, answer in answers.items()},
             is_withdrawn=self._is_listed_offline(),
-            can_serve=replica.log.offline is None,
+            can_serve=replica.log.offline is None and self._may_return(replica),
             has_room=size + context.bytes_to_copy() - self.bytes_to_copy <= room.spare,
             recent_repairs=context.old_files.recent_repairs(self._key),
         )
@@ -213,20 +213,22 @@ class ReplicaRepair:
         await context.journal.save()
 
     def _readmit(self, replica: LocalReplica) -> None:
-        """Stop reporting the replica as offline, once that is safe.
+        """Stop reporting the replica as offline, once that is safe."""
+        if self._is_listed_offline() and self._is_settled() and self._may_return(replica):
+            self._context.applier.readmit(replica)
+
+    def _may_return(self, replica: LocalReplica) -> bool:
+        """Whether the replica has all the records that its leader may count on.
 
         The leader remembers how far the *old* log had got, and would add an empty replica to the
         ISR for that. So the new log must have got as far, unless that leader's epoch has ended.
         """
-        if not self._is_listed_offline() or not self._is_settled():
-            return
         source = self._source
-        if (
+        return (
             source is None
             or source.leader_epoch < replica.core.state.epoch
             or replica.log.stable_offset >= source.log_end_offset
-        ):
-            self._context.applier.readmit(replica)
+        )
 
     async def _is_complete(self, replica: LocalReplica) -> bool:
         """Whether no copy is under way, or the copy is in sync and would survive a power cut."""
