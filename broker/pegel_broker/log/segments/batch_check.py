@@ -63,6 +63,9 @@ class BatchCheck:
         self._start = self.position
         self._header = b""
         self._size = self._left = self._crc = self._stored_crc = self._last_offset = 0
+        # The leader epoch of the latest batch, and the offset at which that epoch ends.
+        self._epoch: int = NO_EPOCH
+        self._epoch_end = 0
 
     def feed(self, data: Buffer, most: int = 2**31) -> int:
         """Check the next bytes, but ``most`` batches at most. Returns how many bytes were used.
@@ -85,6 +88,8 @@ class BatchCheck:
             at = stop
             if not self._left:
                 self._end_batch()
+                if self._on_batch is None:
+                    at = self._pass_intact(view, at, enough)
         self.position += at
         if self._header and self.position >= self._end:
             raise self.damage("the batch is incomplete")
@@ -95,6 +100,30 @@ class BatchCheck:
         last = self._end_offset - 1 if last_offset is None else last_offset
         offsets = self.next_offset, max(self.next_offset, last)
         return CorruptLogError(self._path, self._start, problem, offsets)
+
+    def _pass_intact(self, view: memoryview, first: int, enough: int) -> int:
+        """Pass the whole, intact batches of the current epoch, and return where they end.
+
+        This shortcut makes small batches several times cheaper. ``feed`` judges all other batches.
+        """
+        at, end = first, min(len(view), first + self._end - self._start)
+        next_offset, batches, unpack = self.next_offset, self.batches, _FIELDS.unpack_from
+        while at + HEADER_SIZE <= end and batches < enough:
+            base, length, epoch, magic, crc, delta = unpack(view, at)
+            stop = at + length + LENGTH_OVERHEAD
+            if not (
+                at + HEADER_SIZE <= stop <= end
+                and (base == next_offset or (self._gaps and base > next_offset))
+                and 0 <= delta < self._epoch_end - base
+                and epoch == self._epoch
+                and magic == MAGIC
+                and crc == crc32c(view[at + _COVERED_FROM : stop])
+            ):
+                break
+            at, next_offset, batches = stop, base + delta + 1, batches + 1
+        self._start += at - first
+        self.next_offset, self.batches = next_offset, batches
+        return at
 
     def _begin_batch(self) -> None:
         base, length, epoch, magic, self._stored_crc, delta = _FIELDS.unpack_from(self._header)
@@ -109,6 +138,9 @@ class BatchCheck:
         expected = self._epochs.epoch_for(last)
         if epoch != expected and NO_EPOCH not in (epoch, expected):
             raise self.damage(f"the batch has leader epoch {epoch}, not {expected}", last)
+        if expected != self._epoch:
+            self._epoch, epoch_end = self._epochs.end_offset_for(expected, self._end_offset)
+            self._epoch_end = min(epoch_end, self._end_offset)
         self._last_offset, self._left = last, size - HEADER_SIZE
         self._crc = crc32c(self._header[_COVERED_FROM:])
         self._size = size
