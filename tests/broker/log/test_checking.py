@@ -176,6 +176,31 @@ async def test_files_that_change_during_a_check_are_no_damage(
     assert len(steps) > after_steps
 
 
+@pytest.mark.parametrize(("skips", "reads"), [(True, 1), (False, 4)])
+async def test_a_slow_check_gets_past_a_segment_that_compaction_keeps_rewriting(
+    skips: bool, reads: int
+) -> None:
+    h = Harness()
+    manager = await h.manager(config(cleanup_policy="compact"))
+    log, keys, sizes = manager.create("t", 0, TOPIC_ID), [b"a", b"b", b"c"], []
+
+    async def write(*some: bytes) -> None:
+        log.append_as_leader(encode_batch(some, keys=some, timestamps=NOW), 0, NOW)
+        log.roll(NOW)
+        await settle(log)
+        log.high_watermark = log.log_end_offset
+
+    async def compact(size: int, _batches: int) -> None:
+        sizes.append(size)
+        if keys:
+            await write(keys.pop())
+            await Cleaner(h.world, manager).clean(log)
+
+    await write(*keys, b"stays")
+    assert await LogCheck(log, compact, skips_rewritten=skips).run()
+    assert len(sizes) == reads
+
+
 @pytest.mark.parametrize("was_cached", [False, True])
 def test_reading_once_drops_only_what_it_has_brought_into_the_cache(
     was_cached: bool, tmp_path, monkeypatch

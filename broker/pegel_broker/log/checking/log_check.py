@@ -34,6 +34,8 @@ class LogCheck:
     """One check of the records that ``log`` has written, from the segment with ``offset`` on.
 
     ``rest`` is awaited after each step, with the number of bytes and of batches in that step.
+    With ``skips_rewritten``, the check does not begin a segment again that compaction has just read
+    and rewritten. A slow check might otherwise never get past that segment.
 
     Attributes:
         offset: everything below this offset has been checked.
@@ -41,7 +43,12 @@ class LogCheck:
     """
 
     def __init__(
-        self, log: PartitionLog, rest: Callable[[int, int], Awaitable[None]], offset: int = 0
+        self,
+        log: PartitionLog,
+        rest: Callable[[int, int], Awaitable[None]],
+        offset: int = 0,
+        *,
+        skips_rewritten: bool = False,
     ) -> None:
         self.offset = offset
         self.checked_bytes = 0
@@ -49,6 +56,7 @@ class LogCheck:
         self._state = log.state
         self._directory = log.checkpoints.directory
         self._rest = rest
+        self._skips_rewritten = skips_rewritten
 
     async def run(self) -> bool:
         """Return whether the log is intact. The first damage is reported to the log."""
@@ -58,11 +66,14 @@ class LogCheck:
             if self.offset >= min(end, state.written_offset):
                 return True
             number = state.segments.number_of(self.offset)
-            segment = state.segments.all[number]
+            segment, cuts = state.segments.all[number], state.cuts
             end_offset = min(state.end_offset_of(number), state.written_offset)
             try:
                 await self._check_segment(segment, end_offset)
             except _OutdatedError:
+                is_replaced = not (state.segments.has(segment) or state.is_cut_since(cuts))
+                if is_replaced and self._skips_rewritten:
+                    self.offset = end_offset
                 await asyncio.sleep(RETRY_INTERVAL)
             except CorruptLogError as error:
                 self._log.on_damage(error)

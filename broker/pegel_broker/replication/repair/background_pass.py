@@ -75,7 +75,8 @@ class BackgroundPass:
             log = self._logs.get(*key)
             if log is not None and key >= resumed and log.damage is None:
                 journal.progress = Progress(began_ms, completed_ms, *key)
-                self._check = LogCheck(log, self._rest, offset if key == resumed else 0)
+                start = offset if key == resumed else 0
+                self._check = LogCheck(log, self._rest, start, skips_rewritten=True)
                 await self._check.run()
                 self._check = None
             if number % _EMPTY_LOGS_AT_ONCE == 0:
