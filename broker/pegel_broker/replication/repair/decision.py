@@ -84,6 +84,9 @@ def decide(now: Situation) -> tuple[Step, Obstacle | None]:
         return Step.WITHDRAW, obstacle
     if state.leader == NO_LEADER:
         return Step.SERVE, obstacle
+    if now.verdicts.get(state.leader) is Verdict.UNKNOWN:
+        # The repair waits for the leader's upgrade, and that restart needs this replica in sync.
+        return Step.SERVE, Obstacle.NO_SOURCE
     if state.leader == now.node_id and set(now.verdicts.values()) == {Verdict.INTACT}:
         return Step.WITHDRAW, obstacle  # If writes need the replica, it returns as a follower.
     can_be_spared = len(_staying(now)) >= now.needed
