@@ -188,6 +188,7 @@ async def test_a_slow_check_gets_past_a_segment_that_compaction_keeps_rewriting(
         log.append_as_leader(encode_batch(some, keys=some, timestamps=NOW), 0, NOW)
         log.roll(NOW)
         await settle(log)
+        await drain()
         log.high_watermark = log.log_end_offset
 
     async def compact(size: int, _batches: int) -> None:

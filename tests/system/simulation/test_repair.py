@@ -229,6 +229,8 @@ def test_nothing_is_copied_from_a_release_that_cannot_check() -> None:
             site.damage(site.a)
             site.stays(site.a, Obstacle.NO_SOURCE)
             assert site.read([]) == VALUES
+            assert len(site.partition.isr) == 3  # So the upgrade can go on.
+            assert site.partition.leader_epoch == 1
         site.until_repaired()
 
 
