@@ -258,9 +258,13 @@ class GroupSession:
             await self.reader_work.wait_for_other_caller(timeout)
             if self._options.commit == "batch":
                 # During a rebalance, the group accepts commits only from members that rejoin.
+                with suppress(PegelError, TimeoutError):
+                    async with asyncio.timeout(timeout / 4):
+                        # The group keeps its start even if no read has run ``on_assigned``.
+                        await self.offsets.find_positions(self._unannounced, timeout / 4)
                 with suppress(PegelError):
                     await self.offsets.flush(timeout / 4)
-                timeout *= 3 / 4
+                timeout *= 1 / 2 if self._unannounced else 3 / 4
             await self._end()
             if self.core.generation != NO_GENERATION and self.core.owned:
                 await self.offsets.hand_over(timeout / 2)

@@ -95,7 +95,9 @@ class StartPoints:
 
     def start_time(self, tp: TopicPartition) -> int | None:
         """Return when the group began, if the partition existed then but got no offset."""
-        return None if self._is_added(tp) else self._topic_began_ms.get(tp.topic)
+        began_ms = None if self._is_added(tp) else self._topic_began_ms.get(tp.topic)
+        # The clock of the group's first member may have been ahead.
+        return None if began_ms is None else min(began_ms, self._opened_ms)
 
     def start(self, tp: TopicPartition) -> int:
         """Return the first offset to read, or ``EARLIEST`` or ``LATEST`` to look that offset up."""
