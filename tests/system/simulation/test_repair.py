@@ -155,6 +155,18 @@ def test_damaged_followers_take_turns(site: Site) -> None:
     site.until_repaired()
 
 
+def test_a_repaired_replica_is_not_called_damaged_when_its_broker_is_down(site: Site) -> None:
+    site.damage(site.b)
+    site.until_repaired()
+    site.nodes[site.b].down = 1
+    site.nodes[site.b].kill()
+    site.until(lambda: len(site.partition.isr) == 2)
+    site.told.pass_time(1.0)
+    kinds = {p.kind for p in site.told.run(find_all_problems(site.told.client, 10.0))}
+    assert kinds
+    assert "replica damaged" not in kinds
+
+
 def test_nothing_is_dropped_if_every_replica_is_damaged(site: Site) -> None:
     site.damage(site.b, 12, checks=False)
     site.damage(site.c, 15, checks=False)

@@ -14,7 +14,13 @@ from dataclasses import replace
 from enum import Enum, auto
 from typing import NamedTuple
 
-from pegel.admin.events import BROKER_FENCED, BROKER_REGISTERED, REPLICA_FAILED, ClusterEvent
+from pegel.admin.events import (
+    BROKER_FENCED,
+    BROKER_REGISTERED,
+    PARTITION_CHANGED,
+    REPLICA_FAILED,
+    ClusterEvent,
+)
 from pegel.admin.types import ClusterDescription, TopicDescription
 from pegel.client import AsyncClient
 from pegel.errors import PegelError
@@ -81,7 +87,13 @@ class Collector:
     def on_events(self, events: Iterable[ClusterEvent]) -> None:
         """Take the next events of the cluster's history."""
         kept = self._events
-        kept += (e for e in events if e.kind in {BROKER_FENCED, BROKER_REGISTERED, REPLICA_FAILED})
+        damaged = {partition for partition, brokers in self.facts.damage.items() if brokers}
+        for e in events:
+            if e.kind == REPLICA_FAILED:
+                damaged.add((e.topic, e.partition))
+            may_end_repair = e.kind == PARTITION_CHANGED and (e.topic, e.partition) in damaged
+            if may_end_repair or e.kind in {BROKER_FENCED, BROKER_REGISTERED, REPLICA_FAILED}:
+                kept.append(e)
         self.facts = replace(
             self.facts, fenced_for=fence_reasons(kept), damage=failed_replicas(kept)
         )
