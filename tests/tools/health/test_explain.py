@@ -12,6 +12,7 @@ from pegel.admin.events import ClusterEvent
 from pegel.admin.types import (
     BrokerDescription,
     ClusterDescription,
+    DamagedReplica,
     LogDir,
     PartitionDescription,
     QuorumDescription,
@@ -23,6 +24,7 @@ from pegel.monitoring.reasons import Reason
 from pegel.types import TopicPartition
 from pegel_tools.cli.explain import _sentence, clock_time
 from pegel_tools.cli.quorum import _print
+from pegel_tools.health.damage import ONLY_REPLICA
 from pegel_tools.health.explain import (
     CAUSES,
     describe_event,
@@ -349,6 +351,16 @@ def test_a_restarted_broker_has_corrupt_replicas_only_if_it_reports_them_again()
 def test_a_replica_that_is_in_sync_again_no_longer_counts_as_damaged() -> None:
     joined = ClusterEvent(8, 9, 2_000, "partition changed", topic="t", partition=0, isr=(1, 2))
     assert failed_replicas([DAMAGED, joined]) == {("t", 0): {}}
+
+
+@pytest.mark.parametrize(("replicas", "advice"), [((1,), ONLY_REPLICA), ((1, 2), "start them")])
+def test_advice_names_other_brokers_only_if_there_are_any(
+    replicas: tuple[int, ...], advice: str
+) -> None:
+    partition = PartitionDescription(0, 1, 5, replicas, (1,), ())
+    damaged = {1: DamagedReplica("t", 0, DAMAGE, "none is intact", "start them")}
+    found = explain_partition("t", partition, 1, {1}, (), [], damaged=damaged)
+    assert any(sentence.endswith(advice) for sentence in found.outlook.sentences)
 
 
 def test_health_lists_some_corrupt_replicas_and_counts_the_rest() -> None:

@@ -4,7 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from pegel.admin.types import DamagedReplica, NodeDescription
+from pegel.admin.types import DamagedReplica, NodeDescription, PartitionDescription
+
+ONLY_REPLICA = (
+    "this is the only replica, so keep its files and see PegelLogCorruption in the runbook"
+)
 
 
 def reported_damage(
@@ -23,3 +27,8 @@ def with_repair(replica: DamagedReplica) -> str:
     if replica.obstacle:
         return f"{replica.finding}; its repair waits, because {replica.obstacle}"
     return f"{replica.finding}; the broker is repairing it"
+
+
+def advice_on(replica: DamagedReplica, partition: PartitionDescription) -> str:
+    """Return what to do about a repair that waits. A broker's advice assumes other replicas."""
+    return ONLY_REPLICA if replica.advice and len(partition.replicas) == 1 else replica.advice

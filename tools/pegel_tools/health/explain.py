@@ -25,7 +25,7 @@ from pegel.monitoring.accepted import Accepted, accepted
 from pegel.monitoring.reasons import Election, Reason
 from pegel.protocol.fixed_texts import tells_of_lost_disk, with_brokers_named
 from pegel.runtime.plurals import counted
-from pegel_tools.health.damage import with_repair
+from pegel_tools.health.damage import advice_on, with_repair
 
 # Explanations of the controller's keywords for causes. Unknown ones are shown as they are.
 CAUSES: Mapping[str, str] = {
@@ -254,16 +254,18 @@ def explain_partition(
             undecided=undecided,
             goes_on=goes_on,
             silent=silent,
-            repairs=_repairs(damaged or {}),
+            repairs=_repairs(partition, damaged or {}),
         ),
         timeline,
     )
 
 
-def _repairs(damaged: Mapping[int, DamagedReplica]) -> tuple[str, ...]:
+def _repairs(
+    partition: PartitionDescription, damaged: Mapping[int, DamagedReplica]
+) -> tuple[str, ...]:
     return tuple(
         f"the replica on broker {broker} is damaged: {with_repair(replica)}"
-        + (f": {replica.advice}" if replica.advice else "")
+        + (f": {advice_on(replica, partition)}" if replica.advice else "")
         for broker, replica in damaged.items()
     )
 

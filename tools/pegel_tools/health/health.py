@@ -25,7 +25,7 @@ from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import counted, span
 from pegel.runtime.reserved_space import AUTOMATIC, reserve_of
 from pegel.types import TopicPartition
-from pegel_tools.health.damage import reported_damage, with_repair
+from pegel_tools.health.damage import advice_on, reported_damage, with_repair
 from pegel_tools.health.local_nodes import NOWHERE, LocalNodes
 from pegel_tools.health.losses import (
     Loss,
@@ -549,7 +549,7 @@ def _damaged(
         for p in topic.partitions:
             for broker, replica in reported.get((topic.name, p.partition), {}).items():
                 problems.append(
-                    _damage(topic.name, p, broker, with_repair(replica), replica.advice)
+                    _damage(topic.name, p, broker, with_repair(replica), advice_on(replica, p))
                 )
         problems += [
             _damage(topic.name, p, broker, why)

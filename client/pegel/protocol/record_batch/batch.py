@@ -135,10 +135,10 @@ def explain_unreadable(header: BatchHeader, error: CorruptBatchError) -> str:
 
 def advise_on_damage(next_offset: int | None = None) -> str:
     """What to do about a stored batch that cannot be read. Skipping it is the last resort."""
-    skip = "seek past it" if next_offset is None else f"seek to offset {next_offset}"
+    skip = "past the damaged offsets" if next_offset is None else f"to offset {next_offset}"
     return (
-        "run `pegel topics check TOPIC --partition N`, which has a damaged replica repaired, and "
-        f"start again; if that does not help, {skip} to go on without these records, or "
+        "run `pegel topics check TOPIC --partition N`, which names the damage and starts a repair, "
+        f"then try again; if that does not help, seek {skip} to go on without these records, or "
         'see "A batch that consumers cannot read" in the runbook'
     )
 
