@@ -220,6 +220,7 @@ class BrokerControl:
         session.applied_index = max(session.applied_index, request.applied_index)
         session.disk_full = request.disk_full
         session.loading = request.loading
+        proposed.damaged[broker_id] = {(d.topic, d.partition) for d in request.precautions.damaged}
         session.clock_ahead_ms = request.clock_ahead_ms
         session.unreachable = request.unreachable[:UNREACHABLE_MAX]
         session.slow_brokers = request.slow_brokers[:UNREACHABLE_MAX]

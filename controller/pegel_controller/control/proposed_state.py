@@ -48,6 +48,8 @@ class ProposedState:
         # Partitions with a reassignment in progress, oldest first.
         self.moving: dict[PartitionKey, None] = {}
         self.leaderless: dict[PartitionKey, None] = {}
+        # The damaged replicas, by topic name and partition, in each broker's latest heartbeat.
+        self.damaged: dict[int, set[tuple[str, int]]] = {}
         # The brokers that are fenced, and those that are no longer registered but still have
         # replicas.
         self.absent: dict[int, None] = {b: None for b, s in image.brokers.items() if s.fenced}
@@ -189,6 +191,11 @@ class ProposedState:
         unclean = topic_value(self._image, name, key, self.static)
         assert isinstance(min_isr, int)
         return min_isr, bool(unclean)
+
+    def is_damaged(self, key: PartitionKey, broker: int) -> bool:
+        """Whether the broker has reported damage in its replica of this partition."""
+        topic_id, number = key
+        return (self._image.topics_by_id[topic_id].name, number) in self.damaged.get(broker, ())
 
     def successors(self, key: PartitionKey) -> list[int]:
         """Return the live followers in the ISR or, if there are none, those in the ELR."""

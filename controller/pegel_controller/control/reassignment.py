@@ -176,9 +176,10 @@ def _cancel(
             f"{_why_not(old)}."
         )
         raise TopicError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
-    if old.leader == NO_LEADER or old.leader in old.original:
+    keeps_leader = old.leader in old.original and not proposed.is_damaged(key, old.leader)
+    if old.leader == NO_LEADER or keeps_leader:
         return _settle(proposed, key, old, old.original, Reason.REASSIGNMENT_CANCELLED)
-    # The live leader is being removed, so it must resign before another replica is elected.
+    # A leader that is being removed must resign first, and a damaged one may need a repair.
     leaving = tuple(r for r in old.replicas if r not in old.original)
     new = replace(
         old,
@@ -214,6 +215,9 @@ def advance(proposed: ProposedState, handovers: Handovers, key: PartitionKey) ->
     cancelled = target == old.original
     if not (_has_caught_up(proposed, key, in_sync) or (cancelled and in_sync & set(target))):
         return []
+    intact = {r for r in in_sync if not proposed.is_damaged(key, r)}
+    if intact and intact.isdisjoint(target):
+        return []  # The repair needs one of the replicas that would be deleted.
     if old.leader in old.removing:
         handovers.ask(key, old.leader_epoch)
         return []

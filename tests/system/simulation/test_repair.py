@@ -214,6 +214,25 @@ def test_a_repair_waits_for_room_but_leadership_moves(site: Site) -> None:
     site.until_repaired()
 
 
+def test_a_reassignment_does_not_delete_the_only_intact_replica(site: Site) -> None:
+    def reassign(*replicas: int) -> None:
+        place = pegel.TopicPartition("t", 0)
+        site.told.run(site.told.client.admin.alter_reassignments({place: list(replicas)}))
+
+    reassign(site.a, site.b)
+    site.nodes[site.b].disk.fill(1_000)
+    site.told.pass_time(1.5)
+    site.told.write(b"measures the disk")
+    site.damage(site.b)
+    site.told.pass_time(2.0)
+    reassign(site.b)
+    site.told.pass_time(5.0)
+    assert site.file(site.a).startswith(site.original)
+    site.nodes[site.b].disk.free()
+    site.until(lambda: site.partition.replicas == (site.b,))
+    assert site.read([]) == VALUES
+
+
 def test_damage_that_keeps_returning_is_left_even_after_a_restart(site: Site) -> None:
     site.told.write(*[b"x" * 5_000] * 2)
     site.told.write(b"a start reads only from here")
