@@ -130,6 +130,10 @@ SETTINGS: dict[str, tuple[str, Callable[[NodeUnderTest], object]]] = {
     "group.initial.rebalance.delay.ms": ("7", _initial_rebalance_delay),
     "leader.replication.throttled.rate": ("7", lambda n: _replicas(n).leader_limit.rate),
     "clock.doubt.ms": ("7", lambda n: n.node.part(StoragePart).clock._hold_ms()),
+    "log.check.interval.ms": (
+        "7",
+        lambda n: n.node.part(BrokerPart).maintenance._background_pass._interval_ms(),
+    ),
     "log.cleaner.backoff.ms": (
         "7",
         lambda n: n.node.part(BrokerPart).maintenance.compaction_interval(),
