@@ -152,6 +152,7 @@ class Metadata:
         name: str,
         *,
         timeout: float | None = None,
+        spent: float = 0.0,
         create: bool = False,
         needs: str = "describe",
     ) -> Topic:
@@ -160,6 +161,7 @@ class Metadata:
         Args:
             timeout: in seconds. If shorter than ``topic_grace``, it also limits the wait for an
                 unknown topic.
+            spent: the seconds of ``timeout`` that the caller has already used.
             create: let the broker create the topic, if auto-creation is enabled there.
             needs: the operation to name in the error if access is denied.
 
@@ -176,7 +178,7 @@ class Metadata:
             return known
         options = self._options
         total_timeout = options.request_timeout if timeout is None else timeout
-        deadline = self._clock.monotonic() + total_timeout
+        deadline = self._clock.monotonic() + total_timeout - spent
         grace_ends = min(deadline, self._clock.monotonic() + options.topic_grace)
         attempts = 0
         said: ErrorCode | None = None  # the broker's error during this call

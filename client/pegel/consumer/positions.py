@@ -341,12 +341,14 @@ async def find_partitions(
     """
     found: list[TopicPartition] = []
     loop = asyncio.get_running_loop()
-    ends = loop.time() + timeout
+    began = loop.time()
     for name in topics:
-        topic = await metadata.topic(name, timeout=ends - loop.time(), needs="read")
+        topic = await metadata.topic(name, timeout=timeout, spent=loop.time() - began, needs="read")
         found += [TopicPartition(name, p.index) for p in topic.partitions]
     for tp in partitions:
-        topic = await metadata.topic(tp.topic, timeout=ends - loop.time(), needs="read")
+        topic = await metadata.topic(
+            tp.topic, timeout=timeout, spent=loop.time() - began, needs="read"
+        )
         if not 0 <= tp.partition < len(topic.partitions):
             raise ValueError(no_partition(tp.topic, len(topic.partitions), tp.partition))
         found.append(tp)
