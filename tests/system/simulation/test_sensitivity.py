@@ -120,7 +120,10 @@ def test_removing_a_safeguard_is_detected_by_its_test(
 ) -> None:
     test = _passing(BY_TESTS[name])
     monkeypatch.setattr(waiting, "LIMIT", 5.0)  # some wait for what now never happens
-    with without(SAFEGUARDS[name]), pytest.raises((Exception, pytest.fail.Exception)):
+    with (
+        without(SAFEGUARDS[name]),
+        pytest.raises((Exception, asyncio.CancelledError, pytest.fail.Exception)),
+    ):
         test()
 
 
