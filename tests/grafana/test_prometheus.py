@@ -116,10 +116,11 @@ def test_alerts_use_existing_series(stack: Stack) -> None:
         for name in re.findall(r"\b(?:pegel|process|kafka)_\w+|\b\w+:pegel_[\w:]+", rule["expr"])
     }
     assert len(names) > 25
-    # This cluster has no certificates, no backups, no failed jobs, no slow broker and no mirror.
+    # This cluster has no certificates, backups, damage, failed jobs, slow broker or mirror.
     absent = {
         "pegel_certificate_expiry_timestamp_seconds",
         "pegel_last_backup_timestamp_seconds",
+        "pegel_log_damaged_replica",
         "pegel_share_group_failed_records_total",
         "pegel_slow_broker_held_up_seconds",
     }
