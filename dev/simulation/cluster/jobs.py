@@ -203,6 +203,9 @@ class Worker:
                     if any(offset % HOPELESS == 0 for offset in range(first, last + 1)):
                         kind = RELEASE
                     await self._say(leader, topic.topic_id, first, last, kind)
+                else:  # The lock will expire, which is a release that nobody confirms.
+                    offsets = range(first, last + 1)
+                    self.jobs.unconfirmed.update((self.partition, offset) for offset in offsets)
 
     async def _take(self, leader: Endpoint, topic_id: UUID) -> list[tuple[int, int]]:
         topic = f.FetchTopic(
