@@ -130,10 +130,9 @@ class Jobs:
         if self.lettered_at.get(job, inf) < asked:
             self.cluster.fail(f"{where} comes again after its dead letter")
         self.deliveries[job] += 1
-        # After all nodes were killed, no controller may know of the topic yet.
-        topic = self.cluster.image().topics_by_name.get(MAIN)
-        if topic is not None:
-            self.epochs[job[0]] = topic.partitions[job[0]].leader_epoch
+        # The replicas know the epoch even while no controller runs.
+        known = (r.core.state.epoch for _, r in self.cluster.replica() if r.key == (MAIN, job[0]))
+        self.epochs[job[0]] = max([self.epochs[job[0]], *known])
         forgotten = self.epochs[job[0]] + self.unconfirmed[job] if self.epochs[job[0]] else 0
         if count > DELIVERIES_MAX or self.deliveries[job] > DELIVERIES_MAX + forgotten:
             self.cluster.fail(f"{where} is delivered {self.deliveries[job]} times, as {count}")
