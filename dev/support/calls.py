@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import gc
 import sys
 from collections.abc import Iterator
@@ -30,3 +31,31 @@ def counting_calls() -> Iterator[CallCount]:
         sys.setprofile(before)
         if collects:
             gc.enable()
+
+
+@dataclass(slots=True)
+class TurnCalls:
+    """The calls in the busiest turn of the event loop, and in all turns together."""
+
+    most: int = 0
+    total: int = 0
+
+
+@contextmanager
+def counting_turns() -> Iterator[TurnCalls]:
+    """Counts calls like ``counting_calls``, for each turn of the running event loop."""
+    loop, turns = asyncio.get_running_loop(), TurnCalls()
+
+    def end_turn() -> None:
+        nonlocal due
+        turns.most, turns.total = max(turns.most, count.calls - turns.total), count.calls
+        due = loop.call_soon(end_turn)
+
+    with counting_calls() as count:
+        due = loop.call_soon(end_turn)
+        try:
+            yield turns
+        finally:
+            due.cancel()
+            turns.most = max(turns.most, count.calls - turns.total)
+            turns.total = count.calls

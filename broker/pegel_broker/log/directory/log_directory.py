@@ -21,6 +21,7 @@ from pegel.runtime.disk_retry import RetryingDiskQueue, is_temporary, lacks_room
 from pegel.runtime.reserved_space import AUTOMATIC, ReservedSpace
 from pegel_broker.log.directory.disk_reserve import DiskReserve
 from pegel_broker.log.directory.read_handles import ReadHandles
+from pegel_broker.log.directory.read_turns import ReadTurns
 from pegel_broker.log.directory.space_watch import SpaceWatch
 from pegel_broker.log.errors import CorruptLogError, LogError, NoRoomError
 from pegel_broker.log.open_files import UNLIMITED_FILES, OpenFiles
@@ -258,6 +259,7 @@ class LogDirectory:
         # Until this time, the event loop does no writes itself and leaves all of them to the write
         # queue.
         self._at_once_from = 0.0
+        self.read_turns = ReadTurns()
         self._reading = 0  # The number of unfinished reads.
         # The start of the current wait for the disk: the time when the latest read finished, or
         # when a read was requested while no other read was pending.

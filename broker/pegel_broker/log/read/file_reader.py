@@ -8,6 +8,7 @@ from functools import partial
 
 from pegel.runtime.disk import Buffer, File
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX
+from pegel_broker.log.directory.read_turns import ReadTurns
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.read.checked_read import CheckedRead, Wanted
 from pegel_broker.log.read.file_slice import FileSlice
@@ -63,13 +64,15 @@ class FileReader:
         Args:
             to_send: whether the caller only passes the batches on. If so, they stay in the file and
                 are returned as ``ReadResult.stored``, unless they are small.
-            read_from: a function that repeats the read at a later offset. It is called if the file
+            read_from: a function that repeats the read at a given offset. It is called if the file
                 has no batch at or after ``offset``, which means that the next batch is in another
-                file or only in memory.
+                file or only in memory. It is also called if the read has to wait for its turn.
 
         Raises:
             CorruptLogError: a wanted batch is damaged.
         """
+        if self._reads.directory.read_turns.is_over:
+            return asyncio.ensure_future(_read_later(self._reads.later(partial(read_from, offset))))
         segments = self._state.segments
         number = segments.number_of(offset)
         # A segment may be empty, and the file of a new segment might not exist yet.
@@ -105,8 +108,9 @@ class FileReader:
             # batch's header says where the batch ends.
             if not self._state.has_gaps:
                 pick = partial(pick, known=_indexed(segment, wanted.limit_offset))
+        read = _nowait(segment.reader, self._reads.directory.read_turns)
         try:
-            return checked.run(pick, _nowait(segment.reader), position)
+            return checked.run(pick, read, position)
         except WouldBlockError:
             return None
         except CorruptLogError as damage:
@@ -142,6 +146,8 @@ class FileReader:
                     directory.handles.close_file(opened)
                 else:
                     directory.handles.keep_reader(segment, opened)
+            if to_send and segment.reader is not None and found.result.size > _WINDOW_BYTES:
+                found.result.records = []  # a fetch would hold a window for each partition
             return self._result(checked, found)
 
         return self._reads.run(read, finish)
@@ -189,6 +195,11 @@ class FileReader:
         return result
 
 
+async def _read_later(deferred: asyncio.Future[Reading]) -> ReadResult:
+    found = await deferred
+    return found if isinstance(found, ReadResult) else await found
+
+
 async def _read_on(
     queued: asyncio.Future[ReadResult | None], read_further: Callable[[], Reading]
 ) -> ReadResult:
@@ -208,11 +219,12 @@ def _indexed(segment: Segment, limit_offset: int) -> Callable[[int], int]:
     return lambda most: min(below, find_indexed_byte(index.offsets, most))
 
 
-def _nowait(file: File) -> Reader:
+def _nowait(file: File, turns: ReadTurns) -> Reader:
     def read(position: int, size: int) -> Buffer:
         data = file.read_nowait(position, size)
         if data is None:
             raise WouldBlockError
+        turns.spend(size)
         return data
 
     return read

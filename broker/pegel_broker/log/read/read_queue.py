@@ -60,6 +60,22 @@ class ReadQueue:
         self.directory.read(call, on_done)
         return done
 
+    def later(self, read: Callable[[], T]) -> asyncio.Future[T]:
+        """Call ``read`` in a later turn of the event loop, unless the log is truncated first."""
+        done: asyncio.Future[T] = asyncio.get_running_loop().create_future()
+        state, cuts = self._state, self._state.cuts
+
+        def on_turn() -> None:
+            if done.done():
+                return
+            if state.is_cut_since(cuts):
+                done.set_exception(state.refusal())
+            else:
+                DiskResult(read, Exception).settle(done)
+
+        self.directory.read_turns.defer(on_turn)
+        return done
+
     def damaged(self, error: CorruptLogError) -> CorruptLogError:
         """Mark the log as damaged, and return the error for the client.
 

@@ -16,6 +16,9 @@ Reader = Callable[[int, int], Buffer]
 # The fields are the base offset, the length and the last offset delta of a batch.
 _PLACE = struct.Struct(">qi11xi")
 _TIME_CHUNK_BYTES = 64 << 10
+# ``find_batches`` stops after this many headers, which take about 25 ms. Even the smallest batches
+# fill the 1 MiB that clients fetch from a partition by default.
+HEADERS_MAX = 16_384
 
 
 class WouldBlockError(Exception):
@@ -150,7 +153,7 @@ def find_batches(
     chunk: Buffer = b""
     chunk_at = at = position
     start, first_offset, next_offset = -1, offset, offset
-    size = 0
+    size = headers = 0
     has_skipped = False
     while at < end:
         if chunk_at + len(chunk) - at < HEADER_SIZE:
@@ -163,6 +166,9 @@ def find_batches(
             if base < next_offset:
                 raise MisreadError(at, f"base offset {base} after {next_offset - 1}")
             if following > limit_offset or at + size > min(end, start + max_bytes):
+                break
+            headers += 1
+            if headers >= HEADERS_MAX:
                 break
         elif following > offset:
             if following > end_offset:
