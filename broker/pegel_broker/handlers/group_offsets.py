@@ -48,6 +48,7 @@ from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.group_membership import group_response
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import partition_errors
+from pegel_broker.handlers.turns import Steps, completed, in_turns
 from pegel_controller.config.kinds import LONG_MAX
 
 PartitionKey = tuple[str, int]
@@ -172,7 +173,7 @@ def offset_fetch(request: Request) -> Answer:
         unsettled = sorted(p for p in partitions if not groups.is_settled(p))
         if unsettled:
             return _fetch_settled(request, message, unsettled)
-    return _fetched(request, message, frozenset())
+    return in_turns(_fetched(request, message, frozenset()))
 
 
 async def _fetch_settled(
@@ -181,23 +182,24 @@ async def _fetch_settled(
     groups = request.broker.coordinators.groups
     errors = await asyncio.gather(*(groups.settle(partition) for partition in partitions))
     failed = frozenset(p for p, error in zip(partitions, errors, strict=True) if error)
-    return _fetched(request, message, failed)
+    return await completed(_fetched(request, message, failed))
 
 
 def _fetched(
     request: Request, message: OffsetFetchRequest, unsettled: frozenset[int]
-) -> OffsetFetchResponse:
+) -> Steps[Message]:
     """``unsettled``: partitions of ``__consumer_offsets`` whose latest offsets are unknown."""
     broker = request.broker
     if request.version >= 8:
         # Return a group only once even if it is listed twice: it may have many offsets.
         groups = {group.group_id: group for group in message.groups}
         fetch = _fetch_group_by_ids if request.version >= _BY_ID else _fetch_group
-        return OffsetFetchResponse(
-            groups=[
-                fetch(broker, unsettled, group, message.require_stable) for group in groups.values()
-            ]
-        )
+        response = OffsetFetchResponse()
+        for group in groups.values():
+            found = fetch(broker, unsettled, group, message.require_stable)
+            response.groups.append(found)
+            yield 2 + sum(len(topic.partitions) for topic in found.topics)
+        return response
     wanted = (
         None if message.topics is None else [(t.name, t.partition_indexes) for t in message.topics]
     )

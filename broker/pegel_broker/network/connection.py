@@ -20,8 +20,10 @@ from pegel.protocol.codec import (
     RequestHeader,
     decode_request,
     encode_response,
+    encode_response_stepwise,
     read_request_header,
 )
+from pegel.protocol.compiler import STRUCTS_PER_STEP, ManyStructsError
 from pegel.protocol.errors import ErrorCode, ProtocolError
 from pegel.protocol.framing import FrameProtocol
 from pegel.protocol.messages.produce import ProduceRequest
@@ -122,6 +124,7 @@ class ClientConnection(FrameProtocol):
         # For the first slot: a large response in progress, or whether all of it has been written.
         self._large: LargeResponse | None = None
         self._written = False
+        self._encoding: asyncio.Task[None] | None = None  # of a response with many structs
         self._unsent = 0  # bytes that the transport still had when it paused
         self._waiting: dict[asyncio.Future[Message], ResponseSlot] = {}
         self._resume_at = _RESUME_AT  # reading resumes at this number of requests in flight
@@ -174,6 +177,9 @@ class ClientConnection(FrameProtocol):
         if self._received:
             self._received = 0
             self._receiving.on_received(self, 0)
+        if self._encoding is not None:
+            self._encoding.cancel()
+            self._encoding = None
         if self._large is not None:
             self._large.close()
             self._large = None
@@ -482,25 +488,48 @@ class ClientConnection(FrameProtocol):
 
     def _send(self, slot: ResponseSlot) -> bool:
         """Write a response, or continue with it. True once the kernel has all of it."""
-        if self.paused:
+        if self.paused or self._encoding is not None:
             return False
         if self._written:
             self._written = False
             return True
         if self._large is None:
             assert slot.message is not None
-            pieces = encode_response(slot.message, slot.version, slot.correlation_id)
+            try:
+                pieces = encode_response(
+                    slot.message, slot.version, slot.correlation_id, STRUCTS_PER_STEP
+                )
+            except ManyStructsError:
+                self._encoding = self._loop.create_task(self._encode_in_turns(slot))
+                self._hold()
+                return False
             if _is_small(pieces):
                 self._client.sent_bytes += self.write(pieces)
                 self._written = self._unsent > 0
                 return not self._written
-            self._client.sent_bytes += sum(map(len, pieces))
-            sending = self._broker.replicas.sending
-            self._large = LargeResponse(self, pieces, sending, self._write_ready)
+            self._large = self._large_response(pieces)
         if not self._large.send():
             return False
         self._large = None
         return True
+
+    def _large_response(self, pieces: Sequence[Buffer | Stored]) -> LargeResponse:
+        self._client.sent_bytes += sum(map(len, pieces))
+        return LargeResponse(self, pieces, self._broker.replicas.sending, self._write_ready)
+
+    async def _encode_in_turns(self, slot: ResponseSlot) -> None:
+        assert slot.message is not None
+        try:
+            writer, steps = encode_response_stepwise(
+                slot.message, slot.version, slot.correlation_id
+            )
+            for _ in steps:
+                await asyncio.sleep(0)
+            self._encoding, self._large = None, self._large_response(writer.finish())
+            self._write_ready()
+        except Exception:
+            _log.exception("closing the connection of %s: a request failed", self.peer)
+            self.abort()
 
     def _hold(self) -> None:
         self._held = True
@@ -512,6 +541,7 @@ class ClientConnection(FrameProtocol):
             or self._queued_bytes
             or self._starved
             or self._large is not None
+            or self._encoding is not None
             or self._throttle.timer is not None
             or self._retired
         )

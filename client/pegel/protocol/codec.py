@@ -13,12 +13,12 @@ memory. Whatever bytes arrive, the result is a message or one ``ProtocolError``.
 from __future__ import annotations
 
 import struct
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import cache
 from typing import NamedTuple, TypeVar
 
 from pegel.protocol.api_keys import APIS, ApiKey
-from pegel.protocol.compiler import MAX_TAGGED_FIELDS, struct_codec
+from pegel.protocol.compiler import MAX_TAGGED_FIELDS, stepwise_encoder, struct_codec
 from pegel.protocol.errors import ProtocolError
 from pegel.protocol.messages import REQUESTS
 from pegel.protocol.schema import Buffer, Message, Stored
@@ -153,18 +153,32 @@ def max_request_elements(api_key: int) -> int:
 
 
 def encode_response(
-    message: Message, version: int, correlation_id: int
+    message: Message, version: int, correlation_id: int, max_structs: int = MAX_RESPONSE_ELEMENTS
 ) -> Sequence[Buffer | Stored]:
     """Encode a response frame, including its size, as pieces to be sent in order.
 
     ``Stored`` records are included as they are; the first piece is never one.
+
+    Raises:
+        ManyStructsError: the response's arrays have more than about ``max_structs`` structs.
     """
     cls = type(message)
     writer = Writer(_RESPONSE_HEAD.pack(correlation_id))
     if version >= cls.flexible_from and cls.api_key != _API_VERSIONS:
         writer.buffer.append(0)  # no tagged fields
-    struct_codec(cls, version).encode(message, writer)
+    struct_codec(cls, version).encode(message, writer, max_structs)
     return writer.finish()
+
+
+def encode_response_stepwise(
+    message: Message, version: int, correlation_id: int
+) -> tuple[Writer, Iterator[None]]:
+    """Begin to encode a response with many structs. After the last step, finish the writer."""
+    cls = type(message)
+    writer, is_flexible = Writer(_RESPONSE_HEAD.pack(correlation_id)), version >= cls.flexible_from
+    if is_flexible and cls.api_key != _API_VERSIONS:
+        writer.buffer.append(0)  # no tagged fields
+    return writer, stepwise_encoder(cls, version, is_flexible)(message, writer)
 
 
 def read_correlation_id(frame: memoryview) -> int:

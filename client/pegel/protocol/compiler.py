@@ -9,7 +9,7 @@ fixed-size fields are packed and unpacked together. In the generated code, ``m0`
 from __future__ import annotations
 
 import struct
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import cache
 from typing import Any, NamedTuple
 
@@ -33,9 +33,18 @@ _FORMATS = {
     "uuid": "16s",
 }
 
-Encode = Callable[[Any, Writer], None]
+# Encoding this many structs takes about 10 ms.
+STRUCTS_PER_STEP = 5_000
+
+# Takes the struct, a ``Writer`` and, optionally, the most structs that its arrays may contain.
+Encode = Callable[..., None]
+EncodeSteps = Callable[[Any, Writer], Iterator[None]]
 # From the frame, a position and the most array elements allowed, to the struct and its end.
 Decode = Callable[[memoryview, int, int], tuple[Any, int]]
+
+
+class ManyStructsError(Exception):
+    """A message contains more structs than its encoder was allowed to write at once."""
 
 
 class StructCodec(NamedTuple):
@@ -53,6 +62,12 @@ def struct_codec(cls: StructType, version: int, flexible: bool | None = None, /)
     return StructCodec(
         _Encoder(version, flexible).compile(cls), _Decoder(version, flexible).compile(cls)
     )
+
+
+@cache
+def stepwise_encoder(cls: StructType, version: int, flexible: bool, /) -> EncodeSteps:
+    """An encoder that is a generator, and pauses after every ``STRUCTS_PER_STEP`` structs."""
+    return _StepwiseEncoder(version, flexible).compile(cls)
 
 
 class _Generator:
@@ -74,13 +89,22 @@ class _Generator:
 class _Encoder(_Generator):
     """Compiles the encoder of one struct in one version."""
 
-    def compile(self, cls: StructType) -> Encode:
+    _allowance = 2**30 - 1
+
+    def compile(self, cls: StructType) -> Callable[..., Any]:
         code = self._code
-        with code.block("def encode(m0, w):"):
+        with code.block(f"def encode(m0, w, left={self._allowance}):"):
             code.add("out = w.buffer")
             self._struct(cls, 0)
-        encode: Encode = code.function("encode")
+        encode: Callable[..., Any] = code.function("encode")
         return encode
+
+    def _count_array(self) -> None:
+        """Count the structs of the array whose length has just been written."""
+        self._code.add("left -= n", f"if left < 0: raise {self._code.name(ManyStructsError)}")
+
+    def _count_written(self, structs: str) -> None:
+        """Count structs that have just been written, given by an expression."""
 
     def _struct(self, cls: StructType, depth: int) -> None:
         self._refuse_what_is_lost(cls, depth)
@@ -142,12 +166,12 @@ class _Encoder(_Generator):
         return b"\xff" * (2 if field.kind == "string" and not field.is_array else 4)
 
     def _length(self, value: str, kind: str) -> None:
-        """Write the length of a value: as a number of this type, or compact."""
+        """Write the length of a value, as a number of this type or compact; ``n`` keeps it."""
         if self._flexible:
             self._code.add(f"n = len({value}) + 1")
             self._code.add("if n < 0x80: out.append(n)", "else: out += unsigned_varint(n)")
         else:
-            self._fixed([(kind, f"len({value})")])
+            self._fixed([(kind, f"n := len({value})")])
 
     def _bytes(self, kind: str, value: str) -> None:
         """Write a string or bytes that are not null."""
@@ -160,13 +184,16 @@ class _Encoder(_Generator):
         code = self._code
         self._length("v", "int32")
         if field.element is not None:
+            self._count_array()
             if field.pre_encoded:
                 encoded = code.name((CachedStructs, EncodedList))
                 encode = struct_codec(field.element, self._version, self._flexible).encode
                 with code.block(f"if isinstance(v, {encoded}):"):
                     code.add(f"v.write(w, {code.name(encode)}); out = w.buffer; v = ()")
+                    self._count_written("n")
             with code.block(f"for m{depth + 1} in v:"):
                 self._struct(field.element, depth + 1)
+                self._count_written("1")
         elif field.kind == "uuid":
             code.add("for e in v: out += e.int.to_bytes(16)")
         elif field.kind in _FORMATS:
@@ -201,6 +228,18 @@ class _Encoder(_Generator):
         if field.kind == "uuid" and not field.is_array:  # comparing the objects takes longer
             return f"{value}.int != {self._code.name(field.default)}.int"
         return f"{value} != {self._code.name(field.default)}"
+
+
+class _StepwiseEncoder(_Encoder):
+    """Compiles an encoder that pauses instead of refusing a message with many structs."""
+
+    _allowance = STRUCTS_PER_STEP
+
+    def _count_array(self) -> None:
+        pass
+
+    def _count_written(self, structs: str) -> None:
+        self._code.add(f"left -= {structs}", f"if left <= 0: left = {self._allowance}; yield")
 
 
 class _Decoder(_Generator):

@@ -315,11 +315,11 @@ async def test_an_error_in_a_response_closes_only_its_connection(
     one."""
     encode, failed = connection_module.encode_response, []
 
-    def failing(message: Message, version: int, correlation_id: int) -> object:
+    def failing(message: Message, *more: int) -> object:
         if isinstance(message, ProduceResponse) and not failed:
-            failed.append(correlation_id)
+            failed.append(message)
             raise RuntimeError("broken")
-        return encode(message, version, correlation_id)
+        return encode(message, *more)
 
     async with running_node() as node:
         await node.create("t")

@@ -1,0 +1,44 @@
+"""Large responses are built and encoded in several turns of the event loop."""
+
+from __future__ import annotations
+
+from dev.support.calls import counting_turns
+from pegel.protocol.codec import decode_response
+from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
+from pegel.protocol.messages.offset_fetch import (
+    OffsetFetchRequest,
+    OffsetFetchRequestGroup,
+    OffsetFetchRequestTopics,
+    OffsetFetchResponse,
+)
+from tests.broker.handlers.classic_group_requests import commit, node_with_coordinator
+
+
+def _offsets_of(groups: int) -> OffsetFetchRequest:
+    topics = [OffsetFetchRequestTopics(name="t", partition_indexes=list(range(500)))]
+    return OffsetFetchRequest(
+        groups=[OffsetFetchRequestGroup(group_id=f"g{n}", topics=topics) for n in range(groups)]
+    )
+
+
+async def test_ten_times_the_offsets_take_more_turns_and_not_longer_ones() -> None:
+    async with node_with_coordinator() as (_, client):
+        await commit(client, 7, group="g39")
+        await client.ask(_offsets_of(1), 8, OffsetFetchResponse)  # compiles the codecs
+        busiest = []
+        for groups in (4, 40):
+            await client.send(_offsets_of(groups), 8)
+            with counting_turns() as turns:
+                frame = await client.frame()
+            busiest.append(turns.most)
+    found = decode_response(OffsetFetchResponse, 8, frame).groups
+    assert [g.topics[0].partitions[0].committed_offset for g in found] == [-1] * 39 + [7]
+    assert busiest[1] < 3 * busiest[0]
+
+
+async def test_a_response_that_takes_turns_keeps_its_place() -> None:
+    async with node_with_coordinator() as (_, client):
+        sent = [await client.send(_offsets_of(12), 8), await client.send(ApiVersionsRequest(), 0)]
+        first, _ = await client.receive(OffsetFetchResponse, 8)
+        second, _ = await client.receive(ApiVersionsResponse, 0)
+        assert [first, second] == sent
