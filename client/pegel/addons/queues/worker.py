@@ -18,6 +18,7 @@ from random import Random
 from typing import Any, Protocol
 
 from pegel.addons.queues.calls.caller import Caller, Failure
+from pegel.addons.queues.calls.loggers import enable_own_loggers
 from pegel.addons.queues.dead_letters import ERROR_MAX
 from pegel.addons.queues.job import Outcome
 from pegel.addons.queues.ledger import Ledger, Stage, Step, Work
@@ -171,6 +172,7 @@ class Worker:
 
     async def _dispatch(self) -> None:
         await self._caller.start()
+        enable_own_loggers()
         await self._insist(self._prepare)
         while not self._is_stopped():
             self._take_fetched()

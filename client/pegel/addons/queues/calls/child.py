@@ -23,7 +23,7 @@ from functools import partial
 from multiprocessing import spawn
 from typing import Any
 
-from pegel.addons.queues.calls import django_hooks
+from pegel.addons.queues.calls import django_hooks, django_tests
 from pegel.addons.queues.calls.caller import Failure
 from pegel.addons.queues.calls.handler import (
     Handler,
@@ -33,6 +33,7 @@ from pegel.addons.queues.calls.handler import (
     is_pending,
 )
 from pegel.addons.queues.calls.hooks import HeldOpen, Manager
+from pegel.addons.queues.calls.loggers import enable_own_loggers
 from pegel.addons.queues.calls.messages import LENGTH, LogLine, Result, Setup, encode
 from pegel.addons.queues.calls.unawaited import dropped_coroutines
 from pegel.addons.queues.dead_letters import describe_error
@@ -161,6 +162,7 @@ def main(descriptor: int) -> None:
         except BaseException as error:
             channel.send(_result(Failure(describe_error(error), error)))
             return
+        enable_own_loggers()
         channel.send(Result())
         for job in messages:
             result = _result(_attempt(handler, job, loop))
@@ -192,6 +194,8 @@ def _print_whole_lines() -> None:
 
 def _load(setup: Setup) -> Handler:
     IS_LOADING.set()
+    if setup.test_databases is not None:
+        django_tests.use_only(setup.test_databases)
     spawn.prepare(setup.preparation)
     handler = Handler(*django_hooks.load(partial(pickle.loads, setup.handler)))
     handler.check_hook_fits()

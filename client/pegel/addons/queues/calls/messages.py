@@ -10,6 +10,8 @@ import pickle
 import struct
 from typing import Any, NamedTuple
 
+from pegel.addons.queues.calls.django_tests import Databases
+
 LENGTH = struct.Struct(">Q")
 
 
@@ -20,11 +22,13 @@ class Setup(NamedTuple):
         preparation: for ``multiprocessing.spawn.prepare``; may name the main module to import.
         handler: the pickle of the function, the deserializer and the hooks.
         log_levels: of the worker's loggers, by name.
+        test_databases: the only ones that Django may use; None unless its tests are running.
     """
 
     preparation: dict[str, object]
     handler: bytes
     log_levels: dict[str, int]
+    test_databases: Databases | None
 
 
 class Result(NamedTuple):

@@ -15,6 +15,7 @@ import sys
 from pegel.addons.queues.calls.caller import Failure, timed_out
 from pegel.addons.queues.calls.child import IS_LOADING
 from pegel.addons.queues.calls.child_process import ChildProcess
+from pegel.addons.queues.calls.django_tests import shared_databases
 from pegel.addons.queues.calls.handler import Handler
 from pegel.addons.queues.calls.messages import Result, Setup
 from pegel.addons.queues.calls.threads import Threads
@@ -149,4 +150,5 @@ def _setup(handler: Handler) -> Setup:
             preparation["init_main_from_path"] = path
     loggers = [logging.root, *logging.root.manager.loggerDict.values()]
     levels = {log.name: log.level for log in loggers if isinstance(log, logging.Logger)}
-    return Setup(preparation, pickled, {name: level for name, level in levels.items() if level})
+    levels = {name: level for name, level in levels.items() if level}
+    return Setup(preparation, pickled, levels, shared_databases())
