@@ -38,6 +38,7 @@ TOOLS = {
     "corrected": Tool(
         "dev.campaigns.corrected", "run correct programs under all faults of the pytest fixture"
     ),
+    "shop": Tool("dev.campaigns.shop", "run 1,000 tests of an application that keeps its clients"),
     "overload": Tool("dev.campaigns.overload", "overload brokers; no leader may move for slowness"),
     "sinks": Tool(
         "dev.campaigns.sinks", "fill SQLite under faults, with our consumer and confluent-kafka"

@@ -189,6 +189,20 @@ class _KafkaFirst:
     def _kafka_first(self, request: pytest.FixtureRequest) -> None:
         if "kafka" in request.fixturenames:
             request.getfixturevalue("kafka")
+        else:
+            _resume(request.config)
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_fixture_setup(self, fixturedef: Any, request: pytest.FixtureRequest) -> None:
+        if any(f"{scope}_kafka" in fixturedef.argnames for scope in _SCOPES):
+            _resume(request.config)
+
+
+def _resume(config: pytest.Config) -> None:
+    """Lead the stable address back to a fixture of a wider scope, if one is active."""
+    for session in _open_sessions(config):
+        if session.stable is not None:
+            session.run(session.stable.resume())
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:

@@ -14,7 +14,12 @@ from contextlib import suppress
 from pegel.admin.types import ConfigResourceType
 from pegel.client import AsyncClient
 from pegel.config import IsolationLevel
-from pegel.errors import PegelError, TopicNotFoundError
+from pegel.errors import (
+    PegelError,
+    RequestTimeoutError,
+    TopicNotFoundError,
+    UnsupportedVersionError,
+)
 from pegel.testing.suite.events import Acquire, Log, Place, Read, Write
 from pegel.testing.suite.history import History
 from pegel.testing.suite.leaders import newest_epochs
@@ -31,22 +36,42 @@ _ENDING_SECONDS, _ENDING_INTERVAL = 30.0, 0.01
 _REPLICATION_SECONDS, _REPLICATION_INTERVAL = 5.0, 0.01
 
 
-async def _transactions_ended(client: AsyncClient, names: Names) -> None:
+async def own_transactions(client: AsyncClient, names: Names, states: list[str]) -> list[str]:
+    """Return the cluster's ids of the test's transactions in these states. Raises PegelError."""
+    try:
+        listed = await client.admin.list_transactions(states=states)
+    except UnsupportedVersionError:  # Kafka before 3.0
+        return []
+    return [one.transactional_id for one in listed if names.is_own(one.transactional_id)]
+
+
+async def transactions_ended(client: AsyncClient, names: Names) -> None:
     """Wait until the test's committed transactions are readable and its aborted ones are gone.
 
     A coordinator responds as soon as the outcome is certain. The transaction markers reach the
     partitions, including those of __consumer_offsets, a moment later.
+
+    Raises:
+        RequestTimeoutError: the coordinators do not confirm that.
     """
     with suppress(TimeoutError):
         async with asyncio.timeout(_ENDING_SECONDS):
             while True:
                 with suppress(PegelError):
-                    ending = await client.admin.list_transactions(
-                        states=["PrepareCommit", "PrepareAbort"]
-                    )
-                    if not any(names.is_own(one.transactional_id) for one in ending):
+                    if not await own_transactions(client, names, ["PrepareCommit", "PrepareAbort"]):
                         return
                 await asyncio.sleep(_ENDING_INTERVAL)
+    raise RequestTimeoutError(
+        "the brokers do not confirm that the test's transactions have ended; heal its faults first"
+    )
+
+
+def acknowledged_ends(names: Names, history: History) -> dict[TopicPartition, int]:
+    """Return the offset after the last acknowledged record, by the cluster's partitions."""
+    return {
+        TopicPartition(names.prefix + topic, partition): end
+        for (topic, partition), end in acknowledged(history.current).items()
+    }
 
 
 async def committed_contents(
@@ -63,7 +88,7 @@ async def committed_contents(
     Raises:
         TopicNotFoundError, PegelError.
     """
-    await _transactions_ended(client, names)
+    await transactions_ended(client, names)
     return await contents(client, topics, "read_committed", acknowledged)
 
 
@@ -88,14 +113,14 @@ async def contents(
                 await client.admin.describe_topic(topic)  # raises an error if it does not exist
                 raise TopicNotFoundError(f"there is no topic {topic!r}")
         if acknowledged:
-            await _replicated(client, epochs, acknowledged)
+            await replicated(client, epochs, acknowledged)
         found = await _read(client, epochs, isolation)
         before, epochs = epochs, await newest_epochs(client, topics)
         if epochs == before:
             return found
 
 
-async def _replicated(
+async def replicated(
     client: AsyncClient,
     places: Collection[TopicPartition],
     acknowledged: Mapping[TopicPartition, int],
@@ -139,11 +164,7 @@ async def logs(client: AsyncClient, names: Names, history: History) -> dict[Plac
     topics = [names.prefix + topic for topic in touched | history.wanted]
     # A topic that a producer has asked for may not exist yet.
     there = {place.topic for place in await newest_epochs(client, topics)} if topics else set()
-    ends = {
-        TopicPartition(names.prefix + topic, partition): end
-        for (topic, partition), end in acknowledged(events).items()
-    }
-    found = await contents(client, there, "read_uncommitted", ends)
+    found = await contents(client, there, "read_uncommitted", acknowledged_ends(names, history))
     in_transaction = any(
         isinstance(event, Write) and event.header is not None and event.header.is_transactional
         for event in events

@@ -417,7 +417,8 @@ class Deliveries:
 
     @property
     def _nothing(self) -> list[Finding]:
-        there = any(log.records or log.start for log in self._logs.values())
+        origins = self._history.origins
+        there = any(log.records or log.start > origins.get(at, 0) for at, log in self._logs.items())
         sent = any(isinstance(event, Write) for event in self._history.events)
         if there or sent or self._history.is_filled:
             return []

@@ -47,6 +47,7 @@ _ALWAYS = 1 << 60
 # neither do its clients.
 _GROUP_LOOKS, _GROUP_PAUSE = 40, 0.05  # 2 s, for a consumer that was started just before
 _REBALANCE_LOOKS, _REBALANCE_PAUSE = 1000, 0.005  # 5 s, more than the usual heartbeat.interval.ms
+_REBALANCE_ROUNDS = 12  # of that length, which add up to more than the usual session.timeout.ms
 
 
 class Fault:
@@ -231,6 +232,8 @@ class Faults:
         self._on_note = on_note
         self.rules: list[Rule] = []  # all that were ever added
         self._under_way: dict[Fault, float] = {}  # with its start time
+        # About things that work in this test but not in production, or that have tested nothing.
+        self.warnings: list[str] = []
         self.errors: list[BaseException] = []  # raised by functions that inspect requests
 
     @property
@@ -479,17 +482,30 @@ class Faults:
 
         Raises:
             GroupNotFoundError: the test has no such group.
+            TimeoutError: the members send no heartbeats.
         """
         self._run(self._expect(group))
         told, fault = self.begin_rebalance(group), _done(f"{group} has rebalanced")
         with suppress(RuntimeError):
             asyncio.get_running_loop()
             return fault
-        for _ in range(_REBALANCE_LOOKS):
-            if any(rule.met and not rule.left for rule in told):
-                break
-            time.sleep(_REBALANCE_PAUSE)
-        return fault
+        admin = self.session.client.admin
+        for _ in range(_REBALANCE_ROUNDS):
+            for _ in range(_REBALANCE_LOOKS):
+                if any(rule.met and not rule.left for rule in told):
+                    return fault
+                time.sleep(_REBALANCE_PAUSE)
+            members = self._run(admin.describe_group(self.names.prefix + group)).members
+            if not members:
+                self._warn_of_no_members("rebalance", group)
+            if sum(rule.met for rule in told) >= len(members):
+                return fault
+        raise TimeoutError(f"{group} has not rebalanced, because its members send no heartbeats")
+
+    def _warn_of_no_members(self, call: str, group: str) -> None:
+        self.warnings.append(
+            f"kafka.{call}({group!r}) found no members: call it while a consumer is in the group"
+        )
 
     def begin_rebalance(
         self, group: str, only_if: Callable[[], bool] | None = None, *, after: int = 0
@@ -526,7 +542,8 @@ class Faults:
             GroupNotFoundError: the test has no such group.
         """
         self._run(self._expect(group))
-        self.expel(group)
+        if not self.expel(group):
+            self._warn_of_no_members("expire_session", group)
         return _done(f"the sessions of {group} are over")
 
     def expel(self, group: str) -> int:

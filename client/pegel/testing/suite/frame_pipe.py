@@ -49,6 +49,13 @@ class FramePipe:
             self._source.pause_reading()
         self.go_on()
 
+    def relink(self, link: Link) -> None:
+        """Follow the state of another link from now on."""
+        self._link.lanes.discard(self)
+        self._link = link
+        link.lanes.add(self)
+        self.go_on()
+
     def hold(self) -> None:
         """Deliver nothing more until there was a ``release`` for each of these calls."""
         self._held += 1

@@ -46,6 +46,7 @@ from pegel.protocol.messages.txn_offset_commit import (
 )
 from pegel.protocol.schema import Buffer, Message
 from pegel.testing.suite import shares
+from pegel.testing.suite.clients import Clients
 from pegel.testing.suite.events import (
     Acquire,
     Assign,
@@ -99,6 +100,7 @@ class History:
     committed: Mapping[tuple[str, Place], int] = field(default_factory=dict)
     # Where share groups are, by group and partition, when somebody has asked the brokers.
     share_starts: Mapping[tuple[str, Place], int] = field(default_factory=dict)
+    origins: Mapping[Place, int] = field(default_factory=dict)  # where the test's records begin
     is_filled: bool = False  # the test itself has written records
     is_cut_short: bool = False
     # A client may be trying the ports of an earlier test.
@@ -118,6 +120,13 @@ class History:
     ) -> History:
         """The history of the same test from a moment on, with this as the initial state."""
         return History(prefix, self.began, self.began_ms, wanted=set(topics), committed=committed)
+
+    def take_over(self, clients: Clients) -> None:
+        """Learn what kept clients will not say again."""
+        self._topics |= clients.topic_names
+        self.groups.update(*(peer.groups for peer in clients.peers))
+        workers = [m for m in clients.members if m.joins_with == ShareGroupHeartbeatRequest.api_key]
+        self.queues.update(worker.group for worker in workers)
 
     def note(self, at: float, text: str, *, is_fault: bool = False, about: Subject = None) -> None:
         self.events.append(Note(at, text, is_fault, about=about))

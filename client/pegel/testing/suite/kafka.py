@@ -12,31 +12,32 @@ from os import PathLike
 from pathlib import Path
 from typing import Any, TypeVar
 
-from pegel.errors import PegelError, TopicExistsError
 from pegel.protocol.api_keys import APIS
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import span
 from pegel.testing.suite import real_time, timeline
 from pegel.testing.suite.argument_checks import checked
-from pegel.testing.suite.contents import Contents, committed_contents, logs
+from pegel.testing.suite.contents import Contents, acknowledged_ends, committed_contents, logs
 from pegel.testing.suite.data import FILE_MAX, by_partition, records
 from pegel.testing.suite.deliveries import Deliveries
-from pegel.testing.suite.events import Assign, Commit, Exchange, Log, Note, Occasion, Place, Subject
+from pegel.testing.suite.events import Assign, Exchange, Log, Note, Occasion, Place, Subject
 from pegel.testing.suite.faults import Faults
 from pegel.testing.suite.group_timeout import group_timeout
-from pegel.testing.suite.history import History
-from pegel.testing.suite.leaders import newest_epochs
+from pegel.testing.suite.history import NOTED_BYTES_MAX, History
 from pegel.testing.suite.matrix import CALM, HURTS, told
 from pegel.testing.suite.names import Names
 from pegel.testing.suite.own_errors import is_own
 from pegel.testing.suite.plan import Rule
 from pegel.testing.suite.programs import Service
-from pegel.testing.suite.queues import jobs_left, share_starts
-from pegel.testing.suite.sends import acknowledged
+from pegel.testing.suite.progress import NO_RECORDS, left_to
+from pegel.testing.suite.proxy import Proxy
+from pegel.testing.suite.queues import share_starts
 from pegel.testing.suite.session import Session
 from pegel.testing.suite.settings import ClientSettings, User, UserLogin
-from pegel.testing.suite.snapshots import CachedState, State, new_names, take
-from pegel.types import ConsumerRecord, TopicPartition
+from pegel.testing.suite.snapshots import EMPTY, CachedState, State, new_names, take
+from pegel.testing.suite.stable.address import Fixture, StableAddress
+from pegel.testing.suite.stable.topics import Shape
+from pegel.types import ConsumerRecord
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
 
@@ -49,6 +50,12 @@ _STILL_SECONDS = 0.3  # without progress
 _FAULT_SECONDS = 5.0  # for a fault that comes with the next heartbeat, and its consequences
 # Clients retry a write, and reconnect to a broker that was down, at least this often.
 _RETRY_SECONDS = 15.0
+# When a fixture ends, kept groups get this long for their next commit, and this long in all.
+_FINISH_STILL_SECONDS, _FINISH_SECONDS = 1.0, 10.0
+_CUT_SHORT = (
+    f"kafka.deliveries has checked only the first {NOTED_BYTES_MAX >> 20} MiB that clients wrote "
+    "and read: use fewer or smaller records"
+)
 
 
 class Topic(str):
@@ -113,13 +120,21 @@ class Kafka(ClientSettings, Faults):
         self._reported_errors: list[str] = []  # errors that ended the test in place of its own
         names = new_names()
         self._history = History(names.prefix, real_time.monotonic(), int(time.time() * 1000))
-        # Warnings about things that work in this test, but would not in production.
-        self.warnings: list[str] = []
         view, bootstrap = session.begin(
-            names, self._on_exchange, self._on_note, self.warnings.append
+            names,
+            self._on_exchange,
+            self._on_note,
+            self._on_warning,
+            Fixture(self._on_anew, self._finish),
         )
         ClientSettings.__init__(self, bootstrap)
         Faults.__init__(self, session, view, names, self._on_note, self._on_restart)
+
+    @property
+    def _stable(self) -> StableAddress | None:
+        """The stable address, while it leads to this fixture."""
+        stable = self.session.stable
+        return stable if stable is not None and stable.view is self.view else None
 
     def topic(
         self,
@@ -140,21 +155,23 @@ class Kafka(ClientSettings, Faults):
         self._made += 1
         topic = Topic(name or f"topic-{self._made}")
         topic._kafka = self
-        try:
-            self._run(
-                self.session.client.create_topic(
-                    self.names.prefix + topic,
+        client, full_name = self.session.client, self.names.prefix + topic
+
+        async def create() -> None:
+            stable, shape = self._stable, Shape(partitions, replication, config or {})
+            if stable is None or not await stable.namespace.topics.claim(topic, shape):
+                await client.create_topic(
+                    full_name,
                     partitions=partitions,
                     replication=replication,
                     config=config,
                     exist_ok=exist_ok,
                 )
-            )
-        except TopicExistsError:
-            stable = self.session.stable
-            if stable is None or topic not in stable.turn.provided or replication != -1:
-                raise
-            self._run(stable.turn.adapt(topic, partitions, config or {}))
+            if stable is not None:
+                found = await client.admin.describe_topic(full_name)
+                stable.namespace.on_topic(str(topic), len(found.partitions))
+
+        self._run(create())
         self._history.wanted.add(topic)
         return topic
 
@@ -283,59 +300,23 @@ class Kafka(ClientSettings, Faults):
         return bool(told) and max(joined, default=0.0) > told[0]
 
     async def _left_to(self, group: str, *, look_inside: bool = False) -> str:
-        """What a group has not committed yet; empty if it is done.
+        client = self.session.client
+        return await left_to(client, self.view, self._history, group, look_inside=look_inside)
 
-        A partition may end with something that consumers never see and so need not commit: a
-        transaction marker, or an aborted transaction. Detecting that requires reading the log.
-        """
-        client, prefix = self.session.client, self.names.prefix
-        if group in self._history.queues:
-            assigned = [
-                e.places for e in self._history.events if isinstance(e, Assign) and e.group == group
-            ]
-            topics = {self._history.name_of(topic) for places in assigned for topic, _ in places}
-            try:
-                return await jobs_left(client, self.names, group, topics)
-            except PegelError as error:  # while a fault is active
-                return str(error).replace(prefix, "")
-        shared, own = set[str](), set[Place]()
-        for event in self._history.events:
-            if isinstance(event, Assign) and event.group == group:
-                shared |= {topic for topic, _ in event.places}
-            elif isinstance(event, Commit) and event.group == group:
-                # A client that is not a group member reads only these partitions.
-                shared |= {event.place[0]} if event.member else set()
-                own.add(event.place)
-        if not shared and not own:
-            if group in self._history.groups:
-                return "it has read nothing yet"
-            others = ", ".join(map(repr, sorted(self._history.groups)))
-            return f"no client has this group; the groups of this test: {others or 'none yet'}"
-        try:
-            known = await newest_epochs(client, {prefix + t for t in shared | {t for t, _ in own}})
-            mine = {
-                place: (topic, place.partition)
-                for place in known
-                for topic in [self.names.stripped(place.topic)]
-                if topic in shared or (topic, place.partition) in own
-            }
-            starts = await client.admin.list_offsets(dict.fromkeys(mine, -2))
-            ends = await client.admin.list_offsets(dict.fromkeys(mine, -1))
-            offsets = await client.admin.group_offsets(prefix + group)
-            records = (
-                await committed_contents(client, self.names, {place.topic for place in mine})
-                if look_inside
-                else {}
-            )
-        except PegelError as error:  # while a fault is active
-            return str(error).replace(prefix, "")
-        for place, (topic, partition) in sorted(mine.items()):
-            end, committed = ends[place].offset, offsets.get(place)
-            done = starts[place].offset if committed is None else committed.offset
-            is_over = place in records and all(r.offset < done for r in records[place][1])
-            if done < end and not is_over:
-                return f"it has committed offset {done} of {topic}-{partition}, which ends at {end}"
-        return ""
+    async def _finish(self) -> None:
+        """Wait while kept groups make progress, so that their output stays in this fixture."""
+        groups = sorted({member.group for member in self.view.clients.lasting_members})
+        before: list[str] = []
+        since = real_time.monotonic()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_FINISH_SECONDS):
+                while real_time.monotonic() - since < _FINISH_STILL_SECONDS:
+                    left = [await self._left_to(group) for group in groups]
+                    if set(left) <= {"", NO_RECORDS}:
+                        return
+                    if left != before:
+                        before, since = left, real_time.monotonic()
+                    await asyncio.sleep(_DONE_INTERVAL)
 
     def arm(self, fault: str, seed: int) -> None:
         """Inject a ``kafka_faults`` fault into request number ``seed`` of its kind."""
@@ -423,16 +404,15 @@ class Kafka(ClientSettings, Faults):
         """Read everything that is committed in the topic now, partition by partition."""
         found = self._run(self._read(topic))
         return [
-            dataclasses.replace(record, topic=topic)
-            for _, (_, records) in sorted(found.items())
+            dataclasses.replace(record, topic=topic, offset=record.offset - self.view.origin(place))
+            for place, (_, records) in sorted(found.items())
             for record in records
         ]
 
     async def _read(self, topic: str) -> Contents:
         await self.session.drain()
         name = self.names.prefix + topic
-        written = acknowledged(self._history.current)
-        ends = {TopicPartition(name, p): end for (t, p), end in written.items() if t == topic}
+        ends = acknowledged_ends(self.names, self._history)
         return await committed_contents(self.session.client, self.names, [name], ends)
 
     def snapshot(self) -> Snapshot:
@@ -449,7 +429,8 @@ class Kafka(ClientSettings, Faults):
     def restore(self, snapshot: Snapshot) -> None:
         """Return to exactly the state of the snapshot; ``deliveries`` starts afresh.
 
-        Clients that are still open are disconnected, as if every broker had been restarted.
+        Clients of ``bootstrap`` are disconnected, as if every broker had been restarted. Those
+        of ``kafka_env`` stay connected, and find the snapshot's records at new offsets.
         """
         if not isinstance(snapshot, Snapshot):
             raise TypeError(
@@ -461,7 +442,7 @@ class Kafka(ClientSettings, Faults):
         """Start with exactly what ``prepare(kafka)`` creates; it is called only once."""
         kept = self.session.prepared.get(prepare)
         if kept is None:
-            self._begin_anew(new_names(), State({}, {}))
+            self._begin_anew(EMPTY, new_names)
             prepare(self)
             kept = self.session.prepared[prepare] = self._keep()
         self._restore(kept)
@@ -470,7 +451,11 @@ class Kafka(ClientSettings, Faults):
         background = self.session.background
 
         async def keep() -> CachedState:
-            state = await take(background.client, self.names)
+            if self._stable is None:
+                state = await take(background.client, self.names)
+            else:
+                await self._stable.finish()
+                state = await self._stable.namespace.take()
             kept = CachedState(background.client, state, background.discard_soon)
             kept.begin()
             return kept
@@ -478,25 +463,33 @@ class Kafka(ClientSettings, Faults):
         return self._told_its_names(lambda: background.run(keep()))
 
     def _restore(self, kept: CachedState, *, again: bool = True) -> None:
-        copy = self.session.background.run(kept.copy(again=again))
-        self._begin_anew(copy, kept.state)
+        self._begin_anew(kept.state, lambda: self.session.background.run(kept.copy(again=again)))
 
-    def _begin_anew(self, names: Names, state: State) -> None:
-        """Switch to the data under these names, and forget everything else."""
-        old, topics = Names(self.names.prefix), set(self._history.wanted)
-        committed = {
-            (group, place): offset
-            for group, offsets in state.offsets.items()
-            for place, offset in offsets.items()
-        }
+    def _begin_anew(self, state: State, copy: Callable[[], Names]) -> None:
+        """Switch to this state, and forget everything else. ``copy`` returns names that have it."""
+        stable = self._stable
+        if stable is not None and self.session.is_kept(self.view):
+            self._run(stable.restore(state))
+            return
+        old, topics, names = Names(self.names.prefix), set(self._history.wanted), copy()
 
         async def change() -> None:
-            await self.session.drain()
-            self.session.rename(self.view, names.prefix)
-            self._history = self._history.anew(names.prefix, state.topics, committed)
+            self.view.rename(names.prefix)
+            if stable is not None:
+                stable.follow(self.view)
+            self._on_anew(self.view, state)
 
         self.session.run(change())
         self.session.background.discard(old, topics)
+
+    def _on_anew(self, view: Proxy, state: State) -> None:
+        committed = {
+            (group, place): view.origins.get(place, 0) + offset
+            for group, offsets in state.offsets.items()
+            for place, offset in offsets.items()
+        }
+        self._history = self._history.anew(view.names.prefix, state.topics, committed)
+        self._history.take_over(view.clients)
 
     @property
     def deliveries(self) -> Deliveries:
@@ -504,6 +497,8 @@ class Kafka(ClientSettings, Faults):
 
         Before it reports a record as missing, it heals all faults of this test.
         """
+        if self._history.is_cut_short and _CUT_SHORT not in self.warnings:
+            self.warnings.append(_CUT_SHORT)
         return Deliveries(*self._run(self._look()), self._make_sure)
 
     def _make_sure(self) -> Deliveries:
@@ -544,6 +539,7 @@ class Kafka(ClientSettings, Faults):
         history = dataclasses.replace(
             self._history, events=events, wanted=set(self._history.wanted)
         )
+        history.origins = dict(self.view.origins)
         history.may_have_stranded = self.session.has_stranded_clients
         history.share_starts = await share_starts(
             self.session.client, self.names, history.queues - history.moved
@@ -559,6 +555,9 @@ class Kafka(ClientSettings, Faults):
 
     def _on_note(self, text: str, is_fault: bool, about: Subject = None) -> None:
         self._history.note(real_time.monotonic(), text, is_fault=is_fault, about=about)
+
+    def _on_warning(self, text: str) -> None:
+        self.warnings.append(text)
 
     def _on_restart(self, text: str, killed: bool) -> None:
         self._history.restart(real_time.monotonic(), text, killed=killed)

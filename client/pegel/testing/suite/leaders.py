@@ -5,11 +5,17 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Collection, Mapping
 
+from pegel.admin.types import ConfigResourceType
 from pegel.client import AsyncClient
 from pegel.cluster.metadata_cache import EPOCHS_COUNT_FROM
 from pegel.cluster.network.pool import Endpoint, ask
 from pegel.errors import PegelError, RequestTimeoutError, TopicNotFoundError
 from pegel.protocol.api_keys import ApiKey
+from pegel.protocol.messages.describe_configs import (
+    DescribeConfigsRequest,
+    DescribeConfigsResource,
+    DescribeConfigsResponse,
+)
 from pegel.protocol.messages.metadata import (
     MetadataRequest,
     MetadataRequestTopic,
@@ -21,6 +27,7 @@ from pegel.types import TopicPartition
 
 # Seconds to wait for a broker that does not respond, and until a majority has responded.
 _TIMEOUT, _MAJORITY_TIMEOUT = 2.0, 20.0
+_AGREE_SECONDS, _AGREE_INTERVAL = 5.0, 0.01
 
 
 async def newest_epochs(
@@ -99,3 +106,34 @@ async def leader_of(client: AsyncClient, topic: str, partition: int) -> int:
     await newest_epochs(client, [topic])
     known = client.admin._cluster.metadata.view.partition(topic, partition)
     return -1 if known is None else known.leader
+
+
+async def brokers_agree(client: AsyncClient, topic: str) -> None:
+    """Wait until a change of a topic has reached all brokers that no fault keeps from it."""
+    cluster = client.admin._cluster
+    metadata = MetadataRequest(
+        topics=[MetadataRequestTopic(name=topic)], allow_auto_topic_creation=False
+    )
+    resource = DescribeConfigsResource(
+        resource_type=ConfigResourceType.TOPIC, resource_name=topic, configuration_keys=None
+    )
+    configs = DescribeConfigsRequest(resources=[resource])
+
+    async def describe(broker: Endpoint) -> object:
+        try:
+            found = await cluster.pool.ask(broker, metadata, MetadataResponse, timeout=_TIMEOUT)
+            own = await cluster.pool.ask(broker, configs, DescribeConfigsResponse, timeout=_TIMEOUT)
+        except PegelError:
+            return None
+        settings = frozenset((one.name, one.value) for one in own.results[0].configs)
+        return found.topics[0].topic_id, len(found.topics[0].partitions), settings
+
+    ends = real_time.monotonic() + _AGREE_SECONDS
+    while real_time.monotonic() < ends:
+        if (
+            len(set(await asyncio.gather(*map(describe, cluster.metadata.endpoints()))) - {None})
+            < 2
+        ):
+            break
+        await asyncio.sleep(_AGREE_INTERVAL)
+    cluster.metadata.view.forget(topic)

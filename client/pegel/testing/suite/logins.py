@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any, NamedTuple
 
+from pegel.client import AsyncClient
+from pegel.errors import PegelError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_user_scram_credentials import (
@@ -28,6 +31,7 @@ from pegel.security.scram import (
     library,
     salt_password,
 )
+from pegel.testing.suite.names import Names
 
 PLAIN = "PLAIN"
 MECHANISMS = [PLAIN, *(mechanism.sasl_name for mechanism in Mechanism)]
@@ -155,3 +159,11 @@ class Login:
         if kept is None:
             raise ValueError("unknown user")
         return kept.salt, kept.keys.stored, kept.keys.server, kept.iterations
+
+
+async def delete_users(client: AsyncClient, names: Names) -> None:
+    """Delete a test's users, unless the cluster does not let us manage users."""
+    with suppress(PegelError):
+        for user in await client.admin.describe_users():
+            if names.is_own(user.name):
+                await client.admin.delete_user(user.name)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from pegel.client import AsyncClient
 from pegel.cluster.coordinator import find_coordinators
 from pegel.cluster.network.pool import Endpoint
@@ -29,10 +31,10 @@ async def coordinator_of(client: AsyncClient, group: str) -> Endpoint:
     return (await find_coordinators(client.admin._cluster, [group], _TIMEOUT))[group]
 
 
-async def expel(client: AsyncClient, group: str) -> int:
+async def expel(client: AsyncClient, group: str, *, sparing: Collection[str] = ()) -> int:
     """Remove all members, as their coordinator does when sessions expire; returns how many.
 
-    They learn of it with their next heartbeat or commit.
+    They learn of it with their next heartbeat or commit. ``sparing`` has the ids that stay.
 
     Raises:
         PegelError: the coordinator does not respond.
@@ -43,6 +45,7 @@ async def expel(client: AsyncClient, group: str) -> int:
         members = (await client.admin.describe_group(group)).members
     except GroupNotFoundError:
         return 0
+    members = tuple(member for member in members if member.member_id not in sparing)
     if classic := [m for m in members if m.type == "classic"]:
         leaving = [
             MemberIdentity(member_id=m.member_id, group_instance_id=m.instance_id) for m in classic

@@ -133,7 +133,8 @@ class Names:
 
     def _pattern(self, pattern: str) -> str:
         """Make a regular expression match the whole prefixed name, as brokers evaluate it."""
-        inner = pattern.removeprefix("^")
+        # librdkafka joins its patterns as (^one)|(^another).
+        inner = re.sub(r"(^\(?|\)\|\()\^", r"\1", pattern)
         if re.search(r"(?<![\\\[])\^", inner):
             raise RefusedError(
                 f"the fixture supports ^ only at the start of a pattern, unlike in {pattern!r}"
@@ -191,19 +192,6 @@ class Names:
     def _own_pattern(self, pattern: str) -> str:
         head = f"{re.escape(self.prefix)}(?:"
         return pattern.removeprefix(head)[:-1] if pattern.startswith(head) else pattern
-
-
-def replace_addresses(part: Any, door: Door) -> None:
-    """Replace only the broker addresses in a response."""
-    cls: Any = type(part)
-    named, nested = _plan(cls)
-    if any(kind == "host" for _, kind in named) and part.host and part.port > 0:
-        part.host, part.port = door(part.host, part.port)
-    for name, is_array in nested:
-        value = getattr(part, name)
-        for inner in (value if is_array else [value]) or ():
-            if inner is not None:
-                replace_addresses(inner, door)
 
 
 def _offer(message: ApiVersionsResponse) -> None:

@@ -11,11 +11,12 @@ import asyncio
 import contextlib
 import socket
 from collections import Counter, deque
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, cast
+from typing import Any, NamedTuple, Protocol, cast
 
+from pegel.errors import PegelError
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.codec import (
     RequestHeader,
@@ -43,19 +44,48 @@ from pegel.protocol.schema import Message
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.timeouts import end_tasks
 from pegel.testing.suite import real_time
+from pegel.testing.suite.clients import Clients, Member, Peer, is_join
 from pegel.testing.suite.control import Request
 from pegel.testing.suite.events import Exchange, OnNote
 from pegel.testing.suite.frame_pipe import FramePipe, Link
 from pegel.testing.suite.logins import Login, Users
 from pegel.testing.suite.names import Names, RefusedError
+from pegel.testing.suite.origins import Origins, for_client, to_brokers
 from pegel.testing.suite.plan import Plan, RequestAction, RequestInTransit, Rule
 from pegel.testing.suite.rejoins import SOFTWARE, Rejoins
 from pegel.testing.suite.responses import is_question, refusal, spoil
 from pegel.testing.suite.sequence_gaps import Gaps
 from pegel.testing.suite.shares import given_back, refuse_late
+from pegel.types import TopicPartition
 
 _WATCH_INTERVAL = 0.02
 _BACKLOG = 100
+_REFUSAL_SECONDS = 0.1  # Some clients would try again without a pause.
+_WRITE_SECONDS = 10.0
+# A producer sends these on its way to a write.
+_OF_PRODUCERS = {ApiKey.API_VERSIONS, ApiKey.METADATA, ApiKey.INIT_PRODUCER_ID, ApiKey.PRODUCE}
+
+Address = tuple[str, int]
+
+
+class Keeper(Protocol):
+    """Looks after data that outlasts the proxy. Requests have the cluster's names."""
+
+    async def admit(self, peer: Peer, member: Member | None, request: Any) -> bool:
+        """Prepare for a request that joins a group or creates topics; False if it must wait."""
+
+    def on_response(self, peer: Peer, member: Member | None, request: Any, response: Any) -> None:
+        """Take note of a response, which has the test's names, and complete it if necessary."""
+
+
+class LastingPorts(Protocol):
+    """Ports whose connections move from one proxy to the next; ``view`` is the current one."""
+
+    view: Proxy
+
+    def origins_of(self, client_id: str) -> Origins: ...
+
+    def door(self, host: str, port: int) -> Address: ...
 
 
 @dataclass(slots=True)
@@ -63,7 +93,7 @@ class _ProxyPort:
     """The port that leads to one broker."""
 
     port: int
-    to: tuple[str, int]
+    to: Address
     link: Link = field(default_factory=Link)
     server: asyncio.Server | None = None
     closed: bool = False  # the broker refuses connections
@@ -89,6 +119,9 @@ class Proxy:
         self._prepare = prepare
         self._prepared: dict[str, asyncio.Task[Any]] = {}
         self.names = names
+        self.clients = Clients()
+        self.origins: Origins = {}
+        self.keeper: Keeper | None = None
         self.plan = Plan()
         self.gaps = Gaps()
         self.rejoins = Rejoins()
@@ -98,47 +131,88 @@ class Proxy:
         self.on_note = on_note
         self.connections = 0
         self._ports = Ports()
-        self._doors: dict[tuple[str, int], _ProxyPort] = {}
+        self._doors: dict[Address, _ProxyPort] = {}
         self._tasks: set[asyncio.Task[Any]] = set()
-        self._clients: set[_Client] = set()
-        self.ids: dict[tuple[str, int], int] = {}  # node ids of brokers, by address
+        self._connections: set[Connection] = set()
+        self.ids: dict[Address, int] = {}  # node ids of brokers, by address
+        self._stopped: set[Connection] | None = None  # while the proxy stands still
         self.has_read = False
         self.asked = Counter[int]()  # how many requests there were so far, by API key
 
-    def door(self, host: str, port: int) -> tuple[str, int]:
+    def door(self, host: str, port: int) -> Address:
         """Where this test can reach the broker; opened on first use."""
-        door = self._doors.get((host, port))
-        if door is None:
-            door = self._doors[host, port] = _ProxyPort(self._ports.find(1)[0], (host, port))
-            self._open(door)
-        return HOST, door.port
+        return HOST, self.port_to((host, port)).port
 
-    def behind(self, port: int) -> tuple[str, int] | None:
-        """The address of the broker that this port leads to."""
-        return next((door.to for door in self._doors.values() if door.port == port), None)
+    def port_to(self, broker: Address) -> _ProxyPort:
+        if broker not in self._doors:
+            self._doors[broker] = _ProxyPort(self._ports.find(1)[0], broker)
+            self._open(self._doors[broker])
+        return self._doors[broker]
 
     def link(self, host: str, port: int) -> Link:
         """The link to a broker, which can be cut or slowed down."""
-        self.door(host, port)
-        return self._doors[host, port].link
+        return self.port_to((host, port)).link
+
+    def origin(self, place: TopicPartition) -> int:
+        """Return the offset at which the test began in a partition of the cluster."""
+        return self.origins.get((self.names.stripped(place.topic), place.partition), 0)
+
+    @property
+    def lasting(self) -> list[Connection]:
+        """The connections that came through the stable address."""
+        return [one for one in self._connections if one.peer.is_lasting]
 
     def rename(self, prefix: str) -> None:
-        """Map the test's names to other resources from now on; its clients must reconnect."""
+        """Map the test's names to other resources from now on; its own clients must reconnect."""
         self._cut_off()
         self.names.prefix = prefix
+        self.clients, self.origins = Clients(), {}
+        self._prepared.clear()
+
+    def wind_down(self) -> None:
+        """Take no more requests of the test's own clients, and end the faults for the others."""
+        self._close_doors()
+        for one in self._connections.difference(self.lasting):
+            one.requests.hold()
+        self.mend()
+        for one in self.lasting:
+            one.end_delays()
+
+    @contextlib.asynccontextmanager
+    async def standing_still(self) -> AsyncIterator[None]:
+        """Keep all requests and writes from the brokers; then disconnect the test's own clients."""
+        self._stopped = stopped = set(self._connections)
+        for one in stopped:
+            one.requests.hold()
+        try:
+            await self.settle(_WRITE_SECONDS)
+            for _ in range(int(_WRITE_SECONDS / _WATCH_INTERVAL)):
+                if not any(one.is_writing for one in self._connections):
+                    break
+                await asyncio.sleep(_WATCH_INTERVAL)
+            yield
+        finally:
+            self._stopped = None
+            self._cut_off()
+            for one in stopped:
+                one.requests.release()
+
+    def _close_doors(self) -> None:
+        for door in self._doors.values():
+            door.closed = True
+            if door.server is not None:
+                door.server.close()
 
     def _cut_off(self) -> None:
-        for client in list(self._clients):
+        for client in self._connections.difference(self.lasting):
             client.end()
 
     async def close(self) -> None:
         """Close every port and connection. Safe to call twice."""
         self.plan.clear()
-        for door in self._doors.values():
-            door.closed = True
-            if door.server is not None:
-                door.server.close()
-        self._cut_off()
+        self._close_doors()
+        for client in list(self._connections):
+            client.end()
         await end_tasks(self._tasks)
         self._ports.close()
 
@@ -148,31 +222,29 @@ class Proxy:
         task.add_done_callback(self._tasks.discard)
         return task
 
-    def hold(self, work: Any) -> None:
+    def hold(self, work: Any) -> asyncio.Task[Any]:
         """Keep track of work that holds back a request."""
         task = self.do(work)
         self._held.add(task)
         task.add_done_callback(self._held.discard)
+        return task
 
     def find(self, host: str, port: int) -> int:
         """The id of the broker at an address of the cluster; -1 if unknown."""
         return self.ids.get((host, port), -1)
 
-    def prepared(self, request: Message) -> asyncio.Task[Any] | None:
-        """What a member has to wait for before it joins; None if nothing has to be done."""
-        if not isinstance(request, ShareGroupHeartbeatRequest):
-            return None
-        group = request.group_id
-        if group not in self._prepared:
-            topics = request.subscribed_topic_names or ()
-            self._prepared[group] = self.do(self._prepare(group, topics))
-        preparation = self._prepared[group]
-        return None if preparation.done() else preparation
+    async def prepared(self, request: Message) -> None:
+        """Wait until the share group that this request joins, if any, is ready for members."""
+        if isinstance(request, ShareGroupHeartbeatRequest):
+            group, topics = request.group_id, request.subscribed_topic_names or ()
+            if group not in self._prepared:
+                self._prepared[group] = self.do(self._prepare(group, topics))
+            await asyncio.wait([self._prepared[group]])
 
     @property
     def connected(self) -> set[str]:
         """The client ids of all connected clients."""
-        return {client.name for client in self._clients}
+        return {client.peer.client_id for client in self._connections}
 
     def mend(self) -> None:
         """Forward requests and responses normally again."""
@@ -197,7 +269,7 @@ class Proxy:
 
         async def serve() -> None:
             loop = asyncio.get_running_loop()
-            server = await loop.create_server(lambda: _Client(self, door), sock=listener)
+            server = await loop.create_server(lambda: Connection(self, [door.to]), sock=listener)
             door.server = server
             if door.closed:
                 server.close()
@@ -232,11 +304,24 @@ class Proxy:
         except OSError:
             pass
 
-    def joined(self, client: _Client) -> None:
-        self._clients.add(client)
+    def joined(self, client: Connection) -> None:
+        self._connections.add(client)
+        self.clients.peers.add(client.peer)
+        if self._stopped is not None and client not in self._stopped:
+            self._stopped.add(client)
+            client.requests.hold()
 
-    def left(self, client: _Client) -> None:
-        self._clients.discard(client)
+    def left(self, client: Connection) -> None:
+        self._connections.discard(client)
+
+
+class _Incoming(NamedTuple):
+    """A request on its way to the broker; ``frame`` keeps the client's own names and offsets."""
+
+    header: RequestHeader
+    request: Message
+    frame: memoryview
+    member: Member | None
 
 
 @dataclass(slots=True)
@@ -249,71 +334,121 @@ class _Pending:
     message: Message | None = None  # the response
     answer: Sequence[Any] | None = None  # the same, encoded
     not_before: float = 0.0
+    member: Member | None = None  # its sender
 
 
-class _Client(FrameProtocol):
-    """A connection of the tested code."""
+class Connection(FrameProtocol):
+    """A connection of the tested code, to the first of ``brokers`` that is up."""
 
-    def __init__(self, view: Proxy, door: _ProxyPort) -> None:
+    def __init__(
+        self, view: Proxy, brokers: Sequence[Address], lasting: LastingPorts | None = None
+    ) -> None:
         super().__init__()
+        self.peer = Peer(is_lasting=lasting is not None)
         self._view = view
-        self._door = door
+        self._lasting = lasting
+        self._brokers = sorted(brokers, key=lambda to: view.link(*to).cut)
+        self._door = view.port_to(self._brokers[0])
+        self._produced_at = real_time.monotonic()
         self._broker: _Broker | None = None
         self._asked: deque[_Pending] = deque()  # requests sent to the broker, in order
         self._owed: deque[_Pending] = deque()  # responses due to the client, in order
-        self._requests: FramePipe
+        self.requests: FramePipe
         self.answers: FramePipe
         self._number = 0
-        self.name = ""  # its client id
         self._rejoins: Rejoins | None = None  # if this client needs it
         self._login = Login(view.users)
 
     # -- the connection itself
 
+    @property
+    def _origins(self) -> Origins:
+        lasting = self._lasting
+        return self._view.origins if lasting is None else lasting.origins_of(self.peer.client_id)
+
+    @property
+    def is_writing(self) -> bool:
+        return any(one.header.api_key == ApiKey.PRODUCE for one in self._asked)
+
+    def has_produced_since(self, moment: float) -> bool:
+        """Whether the client has done something since then that may lead to a write."""
+        is_waiting = any(one.header.api_key in _OF_PRODUCERS for one in self._owed)
+        return is_waiting or self._produced_at > moment
+
     def on_connected(self) -> None:
-        view = self._view
+        self.requests = FramePipe(self._door.link, self, self._on_request)
+        self.move_to(self._view if self._lasting is None else self._lasting.view)
+        self.pause_reading()
+        self._reaching = asyncio.ensure_future(self._reach())
+
+    def move_to(self, view: Proxy) -> None:
+        """Follow this proxy's faults and users from now on, and report to its test."""
+        self._view.left(self)
+        if view is not self._view:
+            self._login = Login(view.users)
+        self.end_delays()
+        self._view, self._door = view, view.port_to(self._door.to)
         view.connections += 1
         self._number = view.connections
         view.joined(self)
-        self._requests = FramePipe(self._door.link, self, self._on_request)
-        self.pause_reading()
-        view.do(self._reach())
+        self.requests.relink(self._door.link)
+        if self._broker is not None:
+            self.answers.relink(self._door.link)
+
+    def end_delays(self) -> None:
+        """Spare the unanswered requests the faults that were planned for them."""
+        for pending in self._owed:
+            pending.rule, pending.not_before = None, 0.0
+        self._pay()
 
     async def _reach(self) -> None:
-        try:
-            _, broker = await self._loop.create_connection(lambda: _Broker(self), *self._door.to)
-        except OSError as error:
-            if isinstance(error, ConnectionRefusedError):
-                self._view.refused(self._door)
+        for to in self._brokers:
+            try:
+                _, broker = await self._loop.create_connection(lambda: _Broker(self), *to)
+                break
+            except OSError as error:
+                if isinstance(error, ConnectionRefusedError):
+                    self._view.refused(self._view.port_to(to))
+        else:
             self.abort()
+            self.end()
             return
         if self.transport is None:  # closed in the meantime
             broker.abort()
             return
-        self._broker = broker
+        self._broker, self._door = broker, self._view.port_to(to)
+        self.requests.relink(self._door.link)
         self.answers = FramePipe(self._door.link, broker, self._on_answer)
         self.resume_reading()
 
     def on_disconnected(self, exc: Exception | None) -> None:
-        self.end()
+        self.end(by_client=True)
 
     def on_broker_gone(self) -> None:
-        if self._door.closed or self.transport is None:
+        if self.transport is None:
             return
-        self._view.do(self._view.look(self._door))
+        if not self._door.closed:
+            self._view.do(self._view.look(self._door))
         if not self._door.link.cut:  # otherwise neither side may be notified
             self.end()
 
-    def end(self) -> None:
+    def end(self, *, by_client: bool = False) -> None:
         """Close both ends. Safe to call twice."""
+        self._reaching.cancel()
+        if self.peer.is_connected:
+            self._view.clients.on_closed(self.peer, by_client=by_client)
         while self._owed:
             self._tell(self._owed.popleft(), heard=False)
         self._view.left(self)
-        self._requests.close()
+        self.requests.close()
         self.close()
         if self._broker is not None:
             self.answers.close()
             self._broker.close()
+
+    def _end_because(self, reason: str) -> None:
+        self._view.on_note(reason, False)
+        self.end()
 
     def pause_writing(self) -> None:
         super().pause_writing()
@@ -328,12 +463,12 @@ class _Client(FrameProtocol):
     # -- requests from the client
 
     def on_frame(self, frame: memoryview) -> None:
-        self._requests.put(frame)
+        self.requests.put(frame)
 
     def _on_request(self, frame: memoryview) -> None:
         try:
             header = read_request_header(frame)
-            self.name = header.client_id or ""
+            self.peer.client_id = header.client_id or ""
             if header.api_key == ApiKey.API_VERSIONS:
                 if _software_of(header, frame) == SOFTWARE:
                     self._rejoins = self._view.rejoins
@@ -341,117 +476,96 @@ class _Client(FrameProtocol):
                 return
             request = decode_request(header, frame)
         except ProtocolError as error:
-            self._view.on_note(f"an unreadable request, connection closed: {error}", False)
-            self.end()
+            self._end_because(f"an unreadable request, connection closed: {error}")
             return
         if not self._login.may_ask(header.api_key):
-            self._view.on_note(
+            self._end_because(
                 f"a client sent {APIS[header.api_key].name} before it logged in, "
-                "connection closed: this test has made a user",
-                False,
+                "connection closed: this test has made a user"
             )
-            self.end()
-            return
-        if (answer := self._login.answer(request)) is not None:
+        elif (answer := self._login.answer(request)) is not None:
             self._answer(header, request, answer)
-            return
-        try:
-            self._view.names.inward(request)
-        except RefusedError as error:
-            self._view.on_note(str(error), False)
-            code = ErrorCode.POLICY_VIOLATION
-            self._refuse(header, decode_request(header, frame), code, str(error))
-            return
-        self._view.asked[header.api_key] += 1
-        if isinstance(request, ProduceRequest) and self._view.gaps.blocks(request):
-            code = ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
-            self._refuse(header, decode_request(header, frame), code, None)
-            return
-        if self._rejoins is not None and self._rejoins.refuses(request):
-            code = ErrorCode.REBALANCE_IN_PROGRESS
-            self._refuse(header, decode_request(header, frame), code, None)
-            return
-        if (preparation := self._view.prepared(request)) is not None:
-            self._requests.hold()
-            self._view.hold(self._follow_plan_after(preparation, header, request, frame))
         else:
-            self._follow_plan(header, request, frame)
+            member = self._view.clients.on_request(self.peer, request)
+            self._admit(_Incoming(header, request, frame, member))
 
-    async def _follow_plan_after(
-        self,
-        preparation: asyncio.Task[Any],
-        header: RequestHeader,
-        request: Message,
-        frame: memoryview,
-    ) -> None:
-        await asyncio.wait([preparation])
-        self._follow_plan(header, request, frame)
-        self._requests.release()
-
-    def _follow_plan(self, header: RequestHeader, request: Message, frame: memoryview) -> None:
-        """Do with the request what the plan says."""
-        group = getattr(request, "group_id", None) or ""
-        rule = self._view.plan.meet(header.api_key, group, request)
-        if rule is not None and rule.control is not None:
-            looked_at = Request(
-                decode_request(header, frame), self.name, partial(self._view.find, *self._door.to)
-            )
-            self._requests.hold()
-            self._view.hold(
-                self._ask_test(partial(rule.control, looked_at), looked_at, header, request, frame)
-            )
+    def _admit(self, incoming: _Incoming) -> None:
+        view, request = self._view, incoming.request
+        to_brokers(request, self._origins, view.clients.topic_names)
+        try:
+            view.names.inward(request)
+        except RefusedError as error:
+            view.on_note(str(error), False)
+            self._refuse(incoming, ErrorCode.POLICY_VIOLATION, str(error))
             return
+        view.asked[request.api_key] += 1
+        if isinstance(request, ProduceRequest) and view.gaps.blocks(request):
+            self._refuse(incoming, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
+        elif self._rejoins is not None and self._rejoins.refuses(request):
+            self._refuse(incoming, ErrorCode.REBALANCE_IN_PROGRESS)
+        elif is_join(request) or request.api_key == ApiKey.CREATE_TOPICS:
+            self._hold_for(self._prepare(incoming))
+        else:
+            self._follow_plan(incoming)
+
+    def _hold_for(self, work: Awaitable[None]) -> None:
+        """Let the client's later requests wait until this work has ended."""
+        self.requests.hold()
+        self._view.hold(work).add_done_callback(lambda _: self.requests.release())
+
+    async def _prepare(self, incoming: _Incoming) -> None:
+        keeper, request = self._view.keeper, incoming.request
+        await self._view.prepared(request)
+        with contextlib.suppress(PegelError):  # the client will meet the same fault
+            if keeper is not None and not await keeper.admit(self.peer, incoming.member, request):
+                await asyncio.sleep(_REFUSAL_SECONDS)
+                self._refuse(incoming, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
+                return
+        self._follow_plan(incoming)
+
+    def _follow_plan(self, incoming: _Incoming) -> None:
+        """Do with the request what the plan says."""
+        group = getattr(incoming.request, "group_id", None) or ""
+        rule = self._view.plan.meet(incoming.header.api_key, group, incoming.request)
+        if rule is not None and rule.control is not None:
+            self._hold_for(self._ask_test(rule.control, incoming))
+        else:
+            self._pass(incoming, rule)
+
+    def _pass(self, incoming: _Incoming, rule: Rule | None) -> None:
+        """Forward the request, or return it to the client, as the rule says."""
+        header, request = incoming.header, incoming.request
         if rule is not None:
             self._view.on_note(str(rule), True, rule.code)
-        self._pass(header, request, frame, rule)
-
-    def _pass(
-        self, header: RequestHeader, request: Message, frame: memoryview, rule: Rule | None
-    ) -> None:
-        """Forward the request, or return it to the client, as the rule says."""
-        if (
-            rule is not None
-            and rule.action == RequestAction.FAIL
-            and not is_question(header.api_key)
-        ):
-            if isinstance(request, ProduceRequest):
-                self._view.gaps.open(request)
-            self._refuse(header, decode_request(header, frame), rule.code, None)
-            return
-        pending = _Pending(header, request, rule)
+            if rule.action == RequestAction.FAIL and not is_question(header.api_key):
+                if isinstance(request, ProduceRequest):
+                    self._view.gaps.open(request)
+                self._refuse(incoming, rule.code)
+                return
+        pending = _Pending(header, request, rule, member=incoming.member)
         is_late = rule is not None and rule.action == RequestAction.LATE_JOBS
         with given_back(request) if is_late else contextlib.nullcontext():
             buffers = encode_request(
                 request, header.api_version, header.correlation_id, header.client_id
             )
         if rule is not None and rule.action == RequestAction.CALL and rule.call is not None:
-            self._requests.hold()
-            call = partial(rule.call, self._moment(request))
-            self._view.hold(self._call(call, pending, buffers))
+            self._hold_for(self._call(partial(rule.call, self._moment(request)), pending, buffers))
         else:
             self._forward(pending, buffers)
 
     def _moment(self, request: Message | None) -> RequestInTransit:
         return RequestInTransit(*self._door.to, getattr(request, "group_id", None) or "")
 
-    async def _ask_test(
-        self,
-        ask: Callable[[], object],
-        looked_at: Request,
-        header: RequestHeader,
-        request: Message,
-        frame: memoryview,
-    ) -> None:
-        """Let the test decide what happens to the request; later ones wait."""
-        await self._loop.run_in_executor(None, ask)
+    async def _ask_test(self, ask: Callable[[Request], object], incoming: _Incoming) -> None:
+        """Let the test decide what happens to the request."""
+        original = decode_request(incoming.header, incoming.frame)
+        looked_at = Request(original, self.peer.client_id, partial(self._view.find, *self._door.to))
+        await self._loop.run_in_executor(None, ask, looked_at)
         if looked_at.response is not None:
             self._view.on_note(f"{looked_at.name} is answered by the test", True)
-            self._answer(header, looked_at.message, looked_at.response)
+            self._answer(incoming.header, looked_at.message, looked_at.response)
         else:
-            if looked_at.rule is not None:
-                self._view.on_note(str(looked_at.rule), True, looked_at.rule.code)
-            self._pass(header, request, frame, looked_at.rule)
-        self._requests.release()
+            self._pass(incoming, looked_at.rule)
 
     async def _call(
         self, call: Callable[[], object], pending: _Pending, buffers: Sequence[Any]
@@ -459,7 +573,6 @@ class _Client(FrameProtocol):
         """Call the rule's function while the request is in transit; then forward it."""
         await self._loop.run_in_executor(None, call)
         self._forward(pending, buffers)
-        self._requests.release()
 
     def _forward(self, pending: _Pending, buffers: Sequence[Any]) -> None:
         if self._broker is None or self._broker.transport is None:
@@ -474,11 +587,10 @@ class _Client(FrameProtocol):
         self._asked.append(pending)
         self._owed.append(pending)
 
-    def _refuse(
-        self, header: RequestHeader, request: Message, code: ErrorCode, text: str | None
-    ) -> None:
-        """Respond in place of the broker; ``request`` has the names of the test."""
-        self._answer(header, request, refusal(request, code, text))
+    def _refuse(self, incoming: _Incoming, code: ErrorCode, text: str | None = None) -> None:
+        """Respond in place of the broker."""
+        original = decode_request(incoming.header, incoming.frame)
+        self._answer(incoming.header, original, refusal(original, code, text))
 
     def _answer(self, header: RequestHeader, request: Message, answer: Message) -> None:
         pending = _Pending(header, request, None, answer)
@@ -495,8 +607,7 @@ class _Client(FrameProtocol):
                 raise ProtocolError("an answer to another request")
             version, answer = _decode_answer(pending.header, frame)
         except (ProtocolError, IndexError) as error:
-            self._view.on_note(f"an unreadable response, connection closed: {error}", False)
-            self.end()
+            self._end_because(f"an unreadable response, connection closed: {error}")
             return
         rule = pending.rule
         if rule is not None and rule.action == RequestAction.FAIL:
@@ -515,8 +626,11 @@ class _Client(FrameProtocol):
             self._view.has_read |= any(
                 p.acquired_records for t in answer.responses for p in t.partitions
             )
-        names = self._view.names
-        names.outward(answer, self._view.door)
+        names, clients, ports = self._view.names, self._view.clients, self._lasting or self._view
+        names.outward(answer, ports.door)
+        if self._view.keeper is not None:
+            self._view.keeper.on_response(self.peer, pending.member, pending.request, answer)
+        clients.on_response(pending.member, answer)
         if isinstance(answer, AlterUserScramCredentialsResponse):
             asked = cast(AlterUserScramCredentialsRequest, pending.request)
             self._view.users.on_altered(asked, answer, names.stripped)
@@ -526,7 +640,8 @@ class _Client(FrameProtocol):
             return
         if rule is not None and rule.action == RequestAction.LATE:
             pending.not_before = self._loop.time() + rule.seconds
-        ready = encode_response(answer, version, pending.header.correlation_id)
+        with for_client(answer, self._origins, clients.topic_names):
+            ready = encode_response(answer, version, pending.header.correlation_id)
         if rule is not None and rule.action == RequestAction.AFTER and rule.call is not None:
             call = partial(rule.call, self._moment(pending.request))
             self._view.hold(self._answer_after(call, pending, ready))
@@ -552,6 +667,8 @@ class _Client(FrameProtocol):
             self.write(answer)
 
     def _tell(self, pending: _Pending, *, heard: bool = True) -> None:
+        if pending.header.api_key in _OF_PRODUCERS:
+            self._produced_at = real_time.monotonic()
         if pending.request is not None:
             if heard and self._rejoins is not None:
                 self._rejoins.on_answer(pending.request, pending.message)
@@ -564,7 +681,7 @@ class _Client(FrameProtocol):
 class _Broker(FrameProtocol):
     """The connection to the broker that belongs to a client's connection."""
 
-    def __init__(self, client: _Client) -> None:
+    def __init__(self, client: Connection) -> None:
         super().__init__()
         self._client = client
 

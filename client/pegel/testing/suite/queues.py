@@ -8,7 +8,7 @@ from contextlib import suppress
 from pegel.addons.queues.offsets import share_positions
 from pegel.admin.types import ConfigResourceType, ConfigSource
 from pegel.client import AsyncClient
-from pegel.errors import PegelError
+from pegel.errors import GroupNotFoundError, PegelError
 from pegel.runtime.plurals import counted
 from pegel.testing.suite.events import Place
 from pegel.testing.suite.names import Names
@@ -62,11 +62,12 @@ async def share_starts(
 ) -> Mapping[tuple[str, Place], int]:
     """By group and partition, the offset before which nobody gets a job any more.
 
-    Groups that no broker can tell anything about are left out.
+    Raises:
+        PegelError: the brokers cannot tell, so nobody knows whether jobs were given up.
     """
     found = {}
     for group in sorted(groups):
-        with suppress(PegelError):
+        with suppress(GroupNotFoundError):
             positions = await share_positions(client._cluster, names.prefix + group, _TIMEOUT)
             for place, position in positions.items():
                 where = names.stripped(place.topic), place.partition
@@ -74,15 +75,10 @@ async def share_starts(
     return found
 
 
-async def jobs_left(client: AsyncClient, names: Names, group: str, topics: Collection[str]) -> str:
-    """What is not done in these topics; empty if nothing is left. Raises PegelError."""
-    if not topics:
-        return "it has read nothing yet"
-    places = [
-        TopicPartition(names.prefix + topic, part.partition)
-        for topic in sorted(topics)
-        for part in (await client.admin.describe_topic(names.prefix + topic)).partitions
-    ]
+async def jobs_left(
+    client: AsyncClient, names: Names, group: str, places: Collection[TopicPartition]
+) -> str:
+    """What is not done in these partitions; empty if nothing is left. Raises PegelError."""
     positions = await share_positions(client._cluster, names.prefix + group, _TIMEOUT, places)
     starts = await client.admin.list_offsets(dict.fromkeys(places, -2))
     ends = await client.admin.list_offsets(dict.fromkeys(places, -1))

@@ -17,11 +17,12 @@ from pegel.runtime.timeouts import end_tasks
 from pegel.testing.suite import real_time
 from pegel.testing.suite.events import Exchange, OnNote
 from pegel.testing.suite.home import ClusterSpec, Membership, join
+from pegel.testing.suite.logins import delete_users
 from pegel.testing.suite.names import Names
 from pegel.testing.suite.proxy import Proxy
 from pegel.testing.suite.queues import begin_with_the_first
 from pegel.testing.suite.snapshots import CachedState, new_names
-from pegel.testing.suite.stable.address import StableAddress
+from pegel.testing.suite.stable.address import Fixture, StableAddress
 from pegel.testing.suite.stable.entrance import Entrance
 from pegel.testing.suite.values import delete_values
 
@@ -112,7 +113,7 @@ class Session:
         names = new_names()
         prepare = partial(begin_with_the_first, self.client, names, ignore)
         outside = Proxy(names, ignore, ignore, prepare)
-        return StableAddress(entrance, self._addresses, self.client, outside)
+        return StableAddress(entrance, self._addresses, self.client, outside, self.discard_soon)
 
     async def drain(self) -> None:
         """Wait a moment for the writes that are passing through the stable address."""
@@ -130,7 +131,8 @@ class Session:
         names: Names,
         on_exchange: Callable[[Exchange], None],
         on_note: OnNote,
-        on_warning: Callable[[str], None] = lambda _text: None,
+        on_warning: Callable[[str], None],
+        fixture: Fixture,
     ) -> tuple[Proxy, str]:
         """Create a view for one test, and its bootstrap. Waits while another breaks the cluster."""
         self.take_turn()
@@ -139,13 +141,17 @@ class Session:
             prepare = partial(begin_with_the_first, self.client, names, on_warning)
             view = Proxy(names, on_exchange, on_note, prepare)
             doors = [view.door(host, port) for host, port in self._addresses]
-            if self.stable is not None:
-                await self.stable.enter(view)
             return view, ",".join(write_address(*door) for door in doors)
 
         view, bootstrap = self.run(open_view())
         with self._turn:
             self._views.add(view)
+        if self.stable is not None:
+            try:
+                self.run(self.stable.enter(view, fixture))
+            except Exception:
+                self.end(view, ())
+                raise
         return view, bootstrap
 
     @property
@@ -162,14 +168,31 @@ class Session:
     def end(self, view: Proxy, topics: Iterable[str]) -> None:
         """End a test: disconnect its clients, and delete its topics in the background."""
 
-        async def close_view() -> None:
+        try:
             if self.stable is not None:
-                await self.stable.leave(view)
-            elif view.connected:
-                self.has_stranded_clients = True
+                if view in self._breakers and self.is_kept(view):
+                    self.heal(view)  # only a healthy cluster can be cleared
+                self.run(self.stable.leave(view))
+        finally:
+            self._close_view(view)
+        if self.stable is None or self.stable.namespace.names.prefix != view.names.prefix:
+            self.background.discard(view.names, topics)
+
+    def is_kept(self, view: Proxy) -> bool:
+        """Whether the proxy's topics and groups have to outlast its fixture."""
+
+        async def look() -> bool:
+            stable = self.stable
+            return stable is not None and stable.view is view and stable.namespace.is_needed
+
+        return self.run(look())
+
+    def _close_view(self, view: Proxy) -> None:
+        async def close() -> None:
+            self.has_stranded_clients |= self.stable is None and bool(view.connected)
             await view.close()
 
-        self.run(close_view())
+        self.run(close())
         with self._turn:  # a fault may still be in progress in another thread
             self._views.discard(view)
             broke = view in self._breakers
@@ -179,13 +202,6 @@ class Session:
                     self._membership.ask(do="end")
                 if broke and self._views:
                     self._membership.ask(do="use")
-        self.background.discard(view.names, topics)
-
-    def rename(self, view: Proxy, prefix: str) -> None:
-        """Give a test other data under the same names. Call it in the session's thread."""
-        view.rename(prefix)
-        if self.stable is not None and self.stable.turn.view is view:
-            self.stable.begin_turn()
 
     def heal(self, view: Proxy) -> None:
         """End all faults, and wait until each broker has caught up."""
@@ -234,9 +250,7 @@ class Session:
             for topic in sorted(topics | {name for name in listed if names.is_own(name)}):
                 with suppress(PegelError):
                     await admin.delete_topic(topic)
-            for user in await admin.describe_users():
-                if names.is_own(user.name):
-                    await admin.delete_user(user.name)
+            await delete_users(self.client, names)
             if self._membership is None:
                 for group in await admin.list_groups():
                     if names.is_own(group.group):
@@ -281,7 +295,6 @@ class Session:
         async def end() -> None:
             if self.stable is not None:
                 await self.stable.close()
-                self.discard_soon(self.stable.outside.names, ())
             if self._membership is None:  # otherwise the cluster is removed as well
                 for kept in self.prepared.values():
                     self._in_background(kept.drop())

@@ -63,6 +63,9 @@ class State:
     values: Mapping[str, bytes] = field(default_factory=dict)
 
 
+EMPTY = State({}, {})
+
+
 def new_names() -> Names:
     """Names that are not in use."""
     return Names(f"t{secrets.token_hex(4)}-")
@@ -170,7 +173,7 @@ async def take(client: AsyncClient, names: Names) -> State:
 
 
 async def put_back(client: AsyncClient, names: Names, state: State) -> None:
-    """Recreate everything under ``names``, which must not be in use.
+    """Recreate everything under ``names``, where topics must be empty if they exist.
 
     Raises:
         PegelError.
@@ -182,6 +185,7 @@ async def put_back(client: AsyncClient, names: Names, state: State) -> None:
                 partitions=len(topic.partitions),
                 replication=topic.replication,
                 config={key: value for key, value in topic.config.items() if key != FENCING_LOCK},
+                exist_ok=True,
             )
             for name, topic in state.topics.items()
         )

@@ -12,6 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.matrix_suite import ROOT
+
 pytestmark = [pytest.mark.process, pytest.mark.long]
 
 STABLE = ("-o", "kafka_env=BROKERS")
@@ -24,6 +26,15 @@ def test_with(kafka):
 
 def test_without():
     assert "BROKERS" not in os.environ
+"""
+DICT_CONFIG = """
+import logging.config
+
+handlers = {"console": {"class": "logging.StreamHandler"}}
+logging.config.dictConfig({"version": 1, "handlers": handlers, "root": {"handlers": ["console"]}})
+
+def run(job):
+    raise ValueError("no such customer")
 """
 STRANDED = """
 from confluent_kafka import Producer
@@ -59,32 +70,44 @@ def run_pytest(folder: Path, *arguments: str, code: int = 0) -> str:
 
 @pytest.mark.parametrize("library", ["confluent", "kafka_python", "aiokafka", "pegel or work"])
 def test_kept_clients_work_in_every_test(folder: Path, library: str) -> None:
-    assert "discarded" not in run_pytest(folder, "kept_clients.py", "-k", library, *STABLE)
+    assert "passed" in run_pytest(folder, "kept_clients.py", "-k", library, *STABLE)
 
 
-def test_a_late_commit_of_a_kept_member_stays_out_of_the_next_test(folder: Path) -> None:
-    chosen = "-p", "late_commits", "-k", "aiokafka and classic"
-    assert "5 passed" in run_pytest(folder, "kept_clients.py", *chosen, *STABLE)
+def test_kept_clients_see_one_continuous_cluster(folder: Path) -> None:
+    assert "29 passed" in run_pytest(folder, "continuity.py", *STABLE)
 
 
-def test_a_commit_during_a_rewind_stays_out_of_the_next_test(folder: Path) -> None:
-    assert "4 passed" in run_pytest(folder, "rewound_commits.py", *STABLE)
+def test_kept_members_learn_of_new_partitions(folder: Path) -> None:
+    said = run_pytest(folder, "early_subscribers.py", "--timeout=120", *STABLE)
+    assert "keeps its 3 partitions" in said
 
 
-def test_old_and_new_positions_in_one_commit_are_told_apart(folder: Path) -> None:
-    assert "8 passed" in run_pytest(folder, "assigned_commits.py", *STABLE)
+@pytest.mark.parametrize("phase", ["alone", "broken"])
+def test_the_shop_passes_unless_it_is_broken(phase: str) -> None:
+    command = [sys.executable, "-m", "dev.campaigns.shop", "--tests=1", "--phases", phase]
+    assert subprocess.call(command, cwd=ROOT) == 0
 
 
-def test_nothing_reaches_the_next_test_and_surprises_are_reported(folder: Path) -> None:
+def test_faststream(folder: Path) -> None:
+    assert "2 passed" in run_pytest(folder, "frameworks.py::test_faststream")
+
+
+def test_faust(folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    install = [sys.executable, "-m", "pip", "install", "--quiet", "--no-compile", "--group=faust"]
+    subprocess.run([*install, "--target", tmp_path / "packages"], cwd=ROOT, check=True)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "packages"), prepend=os.pathsep)
+    assert "2 passed" in run_pytest(folder, "frameworks.py::test_faust")
+
+
+def test_tests_are_isolated_and_surprises_are_reported(folder: Path) -> None:
     said = run_pytest(folder, "isolation.py", *STABLE)
-    assert "records for 'orders' were discarded" in said
     assert "while no kafka fixture was active" in said
     assert "while several kafka fixtures were active" in said
 
 
 def test_forgotten_clients_do_not_disturb_new_ones(folder: Path) -> None:
     said = run_pytest(folder, "forgotten_clients.py", "--kafka-brokers=1", *STABLE)
-    assert "records for 'slow' were discarded" in said
+    assert "7 passed" in said
 
 
 def test_the_variables_can_end_with_each_test(tmp_path: Path) -> None:
@@ -144,3 +167,24 @@ def test_a_django_worker_is_set_up_and_outlasts_a_broken_connection(folder, kafk
             worker.terminate()
     with closing(sqlite3.connect(project / "db.sqlite3")) as database:
         assert database.execute("select count(*) from polls_vote").fetchone() == (3,)
+
+
+@pytest.mark.parametrize("database", ["", "test.sqlite3"], ids=["in memory", "file"])
+def test_a_child_process_never_opens_the_real_database(folder, monkeypatch, database) -> None:
+    monkeypatch.setenv("TEST_DATABASE", database)
+    assert "1 passed" in run_pytest(folder / "django_project", "polls/process_tests.py")
+    assert not (folder / "django_project" / "db.sqlite3").exists()
+
+
+@pytest.mark.parametrize("options", ["", "--processes 1"], ids=["thread", "process"])
+def test_dict_config_does_not_silence_a_worker(tmp_path, kafka, options) -> None:
+    (tmp_path / "tasks.py").write_text(DICT_CONFIG)
+    kafka.write("jobs", b"1")
+    command = f"-m pegel work tasks:run --topic jobs --group g --attempts 1 {options}"
+    arguments = [sys.executable, *command.split(), "-b", kafka.bootstrap]
+    with subprocess.Popen(arguments, cwd=tmp_path, stderr=subprocess.PIPE, text=True) as worker:
+        try:
+            kafka.wait_until_done("g")
+        finally:
+            worker.terminate()
+        assert "no such customer" in worker.communicate()[1]

@@ -165,6 +165,7 @@ def test_what_is_over_at_once_may_have_a_block_too(kafka: Kafka) -> None:
         client.admin.alter_group_offsets("billing", {("orders", 0): 0})
         with kafka.expire_session("billing"), kafka.jump_time(1):
             assert values(kafka, "orders") == [b"old"]
+        assert "no members" in kafka.warnings.pop()
         with kafka.expire_records("orders"):
             assert not values(kafka, "orders")
         with kafka.leader("orders").restart() as fault:

@@ -1,188 +1,218 @@
-"""Ports that last as long as the test process, in front of the proxy of the current test.
+"""Ports that last as long as the test process, and whose connections each fixture takes over.
 
 A test's own ports close with the test, which shuts out every client that it leaves behind. These
-ports are for the clients that an application keeps on purpose.
+ports are for the clients that an application keeps on purpose. While there are any, a fixture
+continues in their ``Namespace``, so that they keep their leaders, groups and positions.
 """
 
 from __future__ import annotations
 
 import asyncio
 import socket
-import time
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from contextlib import suppress
+from typing import NamedTuple
 
 from pegel.client import AsyncClient
-from pegel.cluster.metadata_cache import NOT_THERE
-from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
-from pegel.protocol.messages.produce import ProduceRequest
-from pegel.protocol.schema import Message
+from pegel.errors import PegelError
+from pegel.protocol.api_keys import ApiKey
 from pegel.runtime.free_ports import HOST
 from pegel.testing.suite import real_time
-from pegel.testing.suite.names import replace_addresses
-from pegel.testing.suite.proxy import Proxy
-from pegel.testing.suite.stable.batches import Batches
-from pegel.testing.suite.stable.connection import Connection
+from pegel.testing.suite.leaders import brokers_agree
+from pegel.testing.suite.names import Names
+from pegel.testing.suite.origins import Origins
+from pegel.testing.suite.proxy import Address, Connection, Proxy
+from pegel.testing.suite.snapshots import EMPTY, State, new_names, put_back, take
 from pegel.testing.suite.stable.entrance import Entrance
-from pegel.testing.suite.stable.epochs import Epochs
-from pegel.testing.suite.stable.members import Members
-from pegel.testing.suite.stable.positions import Positions
-from pegel.testing.suite.stable.producing import produce
-from pegel.testing.suite.stable.route import Address, Route
-from pegel.testing.suite.stable.turn import KnownTopics, Turn
+from pegel.testing.suite.stable.namespace import Namespace
 
 # Producers count as drained after a pause that is well above their usual linger time of 5 ms.
 _QUIET_SECONDS, _DRAIN_SECONDS_MAX = 0.025, 1.0
-_RECONNECT_SECONDS_MAX = 15.0  # librdkafka waits the longest between attempts: about 10 s
+
+
+class Fixture(NamedTuple):
+    """What the address needs from a fixture.
+
+    Attributes:
+        begin_anew: called when the proxy has other data, which begins with this state.
+        finish: gives the lasting consumers a moment to handle the fixture's records.
+    """
+
+    begin_anew: Callable[[Proxy, State], None]
+    finish: Callable[[], Awaitable[None]]
 
 
 class StableAddress:
-    """Leads to the latest fixture that is open. Use it only in the session's event loop.
+    """Leads to one fixture at a time. Use it only in the session's event loop.
 
     Args:
-        outside: where the address leads while no fixture is open.
+        outside: where the address leads between fixtures.
+        discard: deletes everything with these names.
 
     Attributes:
         warnings: those that have not been shown yet; any thread may take them.
     """
 
     def __init__(
-        self, entrance: Entrance, brokers: Sequence[Address], client: AsyncClient, outside: Proxy
+        self,
+        entrance: Entrance,
+        brokers: Sequence[Address],
+        client: AsyncClient,
+        outside: Proxy,
+        discard: Callable[[Names, Iterable[str]], None],
     ) -> None:
         self.warnings: deque[str] = deque()
-        self.outside = outside
+        self.view = self._outside = outside
         self._client = client
-        self._views: list[Proxy] = []
-        self._connections: set[Connection] = set()
-        self._cut_off_at: dict[str, float] = {}  # by client id
+        self._discard = discard
+        self._fixtures: dict[Proxy, Fixture] = {}
         self._ports: dict[Address, int] = {}
         self._servers: list[asyncio.Task[asyncio.Server]] = []
-        self._known = KnownTopics()
-        self._batches = Batches(entrance.opened_ms)
-        self._epochs = Epochs()
-        self._members = Members()
-        self._positions = Positions(self._members)
-        self.begin_turn()
-        self._listen(entrance.take(), brokers, is_bootstrap=True)
+        self.follow(outside)
+        self._listen(entrance.take(), brokers)
 
-    async def enter(self, view: Proxy) -> None:
-        await self.drain()
-        self._views.append(view)
-        self.begin_turn()
+    def origins_of(self, client_id: str) -> Origins:
+        return self.namespace.topics.readers_origins.get(client_id, self.view.origins)
+
+    async def enter(self, view: Proxy, fixture: Fixture) -> None:
+        self._fixtures[view] = fixture
+        await self._lead_to(view, EMPTY)
 
     async def leave(self, view: Proxy) -> None:
         """Call this before the proxy is closed."""
-        if view is self.turn.view:
+        try:
+            if view is self.view:
+                view.wind_down()
+                await self.finish()
+        finally:
+            del self._fixtures[view]
+        if view is self.view:
+            self._outside.rename(new_names().prefix)
+            await self._lead_to(self._outside, EMPTY)
+
+    async def resume(self) -> None:
+        """Return to the latest fixture of a wider scope, which a narrower one has displaced."""
+        if self._fixtures and self.view is self._outside:
+            view = next(reversed(self._fixtures))
+            names = Names(view.names.prefix)
+            await self._lead_to(view, None)
+            if view.names.prefix != names.prefix:
+                self._discard(names, ())
+
+    async def restore(self, state: State) -> None:
+        """Replace the current fixture's data in place."""
+        await self.finish()
+        await self._hand_over(self.view, state)
+
+    async def finish(self) -> None:
+        """Give the lasting clients a moment to complete their work in the current fixture."""
+        await self.drain()
+        if self.view in self._fixtures and self.namespace.clients.lasting_members:
+            await self._fixtures[self.view].finish()
             await self.drain()
-        self._views = [other for other in self._views if other is not view]
-        if view is self.turn.view:
-            self.begin_turn()
 
     async def drain(self) -> None:
-        """Give the records that are on their way a moment to reach the current test."""
+        """Give the records that are on their way a moment to reach the current fixture."""
         deadline = real_time.monotonic() + _DRAIN_SECONDS_MAX
         while (since := real_time.monotonic()) < deadline:
             await asyncio.sleep(_QUIET_SECONDS)
-            if not any(one.is_producing or one.produced_at > since for one in self._connections):
+            if not any(one.has_produced_since(since) for one in self.view.lasting):
                 return
-
-    def begin_turn(self) -> None:
-        """Move all connections to the latest fixture, with the names that it has now."""
-        view = self._views[-1] if self._views else self.outside
-        since = real_time.monotonic() - _RECONNECT_SECONDS_MAX
-        self._cut_off_at = {name: at for name, at in self._cut_off_at.items() if at > since}
-        self.turn: Turn = Turn(
-            view=view,
-            prefix=view.names.prefix,
-            is_in_test=bool(self._views),
-            is_nested=len(self._views) > 1,
-            kept={one.client_id for one in self._connections if one.client_id is not None},
-            cut_off=set(self._cut_off_at),
-            known=self._known,
-            client=self._client,
-            warn=self._warn,
-        )
-        # The middle of the pause, so that the rounding of a client's clock makes no difference.
-        self._batches.on_turn(self.turn.prefix, real_time.wall_ms() - int(_QUIET_SECONDS * 500))
-        self._batches.retain({one.names.prefix for one in (self.outside, *self._views)})
-        self._epochs.on_turn()
-        for connection in self._connections:
-            connection.on_turn()
 
     async def close(self) -> None:
         for server in await asyncio.gather(*self._servers):
             server.close()
-        for connection in list(self._connections):
-            connection.end()
-        await self.outside.close()
+        await self._outside.close()
+        self._discard(self.namespace.names, ())
 
-    def on_opened(self, connection: Connection) -> None:
-        self._connections.add(connection)
-
-    def on_closed(self, connection: Connection) -> None:
-        if connection in self._connections:
-            self._connections.remove(connection)
-            by_client = connection.transport is None
-            if not by_client and connection.client_id is not None:
-                self._cut_off_at[connection.client_id] = real_time.monotonic()
-            self._positions.on_closed(connection, self.turn.prefix, by_client=by_client)
-
-    async def serve(
-        self, connection: Connection, route: Route, request: Message, version: int
-    ) -> Message | None:
-        """Return the response, if the request has one. Raises OSError."""
-        turn = route.turn
-        self._epochs.inward(request)
-        if isinstance(request, MetadataRequest) and route.client_id in turn.kept:
-            turn.provided.update(topic.name for topic in request.topics or () if topic.name)
-        if isinstance(request, ProduceRequest):
-            # If the test has set its clock back, its own records look like late ones.
-            is_set_back = self._batches.is_late(int(time.time() * 1000))
-            may_be_late = connection.may_be_late and not is_set_back
-            response = await produce(
-                route, self._batches, request, version, may_be_late=may_be_late
-            )
-        elif (response := await self._members.answer(route, request)) is None:
-            response = await self._positions.ask(connection, route, request, version)
-            self._members.on_response(route, request, response)
-        if isinstance(response, MetadataResponse):
-            turn.on_metadata(response)
-            if connection.first_turn is not turn or not turn.is_in_test:
-                self._keep_used_topics(route, response)
-        if response is not None:
-            self._epochs.outward(response)
-            replace_addresses(response, self._door)
-        return response
-
-    def _keep_used_topics(self, route: Route, response: MetadataResponse) -> None:
-        """Hide from a kept client that its topics are missing, which it may take as fatal."""
-        for index, topic in enumerate(response.topics):
-            name = topic.name or self._known.name(topic.topic_id)
-            if topic.error_code not in NOT_THERE or name in route.turn.topics:
-                continue  # it exists, or this test has deleted it
-            has_written = (route.client_id, name) in self._known.written
-            if has_written or self._positions.has_read_before(route, name):
-                response.topics[index] = self._known.as_before(name) or topic
-
-    def _door(self, host: str, port: int) -> Address:
-        """Return the lasting address for a port of the current proxy; opened on first use."""
-        broker = self.turn.view.behind(port)
-        if broker is None:
-            return host, port
-        if broker not in self._ports:
+    def door(self, host: str, port: int) -> Address:
+        """Return the lasting address of a broker; opened on first use."""
+        if (host, port) not in self._ports:
             listener = socket.create_server((HOST, 0))
-            self._ports[broker] = listener.getsockname()[1]
-            self._listen(listener, [broker], is_bootstrap=False)
-        return HOST, self._ports[broker]
+            self._ports[host, port] = listener.getsockname()[1]
+            self._listen(listener, [(host, port)])
+        return HOST, self._ports[host, port]
 
-    def _listen(
-        self, listener: socket.socket, brokers: Sequence[Address], *, is_bootstrap: bool
-    ) -> None:
+    async def _lead_to(self, view: Proxy, state: State | None) -> None:
+        """Switch to a proxy that has this state; None if its state has to be read."""
+        previous = self.view
+        if view is not self._outside:
+            await self.finish()
+            await self.namespace.adopt_topics()
+        if not self.namespace.is_needed:
+            if previous is self._outside:
+                self._discard(self.namespace.names, ())
+            self.follow(view)
+            return
+        if previous not in self._fixtures:
+            await self._hand_over(view, state or await take(self._client, view.names))
+            return
+        self._warn(
+            "clients were kept while several kafka fixtures were active: they use the topics of "
+            "the latest fixture, and the wider one continues with a copy of its data"
+        )
+        names, displaced = new_names(), await self.namespace.take()
+        await put_back(self._client, names, displaced)
+        await self._hand_over(view, EMPTY)
+        previous.rename(names.prefix)
+        self._fixtures[previous].begin_anew(previous, displaced)
+
+    def follow(self, view: Proxy) -> None:
+        """Lead to the data that the proxy has; no client knows the previous data."""
+        self.namespace: Namespace = Namespace(self._client, view, self._announce, self._warn)
+        self._attach(view)
+
+    async def _hand_over(self, view: Proxy, state: State) -> None:
+        """Clear the namespace while its clients wait, and give it to the proxy with this state."""
+        previous, namespace = self.view, self.namespace
+        async with previous.standing_still():
+            try:
+                await namespace.clear()
+            finally:
+                view.rename(namespace.names.prefix)
+                view.clients, view.origins = namespace.clients, namespace.topics.origins
+                self._attach(view)
+                if view in self._fixtures:
+                    self._fixtures[view].begin_anew(view, state)
+        await namespace.fill(state)
+
+    def _attach(self, view: Proxy) -> None:
+        previous, self.view = self.view, view
+        previous.keeper, view.keeper = None, self.namespace
+        view.ids |= previous.ids
+        self.namespace.is_in_test = view is not self._outside
+        for connection in previous.lasting:
+            connection.move_to(view)
+
+    def _announce(self, topic: str) -> None:
+        self.view.do(self._reconnect_subscribers(topic))
+
+    async def _reconnect_subscribers(self, topic: str) -> None:
+        """Make kept members of classic groups see new partitions now, instead of in minutes.
+
+        Clients refresh their metadata when a broker closes a connection; a rebalance follows.
+        """
+        members = {
+            one
+            for one in self.namespace.clients.lasting_members
+            if one.is_kept and one.joins_with == ApiKey.JOIN_GROUP
+            if topic in one.topics or not one.topics  # Its pattern may have matched nothing yet.
+        }
+        if members:
+            with suppress(PegelError):
+                await brokers_agree(self._client, self.namespace.names.prefix + topic)
+            self.namespace.to_rebalance |= members
+            for connection in self.view.lasting:
+                if any(connection.peer is member.peer for member in members):
+                    connection.end()
+
+    def _listen(self, listener: socket.socket, brokers: Sequence[Address]) -> None:
         candidates = deque(brokers)
 
         def connect() -> Connection:
             candidates.rotate()  # a client's next attempt avoids a broker that hangs
-            return Connection(self, list(candidates), is_bootstrap=is_bootstrap)
+            return Connection(self.view, list(candidates), self)
 
         loop = asyncio.get_running_loop()
         self._servers.append(loop.create_task(loop.create_server(connect, sock=listener)))
@@ -190,4 +220,3 @@ class StableAddress:
     def _warn(self, text: str) -> None:
         if text not in self.warnings:
             self.warnings.append(text)
-            self.turn.view.on_note(text, False)

@@ -8,14 +8,12 @@ import threading
 from collections.abc import Callable
 
 from pegel.runtime.free_ports import HOST
-from pegel.testing.suite import real_time
 
 
 class Entrance:
     """A listening socket. ``on_client`` is called in a thread if a client comes before ``take``."""
 
     def __init__(self, on_client: Callable[[], object]) -> None:
-        self.opened_ms = real_time.wall_ms()
         self._listener = socket.create_server((HOST, 0))
         self.bootstrap = f"{HOST}:{self._listener.getsockname()[1]}"
         self._watching, ended = socket.socketpair()

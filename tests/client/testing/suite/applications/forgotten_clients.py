@@ -18,7 +18,7 @@ def settings(client_id):
 
 
 def now_ms():
-    return int(time.time() * 1000) | 1  # not a whole second
+    return int(time.time() * 1000)
 
 
 @pytest.mark.parametrize("value", [b"1", b"2"])
@@ -73,7 +73,7 @@ def test_ends_during_an_outage(kafka):
     left["cut off"] = left["loop"].run_until_complete(send())
 
 
-def test_gets_nothing_from_that_outage(kafka):
+def test_a_retry_that_is_acknowledged_is_stored(kafka):
     kafka.topic("orders")
     left["loop"].run_until_complete(left["cut off"])
-    assert not kafka.read("orders")
+    assert [record.value for record in kafka.read("orders")] == [b"late"]

@@ -1,7 +1,6 @@
 """Pairs of tests, of which the first leaves something behind; run with ``kafka_env=BROKERS``."""
 
 import os
-import time
 
 import pytest
 from confluent_kafka import Consumer, Producer
@@ -16,10 +15,6 @@ def values(kafka):
     return [record.value for record in kafka.read("orders")]
 
 
-def leave_unflushed(producer):
-    producer.produce("orders", b"late", timestamp=int(time.time() * 1000) | 1)  # not a whole second
-
-
 def send(producer, value):
     producer.produce("orders", value)
     assert producer.flush(60) == 0
@@ -28,18 +23,17 @@ def send(producer, value):
 def test_leaves_records(kafka):
     send(LINGERING, b"first")
     kafka.delay("Metadata", 200, times=100)
-    left["own"], left["asking"] = Producer(kafka.confluent_kafka()), Producer(SETTINGS)
+    left["own"] = Producer(kafka.confluent_kafka())
     for producer in (LINGERING, *left.values()):
-        leave_unflushed(producer)
+        producer.produce("orders", b"late")
 
 
-def test_gets_none_of_them(kafka):
+def test_gets_only_the_record_of_the_kept_producer(kafka):
     kafka.topic("orders")
     assert left["own"].flush(0.2) == 1
-    assert left.pop("asking").flush(60) == 0
     send(LINGERING, b"second")
     send(LINGERING, b"third")
-    assert values(kafka) == [b"second", b"third"]
+    assert values(kafka) == [b"late", b"second", b"third"]
 
 
 def test_creates_a_topic_that_a_kept_client_has_just_asked_for(kafka):
@@ -80,9 +74,11 @@ def test_a_consumer_of_the_latest_records_misses_none(kafka, count):
                 partitions[0].offset = 0
                 consumer.assign(partitions)
 
-        left.update(is_new=True, latest=Consumer(SETTINGS | {"group.id": "latest"}))
+        left.update(
+            is_new=True, latest=Consumer(SETTINGS | {"group.id": "latest", "client.id": "new"})
+        )
         left["latest"].subscribe(["orders"], on_assign=rewind_once)
-    assert [left["latest"].poll(60).offset() for _ in range(count)] == list(range(count))
+    assert [int(left["latest"].poll(60).value()) for _ in range(count)] == list(range(count))
     left["latest"].commit(asynchronous=False)
     kafka.wait_until_done("latest")
 

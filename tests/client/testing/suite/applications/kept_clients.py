@@ -19,7 +19,6 @@ BROKERS = os.environ["BROKERS"]
 WAIT = 120
 leaders = []
 LIBRARIES = ["confluent", "kafka_python", "aiokafka", "pegel"]
-# A killed leader leaves the clients with a leader epoch that the next test's topic does not have.
 rounds = pytest.mark.parametrize("round_", ["first", "second", "killed", "later", "last"])
 
 
@@ -167,7 +166,6 @@ def receive(request):
 
 @rounds
 def test_a_consumer(kafka, receive, round_):
-    # Some logs end before the consumer's old position, and some after it.
     values = [f"{round_} {number}".encode() for number in range(len(round_))]
     kafka.topic("orders")
     if round_ == "killed":

@@ -1,7 +1,7 @@
 """Fixtures of the application that know nothing of ``kafka``; run with ``kafka_env=BROKERS``."""
 
 import os
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
 import freezegun
 import pytest
@@ -10,8 +10,6 @@ import time_machine
 import pegel
 
 NOW = datetime.now(UTC)
-if NOW.microsecond < 1000:  # a whole second is never taken for a late record
-    NOW += timedelta(milliseconds=1)
 
 
 @pytest.fixture(scope="module")
