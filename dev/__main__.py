@@ -53,6 +53,7 @@ TOOLS = {
         "dev.campaigns.bit_flips", "flip a bit on each broker under load; nobody intervenes"
     ),
     "check-cost": Tool("dev.measure.check_cost", "measure what the background check of logs costs"),
+    "turns": Tool("dev.measure.turns", "measure how long each request holds the event loop"),
     "compatibility": Tool(
         "dev.compatibility", "test our client with Apache Kafka 0.11 to 4.4, and write its page"
     ),
