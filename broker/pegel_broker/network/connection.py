@@ -164,6 +164,7 @@ class ClientConnection(FrameProtocol):
 
     def _count_for(self, client_id: str | None) -> None:
         self._detach_client()
+        self.line = client_id
         self._client_id, self._client = client_id, self._accounting.clients.attach(client_id)
         self._sender = Sender(self._client, self.peer)
 
@@ -309,8 +310,10 @@ class ClientConnection(FrameProtocol):
         else:
             answer = handler(request)
         slot.returned = slot.ready = self._now()
-        if header.api_key == ApiKey.PRODUCE:
-            self._await_room(request.message, len(frame))
+        if isinstance(message, ProduceRequest):
+            if message.topic_data:  # different applications often have the same default client id
+                self.line = message.topic_data[0].name or message.topic_data[0].topic_id
+            self._await_room(message, len(frame))
         if answer is None:
             accounting.finished(slot, slot.ready, self._sender)
             return  # acks=0: no response
@@ -334,13 +337,12 @@ class ClientConnection(FrameProtocol):
     def _has_ready_response(self) -> bool:
         return any(slot.message is not None for slot in self._slots)
 
-    def _await_room(self, message: Message, size: int) -> None:
+    def _await_room(self, message: ProduceRequest, size: int) -> None:
         """Stop reading from a producer if the disk or the checks of batches cannot keep up."""
         if self._queued_bytes:
             return
         replicas = self._broker.replicas
         unchecked = replicas.validation_queue
-        assert isinstance(message, ProduceRequest)
         peer = "" if message.transactional_id else self.peer
         if replicas.logs.await_room(self._on_room) or (
             unchecked.lines and unchecked.await_room(peer, self._on_room)
@@ -421,7 +423,7 @@ class ClientConnection(FrameProtocol):
         slot.ready = self._now()
         if self._slots and self._slots[0] is slot:
             if self.is_patient and self._time_slice.is_over(had_some=False):  # thousands at once
-                self._time_slice.rest(self._write_ready, had_some=False)
+                self._time_slice.rest(self._write_ready, had_some=False, line=self.line)
             else:
                 self._write_ready()
 

@@ -13,7 +13,7 @@ import asyncio
 import mmap
 import struct
 import sys
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 from typing import cast
 
 from pegel.protocol.schema import Buffer
@@ -63,6 +63,8 @@ class FrameProtocol(asyncio.BufferedProtocol):
     # Whether even the first frame of a read may be delayed to another loop iteration. True for
     # client connections, of which there may be thousands; false for connections between nodes.
     is_patient = False
+    # Connections with the same value wait in one line when the loop is busy; see ``TimeSlice``.
+    line: Hashable = None
 
     def __init__(self, max_frame_bytes: int = DEFAULT_MAX_FRAME_BYTES) -> None:
         self.max_frame_bytes = max_frame_bytes
@@ -300,7 +302,9 @@ class FrameProtocol(asyncio.BufferedProtocol):
             self.transport.pause_reading()
         self._resting = True
         self.partial_since = None  # the delay is ours
-        self._time_slice.rest(self._go_on, had_some=had_some, is_patient=self.is_patient)
+        self._time_slice.rest(
+            self._go_on, had_some=had_some, is_patient=self.is_patient, line=self.line
+        )
 
     def _go_on(self) -> None:
         self._resting = False

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections import deque
-from collections.abc import Callable
+from collections import OrderedDict, deque
+from collections.abc import Callable, Hashable
 from weakref import WeakValueDictionary
 
 # Maximum time (seconds) to process received frames before other work runs. A chunk can contain a
@@ -15,6 +15,9 @@ HAND_OUT_SECONDS = 0.005
 # together are written and replicated together, so these get more time, though not as much as
 # heartbeats could spare.
 QUIET_SECONDS = 0.05
+
+# The callbacks that wait in each line. The line whose turn is next comes first.
+_Lines = OrderedDict[Hashable, deque[Callable[[], None]]]
 
 
 class TimeSlice:
@@ -34,11 +37,11 @@ class TimeSlice:
         self._began_at = 0.0
         # Callbacks for the next iteration, from connections that had time in this one and from
         # those that had none.
-        self._busy: deque[Callable[[], None]] = deque()
-        self._quiet: deque[Callable[[], None]] = deque()
+        self._busy: _Lines = OrderedDict()
+        self._quiet: _Lines = OrderedDict()
         # Connections between nodes have a line of their own. Behind hundreds of busy clients, their
         # heartbeats would wait for seconds, and the controllers would lose their leader.
-        self._urgent: deque[Callable[[], None]] = deque()
+        self._urgent: _Lines = OrderedDict()
 
     def is_over(self, *, had_some: bool) -> bool:
         """Whether a connection, which has had some of this iteration or not, should wait."""
@@ -48,10 +51,21 @@ class TimeSlice:
             self._loop.call_soon(self._end)
         return now > self._began_at + (HAND_OUT_SECONDS if had_some else QUIET_SECONDS)
 
-    def rest(self, go_on: Callable[[], None], *, had_some: bool, is_patient: bool = True) -> None:
-        """Call ``go_on`` in another iteration; for connections that ``is_over`` told to wait."""
+    def rest(
+        self,
+        go_on: Callable[[], None],
+        *,
+        had_some: bool,
+        is_patient: bool = True,
+        line: Hashable = None,
+    ) -> None:
+        """Call ``go_on`` in another iteration; for connections that ``is_over`` told to wait.
+
+        Lines take turns, however many connections wait in each. So the hundreds of connections of
+        one busy application delay another application no more than a single connection would.
+        """
         patient = self._busy if had_some else self._quiet
-        (patient if is_patient else self._urgent).append(go_on)
+        (patient if is_patient else self._urgent).setdefault(line, deque()).append(go_on)
 
     def _end(self) -> None:
         self._began = False
@@ -64,9 +78,15 @@ class TimeSlice:
             self._began_at = self._loop.time()
             self._call(self._quiet, had_some=False)
 
-    def _call(self, waiting: deque[Callable[[], None]], *, had_some: bool) -> None:
-        while waiting and not self.is_over(had_some=had_some):
+    def _call(self, lines: _Lines, *, had_some: bool) -> None:
+        served: Hashable = None
+        while lines and not self.is_over(had_some=had_some):
+            served, waiting = next(iter(lines.items()))
+            if len(waiting) == 1:
+                del lines[served]
             waiting.popleft()()
+        if served in lines:
+            lines.move_to_end(served)
 
 
 # By the loop's id. Each ``TimeSlice`` keeps its loop alive, and the connections keep the

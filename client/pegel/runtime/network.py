@@ -138,6 +138,7 @@ ACCEPT_RETRY = 0.1
 # Seconds between warnings while no connections can be accepted.
 COMPLAINT_INTERVAL = 60.0
 _BACKLOG = 1024
+ACCEPTED_PER_TURN = 16
 
 
 class _RealListener:
@@ -174,22 +175,24 @@ class _RealListener:
             listening.close()
 
     def _accept(self, listening: socket.socket) -> None:
-        """Accept one connection per event loop iteration.
+        """Accept a few connections per event loop iteration.
 
         Requests of earlier connections are read in between, so that many new connections do not
-        make them look silent, and rejected ones are closed before more are accepted.
+        make them look silent, and rejected ones are closed before more are accepted. One at a time
+        is too few: on a busy loop, a client behind hundreds of others would wait for seconds.
         """
-        try:
-            accepted, _peer = listening.accept()
-        except (BlockingIOError, InterruptedError, ConnectionAbortedError):
-            return
-        except OSError as error:
-            self._pause_accepting(listening, error)
-            return
-        accepted.setblocking(False)
-        task = self._loop.create_task(self._open(accepted))
-        self._opening.add(task)
-        task.add_done_callback(self._opening.discard)
+        for _ in range(ACCEPTED_PER_TURN):
+            try:
+                accepted, _peer = listening.accept()
+            except (BlockingIOError, InterruptedError, ConnectionAbortedError):
+                return
+            except OSError as error:
+                self._pause_accepting(listening, error)
+                return
+            accepted.setblocking(False)
+            task = self._loop.create_task(self._open(accepted))
+            self._opening.add(task)
+            task.add_done_callback(self._opening.discard)
 
     async def _open(self, accepted: socket.socket) -> None:
         try:

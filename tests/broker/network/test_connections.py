@@ -489,3 +489,20 @@ async def test_only_refused_producers_are_disconnected() -> None:
         await _still_serves(served)
         with pytest.raises((asyncio.IncompleteReadError, ConnectionError)):
             await _still_serves(writer)
+
+
+async def test_producers_wait_in_the_line_of_their_topic_and_others_by_client_id() -> None:
+    async with running_node() as node:
+        await node.create("t")
+        for topic in ("t", "t", "other"):
+            await produce(await node.connect(), topic, records(b"x"))
+        tool = await node.connect()
+        await tool.ask(ApiVersionsRequest(), 0, ApiVersionsResponse)
+        listener = node.node.components().listener
+        assert listener is not None
+        assert [one.line for one in listener._connections][-4:] == [
+            "t",
+            "t",
+            "other",
+            tool.client_id,
+        ]

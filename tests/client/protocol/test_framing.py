@@ -224,6 +224,29 @@ async def test_busy_connections_share_the_time_and_a_quiet_one_does_not_wait(
     assert min(len(protocol.frames) for protocol in busy) == 10
 
 
+async def test_a_crowd_in_one_line_does_not_hold_up_another_line(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """Time is counted in frames here, and a turn has room for five."""
+    crowd, other = [Collector() for _ in range(300)], Collector()
+    other.line = "quiet"
+
+    def handled() -> int:
+        return sum(len(protocol.frames) for protocol in (*crowd, other))
+
+    with monkeypatch.context() as patch:
+        patch.setattr(time_slice, "HAND_OUT_SECONDS", 4)
+        patch.setattr(asyncio.get_running_loop(), "time", handled)
+        for protocol in (*crowd, other):
+            connected(protocol)
+            feed(protocol, framed(*[b"x"] * 5), 1 << 16)
+        before = handled()
+        for _ in range(3):
+            await asyncio.sleep(0)
+        assert len(other.frames) == 5
+        assert 5 < handled() - before <= 15, "the crowd gets its share too"
+
+
 @pytest.mark.parametrize("size", [1, 20_000])
 async def test_many_quiet_connections_share_the_time_and_nodes_do_not_wait(
     monkeypatch: pytest.MonkeyPatch, size: int

@@ -5,13 +5,15 @@ from __future__ import annotations
 import asyncio
 import errno
 import socket
+from collections import Counter
 from collections.abc import Callable
+from contextlib import ExitStack, closing
 from typing import Any, cast
 
 import pytest
 import uvloop
 
-from pegel.runtime.network import KEEPALIVE_IDLE, RealNetwork
+from pegel.runtime.network import ACCEPTED_PER_TURN, KEEPALIVE_IDLE, RealNetwork
 
 
 @pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop])
@@ -161,3 +163,25 @@ async def test_a_wildcard_works_on_a_host_without_ipv6(
     listener.close()
     with pytest.raises(OSError, match="not supported"):
         await RealNetwork().listen(asyncio.Protocol, "::1", 0)
+
+
+async def test_a_client_behind_a_crowd_is_accepted_within_a_few_turns() -> None:
+    """A turn of a busy broker takes 50 ms, so a turn for each connection would take seconds."""
+    turn, accepted = 0, Counter[int]()
+
+    class Server(asyncio.Protocol):
+        def connection_made(self, transport: asyncio.BaseTransport) -> None:
+            accepted[turn] += 1
+            transport.close()
+
+    with (
+        closing(await RealNetwork().listen(Server, "127.0.0.1", 0)) as listener,
+        ExitStack() as crowd,
+    ):
+        for _ in range(100):
+            crowd.enter_context(socket.create_connection(listener.address))
+        while accepted.total() < 100:
+            turn += 1
+            await asyncio.sleep(0)
+    assert len(accepted) <= 10
+    assert max(accepted.values()) <= ACCEPTED_PER_TURN
