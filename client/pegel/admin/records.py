@@ -65,6 +65,7 @@ class RecordAdmin(AdminBase):
             left = max(0.001, deadline - clock.monotonic())
             by_leader: dict[Endpoint, dict[TopicPartition, int]] = {}
             errors: list[PegelError] = []
+            metadata.want(tp.topic for tp in missing)
             for tp, offset in missing.items():
                 topic = await metadata.topic(tp.topic, timeout=left, needs="delete")
                 if not 0 <= tp.partition < len(topic.partitions):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from pegel.admin.base import AdminBase
 from pegel.admin.types import (
@@ -314,10 +314,11 @@ class TransactionAdmin(AdminBase):
         return {t.producer_id: t for t in described.values() if t.is_open}
 
     async def _by_leader(
-        self, partitions: Iterable[TopicPartition], wait: float
+        self, partitions: Collection[TopicPartition], wait: float
     ) -> Mapping[Endpoint, list[TopicPartition]]:
         metadata = self._cluster.metadata
         found: dict[Endpoint, list[TopicPartition]] = defaultdict(list)
+        metadata.want(tp.topic for tp in partitions)
         for tp in partitions:
             await metadata.topic(tp.topic, timeout=wait, needs="read")
             leader = metadata.view.leader(*tp)

@@ -141,7 +141,6 @@ class BatchFetcher:
         self, partitions: Iterable[TopicPartition], time: int, level: int
     ) -> dict[TopicPartition, int]:
         times = dict.fromkeys(partitions, time)
-        self._cluster.metadata.want({tp.topic for tp in times})  # in one request, not in turn
         found = await list_offsets(
             self._cluster, times, timeout=self._timeout, isolation_level=level
         )

@@ -59,6 +59,7 @@ async def list_offsets(
     errors: dict[TopicPartition, PegelError] = {}
     attempts = 0
     refreshed = False
+    cluster.metadata.want(tp.topic for tp in missing)
     while missing:
         left = deadline - cluster.clock.monotonic()
         by_leader: dict[Endpoint, dict[TopicPartition, int]] = {}

@@ -227,6 +227,9 @@ class Metadata:
     def want(self, names: Iterable[str]) -> None:
         """Include these topics in every refresh from now on, if they exist.
 
+        Call this before asking for many topics one by one. Otherwise each of them causes a refresh
+        of all the earlier ones.
+
         Raises:
             TypeError: a name is not a string; every later refresh would ask for it.
         """

@@ -121,11 +121,11 @@ class LeaderQuestions:
         if len(wanted) > at_most:
             wanted = self._random.sample(wanted, at_most)
         found: dict[RecordAt, NextRecord] = {}
-        gate = asyncio.Semaphore(_RECORDS_AT_A_TIME)
+        remaining = iter(wanted)
 
-        async def ask(record: RecordAt) -> None:
-            read = partial(self._read, record.partition, leaders[record.partition])
-            async with gate:
+        async def ask() -> None:
+            for record in remaining:
+                read = partial(self._read, record.partition, leaders[record.partition])
                 try:
                     if next_record := await find_next_record(read, searches[record]):
                         found[record] = next_record
@@ -134,7 +134,7 @@ class LeaderQuestions:
 
         with suppress(TimeoutError):  # use what has arrived; the others are requested next time
             async with asyncio.timeout(self._timeout):
-                await asyncio.gather(*map(ask, wanted))
+                await asyncio.gather(*(ask() for _ in wanted[:_RECORDS_AT_A_TIME]))
         return found
 
     async def _read(

@@ -11,6 +11,7 @@ import pytest
 
 from dev.support.fake_apis import HANDLERS
 from dev.support.fake_broker import FakeCluster, Fault
+from dev.support.node import running_node
 from pegel.admin.types import ConfigResourceType, ConfigSource
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
@@ -164,3 +165,18 @@ async def test_a_count_that_is_not_a_number_is_named(argument: str) -> None:
     async with connected() as (_, client):
         with pytest.raises(ValueError, match=f"{argument} must be a whole number, not str: '3'"):
             await client.create_topic("z", **{argument: "3"})
+
+
+@pytest.mark.parametrize("call", ["list_offsets", "delete_records", "describe_producers"])
+async def test_the_metadata_of_many_topics_is_requested_together(call: str) -> None:
+    """A refresh for each further topic would describe all earlier ones again."""
+    partitions = {TopicPartition(f"t{number}", 0): -1 for number in range(10)}
+    async with running_node() as node:
+        for topic, _ in partitions:
+            await node.create(topic)
+        listener, address = node.node.components().listener, node.node.addresses.client
+        assert listener is not None
+        assert address is not None
+        async with AsyncClient(f"{address[0]}:{address[1]}") as client:
+            assert (await getattr(client.admin, call)(partitions)).keys() == partitions.keys()
+        assert listener.shared.accounting.by_api[ApiKey.METADATA].count <= 2

@@ -270,9 +270,14 @@ async def examine(client: AsyncClient, timeout: float) -> Examination:
         PegelError: the cluster does not respond.
     """
     facts = await collect(client, timeout)
+    verdict = judge(facts)
     if not facts.can_foresee:
-        return _examined(judge(facts))
-    return _examined(judge(facts), facts.losses(), facts.losses(by_rack=True))
+        return _examined(verdict)
+    # Each step goes through all partitions, and the live page runs on a node's event loop.
+    await asyncio.sleep(0)
+    losses = facts.losses()
+    await asyncio.sleep(0)
+    return _examined(verdict, losses, facts.losses(by_rack=True))
 
 
 def _examined(

@@ -46,7 +46,9 @@ async def first_positions(
         timestamp = first_timestamp(reset or "", cluster.clock.wall_ms())
         if timestamp is None:
             return {}
-        for topic in sorted({tp.topic for tp in partitions}):
+        topics = sorted({tp.topic for tp in partitions})
+        cluster.metadata.want(topics)
+        for topic in topics:
             await cluster.metadata.topic(topic, timeout=timeout)
         led = [tp for tp in sorted(partitions) if cluster.metadata.view.leader(*tp) is not None]
         found = await list_offsets(cluster, dict.fromkeys(led, timestamp), timeout=timeout)

@@ -232,6 +232,7 @@ class Live:
                             _REFRESH_WITH_EVENTS if self._has_events else _REFRESH
                         )
                     if await self._look(look, whole=whole):
+                        await asyncio.sleep(0)  # both steps go through all partitions
                         checks.judge()
                     else:
                         refresh_at = 0.0
