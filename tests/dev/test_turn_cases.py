@@ -21,7 +21,9 @@ async def test_every_api_and_monitoring_route_is_measured() -> None:
         yield
         measured.add(name)
 
-    async with running_node(users=USERS, pages=True, **SETTINGS) as node:
+    internal = ("offsets.topic", "transaction.state.log", "share.coordinator.state.topic")
+    small = {f"{topic}.num.partitions": 1 for topic in internal}
+    async with running_node(users=USERS, pages=True, **SETTINGS, **small) as node:
         assert node.node.addresses.http is not None
         site = Site(await node.connect(), node.node.addresses.http, 0.02, measuring)
         for cases in chain(FIRST, *PARTS.values()):

@@ -19,6 +19,7 @@ from pegel.protocol.messages.consumer_group_heartbeat import (
     ConsumerGroupHeartbeatRequest,
     ConsumerGroupHeartbeatResponse,
 )
+from pegel.protocol.schema import Message
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.coordinator.feature_levels import consumer_groups_offered
 from pegel_broker.coordinator.group.consumer.group import ConsumerGroup
@@ -27,6 +28,7 @@ from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.group_membership import caller_of, group_response, modern_group
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
+from pegel_broker.handlers.turns import Steps, stepwise
 from pegel_controller.metadata import MetadataImage
 
 NOT_OFFERED = (
@@ -75,7 +77,8 @@ def _may_describe(request: Request) -> Callable[[str], bool]:
 
 
 @handles(ApiKey.CONSUMER_GROUP_DESCRIBE)
-def describe(request: Request) -> ConsumerGroupDescribeResponse:
+@stepwise
+def describe(request: Request) -> Steps[Message]:
     """Tools try this first, and DescribeGroups for groups that it does not find."""
     message, broker = request.message, request.broker
     assert isinstance(message, ConsumerGroupDescribeRequest)
@@ -83,14 +86,14 @@ def describe(request: Request) -> ConsumerGroupDescribeResponse:
     operations = OPERATIONS_NOT_ASKED
     if message.include_authorized_operations:
         operations = ALL_GROUP_OPERATIONS
-    return ConsumerGroupDescribeResponse(
-        groups=[
-            _describe(broker, group_id, operations)
-            if offered
-            else _failed(group_id, ErrorCode.UNSUPPORTED_VERSION, NOT_OFFERED)
-            for group_id in dict.fromkeys(message.group_ids)
-        ]
-    )
+    groups = []
+    for group_id in dict.fromkeys(message.group_ids):
+        if offered:
+            groups.append(_describe(broker, group_id, operations))
+        else:
+            groups.append(_failed(group_id, ErrorCode.UNSUPPORTED_VERSION, NOT_OFFERED))
+        yield 1 + sum(2 + len(m.assignment.topic_partitions) for m in groups[-1].members)
+    return ConsumerGroupDescribeResponse(groups=groups)
 
 
 def _failed(group_id: str, error: ErrorCode, message: str | None = None) -> DescribedGroup:

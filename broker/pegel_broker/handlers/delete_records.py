@@ -13,6 +13,7 @@ from pegel.protocol.messages.delete_records import (
 )
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.turns import WRITES_PER_TURN
 
 
 @handles(ApiKey.DELETE_RECORDS)
@@ -30,20 +31,17 @@ async def delete_records(request: Request) -> DeleteRecordsResponse:
     await replicas.count_all(asked)
     await replicas.await_standing(asked, lambda standing: standing.final)
     # Start all of them before waiting for any, so that one time-out covers the request.
-    begun = [
-        (
-            name,
-            [
-                (index, replicas.delete_records(name, index, offset, message.timeout_ms))
-                for index, offset in partitions.items()
-            ],
-        )
-        for name, partitions in wanted.items()
-    ]
+    begun = {}
+    for number, (name, index) in enumerate(asked, 1):
+        offset = wanted[name][index]
+        begun[name, index] = replicas.delete_records(name, index, offset, message.timeout_ms)
+        if number % WRITES_PER_TURN == 0:
+            await asyncio.sleep(0)
     topics = []
-    for name, partitions in begun:
+    for name, partitions in wanted.items():
         results = []
-        for index, waiting in partitions:
+        for index in partitions:
+            waiting = begun[name, index]
             result = await waiting if isinstance(waiting, asyncio.Future) else waiting
             results.append(
                 DeleteRecordsPartitionResult(

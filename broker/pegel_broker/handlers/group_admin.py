@@ -21,6 +21,7 @@ from pegel.protocol.messages.describe_groups import (
     DescribeGroupsResponse,
 )
 from pegel.protocol.messages.list_groups import ListedGroup, ListGroupsRequest, ListGroupsResponse
+from pegel.protocol.schema import Message
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
 from pegel_broker.coordinator.group.classic.states import State
 from pegel_broker.coordinator.group.registry import Group, state_of, type_of
@@ -28,6 +29,7 @@ from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.group_membership import ask_group
 from pegel_broker.handlers.registry import delete_addon_group, handles
 from pegel_broker.handlers.response_fields import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
+from pegel_broker.handlers.turns import Steps, stepwise
 
 SAYS_THAT_A_GROUP_IS_MISSING = 6  # from this version of DescribeGroups on (KIP-1043)
 # After this many, other tasks get a turn.
@@ -76,19 +78,19 @@ def _listed(group: Group) -> ListedGroup:
 
 
 @handles(ApiKey.DESCRIBE_GROUPS)
-def describe_groups(request: Request) -> DescribeGroupsResponse:
+@stepwise
+def describe_groups(request: Request) -> Steps[Message]:
     """A missing group is described as dead, and from version 6 on also has an error."""
     message, broker = request.message, request.broker
     assert isinstance(message, DescribeGroupsRequest)
     operations = OPERATIONS_NOT_ASKED
     if message.include_authorized_operations:
         operations = ALL_GROUP_OPERATIONS
-    return DescribeGroupsResponse(
-        groups=[
-            _describe(broker, group, operations, request.version)
-            for group in dict.fromkeys(message.groups)
-        ]
-    )
+    groups = []
+    for group_id in dict.fromkeys(message.groups):
+        groups.append(_describe(broker, group_id, operations, request.version))
+        yield 1 + len(groups[-1].members)
+    return DescribeGroupsResponse(groups=groups)
 
 
 def _describe(broker: Broker, group_id: str, operations: int, version: int) -> DescribedGroup:

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Sequence
+from itertools import groupby, starmap
+from operator import itemgetter
 from uuid import UUID
 
 from pegel.protocol.api_keys import ApiKey
@@ -52,6 +54,7 @@ from pegel_broker.handlers.turns import Steps, completed, in_turns
 from pegel_controller.config.kinds import LONG_MAX
 
 PartitionKey = tuple[str, int]
+_Row = tuple[int, CommittedOffset, ErrorCode]
 _BY_ID = 10
 _STABLE = ErrorCode.NONE
 _NOTHING = CommittedOffset(-1, -1, "", -1, -1, UUID(int=0))
@@ -330,28 +333,28 @@ def _offsets(
     wanted: list[tuple[str, list[int]]] | None,
     require_stable: bool,
     check: OffsetCheck | None = None,
-) -> Iterable[tuple[str, list[tuple[int, CommittedOffset, ErrorCode]]]]:
+) -> Iterable[tuple[str, list[_Row]]]:
     """Committed offsets by topic; -1 if there is none. ``wanted`` None: all of them.
 
     The error is for offsets that an open transaction may replace, if that matters.
     """
     if shard is None:
         return [(topic, [(p, _NOTHING, _STABLE) for p in asked]) for topic, asked in wanted or ()]
-    if wanted is None:
-        by_topic: dict[str, list[int]] = {}
-        for topic, partition, _ in shard.all_offsets(group_id):
-            by_topic.setdefault(topic, []).append(partition)
-        wanted = list(by_topic.items())
 
-    def one(topic: str, partition: int) -> tuple[int, CommittedOffset, ErrorCode]:
+    def one(topic: str, partition: int, found: CommittedOffset | None) -> _Row:
         if require_stable and shard.is_open(group_id, topic, partition):
             return partition, _NOTHING, ErrorCode.UNSTABLE_OFFSET_COMMIT
-        found = shard.offset(group_id, topic, partition)
         if found is not None and check is not None:
             found = check.with_epoch(shard, group_id, topic, partition, found)
         return partition, found or _NOTHING, _STABLE
 
-    return [(topic, [one(topic, p) for p in partitions]) for topic, partitions in wanted]
+    if wanted is None:
+        by_topic = groupby(shard.all_offsets(group_id), itemgetter(0))
+        return [(topic, list(starmap(one, offsets))) for topic, offsets in by_topic]
+    return [
+        (topic, [one(topic, p, shard.offset(group_id, topic, p)) for p in partitions])
+        for topic, partitions in wanted
+    ]
 
 
 # -- OffsetDelete

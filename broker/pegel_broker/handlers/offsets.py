@@ -23,6 +23,7 @@ from pegel.protocol.messages.offset_for_leader_epoch import (
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.turns import ELEMENTS_PER_TURN
 from pegel_broker.replication.leader.list_offsets import (
     DEBUGGING_CONSUMER,
     EARLIEST,
@@ -58,7 +59,13 @@ async def list_offsets(request: Request) -> ListOffsetsResponse:
         await replicas.count_all(at_end)
         await replicas.await_standing(at_end, lambda standing: standing.offsets)
 
+    answered = 0
+
     async def one(topic: str, p: ListOffsetsPartition) -> ListOffsetsPartitionResponse:
+        nonlocal answered
+        answered += 1
+        if answered % ELEMENTS_PER_TURN == 0:
+            await asyncio.sleep(0)
         refused = ErrorCode.NONE
         if request.version < _FIRST_VERSION.get(p.timestamp, 0):
             refused = ErrorCode.UNSUPPORTED_VERSION

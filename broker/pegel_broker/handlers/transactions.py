@@ -30,6 +30,7 @@ from pegel.protocol.messages.list_transactions import (
     ListTransactionsResponse,
 )
 from pegel.protocol.messages.list_transactions import TransactionState as ListedTransaction
+from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel_broker.coordinator.regex import Pattern, PatternError
 from pegel_broker.coordinator.runtime.kinds import TRANSACTIONS
@@ -40,6 +41,7 @@ from pegel_broker.coordinator.transaction.shard import TransactionShard
 from pegel_broker.coordinator.transaction.states import BY_NAME, NAMES
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.turns import Steps, stepwise
 
 # After this many, other tasks get a turn: a partition may have a hundred thousand.
 TOLD_PER_TURN = 1_000
@@ -163,25 +165,23 @@ def _described(broker: Broker, transactional_id: str) -> TransactionState:
 
 
 @handles(ApiKey.DESCRIBE_PRODUCERS)
-async def describe_producers(request: Request) -> DescribeProducersResponse:
+@stepwise
+def describe_producers(request: Request) -> Steps[Message]:
     """Works on any replica of this broker: tools compare the leader with its followers."""
     message = request.message
     assert isinstance(message, DescribeProducersRequest)
     wanted: dict[str, dict[int, None]] = {}
     for topic in message.topics:
         wanted.setdefault(topic.name, {}).update(dict.fromkeys(topic.partition_indexes))
-    return DescribeProducersResponse(
-        topics=[
-            TopicResponse(
-                name=name,
-                partitions=[await _producers(request.broker, name, p) for p in partitions],
-            )
-            for name, partitions in wanted.items()
-        ]
-    )
+    topics = [TopicResponse(name=name) for name in wanted]
+    for found in topics:
+        for partition in wanted[found.name]:
+            found.partitions.append((yield from _producers(request.broker, found.name, partition)))
+            yield 1
+    return DescribeProducersResponse(topics=topics)
 
 
-async def _producers(broker: Broker, topic: str, partition: int) -> PartitionResponse:
+def _producers(broker: Broker, topic: str, partition: int) -> Steps[PartitionResponse]:
     replica = broker.replicas.replica(topic, partition)
     if replica is None or replica.log.offline is not None:
         error = ErrorCode.KAFKA_STORAGE_ERROR
@@ -191,7 +191,7 @@ async def _producers(broker: Broker, topic: str, partition: int) -> PartitionRes
             partition_index=partition, error_code=error, error_message=error.message
         )
     states, producers = [], replica.log.producers.store.freeze()
-    for number, (producer_id, producer) in enumerate(producers.items(), 1):
+    for producer_id, producer in producers.items():
         last = producer.batches[-1].last_sequence if producer.batches else -1
         states.append(
             ProducerState(
@@ -203,6 +203,5 @@ async def _producers(broker: Broker, topic: str, partition: int) -> PartitionRes
                 current_txn_start_offset=producer.transaction_first_offset,
             )
         )
-        if number % TOLD_PER_TURN == 0:
-            await asyncio.sleep(0)
+        yield 1
     return PartitionResponse(partition_index=partition, active_producers=states)

@@ -9,14 +9,19 @@ without a task.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Coroutine, Generator
+from collections.abc import Callable, Coroutine, Generator
 from typing import Any, TypeVar
+
+from pegel.protocol.schema import Message
+from pegel_broker.handlers.context import Handler, Request
 
 T = TypeVar("T")
 Steps = Generator[int, None, T]
 
 # An element takes about 10 µs. Work that takes much longer counts as several elements.
 ELEMENTS_PER_TURN = 1_000
+# A change of a log takes about eight times as long.
+WRITES_PER_TURN = 125
 
 
 def in_turns(steps: Steps[T]) -> T | Coroutine[Any, Any, T]:
@@ -27,6 +32,11 @@ def in_turns(steps: Steps[T]) -> T | Coroutine[Any, Any, T]:
         result: T = end.value
         return result
     return _after_pause(steps)
+
+
+def stepwise(handler: Callable[[Request], Steps[Message]]) -> Handler:
+    """Turn a generator into a handler."""
+    return lambda request: in_turns(handler(request))
 
 
 async def completed(steps: Steps[T]) -> T:

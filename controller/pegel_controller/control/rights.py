@@ -1,11 +1,13 @@
 """CreateAcls and DeleteAcls: validates the changes and plans the records."""
 
 from collections.abc import Mapping
+from functools import cached_property
 
 from pegel.protocol.errors import ErrorCode
 from pegel.security.acl.hosts import problem_of_host
 from pegel.security.acl.rules import (
     Filter,
+    Pattern,
     Rule,
     problem_of,
     problem_of_filter,
@@ -29,16 +31,30 @@ MAX_RULE_BYTES = 4096
 MAX_CHANGES = 10_000
 
 
-def _taken(wanted: Filter, keys: Mapping[str, None]) -> list[str]:
-    """Return the rules that a filter matches.
+class _RuleSearch:
+    """Finds rules by filter. Tools send hundreds of filters at once, so most must need no scan."""
 
-    An exact filter needs no scan, which matters because tools remove hundreds of rules in one
-    request.
-    """
-    if wanted.is_one_rule:
-        key = key_of(Rule(*wanted))  # type: ignore[arg-type]
-        return [key] if key in keys else []
-    return [key for key in keys if wanted.takes(rule_of(key))]
+    def __init__(self, keys: Mapping[str, None]) -> None:
+        self._keys = keys
+
+    def matching(self, wanted: Filter) -> list[str]:
+        if wanted.is_one_rule:
+            key = key_of(Rule(*wanted))  # type: ignore[arg-type]
+            return [key] if key in self._keys else []
+        is_named = wanted.name is not None and wanted.pattern != Pattern.MATCH
+        word = wanted.name if is_named else wanted.principal
+        candidates = self._keys if word is None else self._by_name_or_principal.get(word, ())
+        return [key for key in candidates if wanted.takes(rule_of(key))]
+
+    @cached_property
+    def _by_name_or_principal(self) -> dict[str, list[str]]:
+        found: dict[str, list[str]] = {}
+        for key in self._keys:
+            rule = rule_of(key)
+            found.setdefault(rule.name, []).append(key)
+            if rule.principal != rule.name:
+                found.setdefault(rule.principal, []).append(key)
+        return found
 
 
 def plan_rights(
@@ -50,11 +66,11 @@ def plan_rights(
     """
     keys = dict.fromkeys(kept(proposed.image))
     gone: dict[str, None] = {}
-    removed = []
+    removed, search = [], _RuleSearch(keys)
     for fields in request.remove:
         wanted = Filter(*fields)
         problem = problem_of_filter(wanted)
-        found = [] if problem else _taken(wanted, keys)
+        found = [] if problem else search.matching(wanted)
         if len(gone) + sum(key not in gone for key in found) > MAX_CHANGES:
             found, problem = [], f"Cannot remove more than {MAX_CHANGES} rules in a single request"
         gone.update(dict.fromkeys(found))

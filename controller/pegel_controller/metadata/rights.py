@@ -7,7 +7,7 @@ resource has an empty name: older releases take unknown names for broker ids.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import lru_cache
+from functools import cache, lru_cache
 from urllib.parse import quote, unquote
 
 from pegel.security.acl.rules import (
@@ -33,17 +33,15 @@ def record_of(key: str, *, removed: bool = False) -> ConfigRecord:
 
 def key_of(rule: Rule) -> str:
     """Readable, since events show it: ``allow User:alice read topic literal orders *``."""
-    words = (
-        Permission(rule.permission).name,
-        rule.principal,
-        Operation(rule.operation).name,
-        Resource(rule.resource).name,
-        Pattern(rule.pattern).name,
-        rule.name,
-        rule.host,
-    )
-    kinds = (0, 2, 3, 4)
-    return " ".join(w.lower() if n in kinds else quote(w, _PLAIN) for n, w in enumerate(words))
+    form = _key_form(rule.permission, rule.operation, rule.resource, rule.pattern)
+    return form.format(*[quote(word, _PLAIN) for word in (rule.principal, rule.name, rule.host)])
+
+
+@cache
+def _key_form(permission: int, operation: int, resource: int, pattern: int) -> str:
+    """The words for these numbers, with places for the principal, the name and the host."""
+    what = f"{Operation(operation).name} {Resource(resource).name} {Pattern(pattern).name}"
+    return f"{Permission(permission).name} {{}} {what} {{}} {{}}".lower()
 
 
 @lru_cache(maxsize=100_000)

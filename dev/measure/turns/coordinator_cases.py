@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from dev.measure.turns.site import WAIT_MS, Site
+from dev.measure.turns.site import PARTITIONS, WAIT_MS, Site
+from pegel_broker.coordinator.transaction.marker_queue import MAX_MARKERS
 
 
 async def find(site: Site) -> None:
@@ -17,7 +18,9 @@ async def offsets(site: Site) -> None:
     groups, few = site.names("group", 100), site.partitions(site.topics[:10], committed_offset=1)
     for group in groups:
         await site.ask("OffsetCommit", group_id=group, topics=few)
-    await site.measure("OffsetCommit", group_id="wide", topics=site.partitions(committed_offset=1))
+    await site.measure(
+        "OffsetCommit", group_id="wide", topics=site.own_partitions(committed_offset=1)
+    )
     await site.measure(
         "OffsetFetch", "all groups", groups=[{"group_id": g, "topics": None} for g in groups]
     )
@@ -103,7 +106,7 @@ async def transactions(site: Site) -> None:
     await site.measure("AddPartitionsToTxn", transactions=[{"topics": site.partitions(), **own}])
     await site.measure("AddOffsetsToTxn", group_id="wide", **own)
     await site.measure(
-        "TxnOffsetCommit", group_id="wide", topics=site.partitions(committed_offset=2), **own
+        "TxnOffsetCommit", group_id="wide", topics=site.own_partitions(committed_offset=2), **own
     )
     await site.measure("ListTransactions", transactional_id_pattern="trans.*")
     await site.measure("DescribeTransactions", transactional_ids=names)
@@ -111,7 +114,7 @@ async def transactions(site: Site) -> None:
     marker = {
         "producer_id": began.producer_id + 1,
         "transaction_result": True,
-        "topics": site.partitions(),
+        "topics": site.partitions()[: MAX_MARKERS // PARTITIONS],
     }
     await site.measure("WriteTxnMarkers", markers=[marker])
 

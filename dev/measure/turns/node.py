@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import logging
 import multiprocessing
 import signal
+import threading
 import time
 import traceback
 from collections import Counter
@@ -31,6 +33,7 @@ class Turn(NamedTuple):
     """``functions``: those that were running for at least a fifth of the turn, with their share."""
 
     ms: float = 0.0
+    collector_ms: float = 0.0
     functions: tuple[str, ...] = ()
 
 
@@ -40,16 +43,21 @@ class _Probe:
     def __init__(self, pipe: Connection) -> None:
         self._pipe = pipe
         self._longest = Turn()
-        self._began = 0.0
+        self._began = self._collector_seconds = 0.0
         self._samples: list[list[str]] = []
 
     def start(self, node: Node) -> None:
+        gc.callbacks.append(self._on_collection)
         signal.signal(signal.SIGPROF, self._sample)
         signal.setitimer(signal.ITIMER_PROF, _SAMPLE_SECONDS, _SAMPLE_SECONDS)
         asyncio.get_running_loop().add_reader(self._pipe.fileno(), self._report)
         self._began = time.thread_time()
         self._tick()
         self._pipe.send((node.addresses.client, node.addresses.http))
+
+    def _on_collection(self, phase: str, _info: object) -> None:
+        if threading.current_thread() is threading.main_thread():
+            self._collector_seconds += time.thread_time() * (1 if phase == "stop" else -1)
 
     def _sample(self, _signal: int, frame: FrameType | None) -> None:
         stack = [one.f_code.co_qualname for one, _ in traceback.walk_stack(frame)]
@@ -62,8 +70,11 @@ class _Probe:
         if ms > self._longest.ms:
             counts = Counter(name for stack in samples for name in dict.fromkeys(stack))
             shares = {name: count / len(samples) for name, count in counts.items()}
-            self._longest = Turn(ms, tuple(f"{n} {s:.0%}" for n, s in shares.items() if s >= 0.2))
-        self._began = time.thread_time()
+            functions = tuple(
+                f"{name} {share:.0%}" for name, share in shares.items() if share >= 0.2
+            )
+            self._longest = Turn(ms, self._collector_seconds * 1000, functions)
+        self._began, self._collector_seconds = time.thread_time(), 0.0
         asyncio.get_running_loop().call_later(_TICK_SECONDS, self._tick)
 
     def _report(self) -> None:

@@ -46,7 +46,13 @@ class Site:
     """``scale`` is 1 for the usual size. The topics have ids once they have been created."""
 
     def __init__(
-        self, client: RawClient, http: tuple[str, int], scale: float, measuring: Measuring
+        self,
+        client: RawClient,
+        http: tuple[str, int],
+        scale: float,
+        measuring: Measuring,
+        *,
+        is_wide: bool = False,
     ) -> None:
         self._client = client
         self._http = http
@@ -55,6 +61,8 @@ class Site:
         # At ten times the size, a request for all partitions just fits into 10,000 elements.
         self.topics = self.names("topic", 90)
         self.some_topics = self.names("topic", 10)
+        # The topics of one producer, consumer or group. Tools ask about all topics.
+        self.own_topics = self.topics if is_wide else self.some_topics
         self.topic_ids: dict[str, UUID] = {}
 
     def count(self, usual: int) -> int:
@@ -66,6 +74,9 @@ class Site:
     def partitions(self, topics: Iterable[str] | None = None, **fields: Any) -> list[Any]:
         """All partitions of these topics or of all, in the form of whichever request gets them."""
         return [_Topic(name, self.topic_ids[name], fields) for name in topics or self.topics]
+
+    def own_partitions(self, **fields: Any) -> list[Any]:
+        return self.partitions(self.own_topics, **fields)
 
     async def ask(self, api: str, *, expect: int = 0, **fields: Any) -> Any:
         """Send a request without measuring it. ``expect``: an error that is part of the case."""
@@ -102,8 +113,8 @@ class Site:
             reader, writer = await asyncio.open_connection(*self._http, limit=1 << 30)
             with closing(writer):
                 writer.write("\r\n".join([*head, "", content]).encode())
-                status = (await reader.readuntil(b"\r\n\r\n")).split()[1]
-                if status != b"200":
+                status = await reader.readline()
+                if b" 200 " not in status:
                     raise CaseError(f"{target} returned {status!r}: {await reader.read(400)!r}")
                 return await (reader.readuntil(until) if until else reader.read())
 

@@ -44,7 +44,7 @@ from pegel.protocol.messages.update_features import (
     UpdateFeaturesRequest,
     UpdateFeaturesResponse,
 )
-from pegel_broker.handlers import features, transactions
+from pegel_broker.handlers import features, turns
 from pegel_broker.handlers.registry import advertised
 from tests.broker.network.sasl_requests import log_in
 
@@ -155,7 +155,7 @@ async def test_listing_transactions_before_there_is_a_coordinator() -> None:
 
 
 async def test_idempotent_producers_are_described(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(transactions, "TOLD_PER_TURN", 1)
+    monkeypatch.setattr(turns, "ELEMENTS_PER_TURN", 1)
     async with running_node() as node:
         await node.create("t")
         client = await node.connect()

@@ -2,15 +2,24 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
+import pytest
+
 from dev.support.calls import counting_turns
 from pegel.protocol.codec import decode_response
+from pegel.protocol.messages import describe_producers as dp
+from pegel.protocol.messages import list_offsets as lo
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
+from pegel.protocol.messages.consumer_group_describe import ConsumerGroupDescribeRequest
+from pegel.protocol.messages.describe_groups import DescribeGroupsRequest
 from pegel.protocol.messages.offset_fetch import (
     OffsetFetchRequest,
     OffsetFetchRequestGroup,
     OffsetFetchRequestTopics,
     OffsetFetchResponse,
 )
+from pegel.protocol.schema import Message
 from tests.broker.handlers.classic_group_requests import commit, node_with_coordinator
 
 
@@ -42,3 +51,31 @@ async def test_a_response_that_takes_turns_keeps_its_place() -> None:
         first, _ = await client.receive(OffsetFetchResponse, 8)
         second, _ = await client.receive(ApiVersionsResponse, 0)
         assert [first, second] == sent
+
+
+MANY = range(8_000)
+_LARGE: dict[str, Callable[[], Message]] = {
+    "groups": lambda: DescribeGroupsRequest(groups=list(map(str, MANY))),
+    "consumer groups": lambda: ConsumerGroupDescribeRequest(group_ids=list(map(str, MANY))),
+    "producers": lambda: dp.DescribeProducersRequest(
+        topics=[dp.TopicRequest(name="t", partition_indexes=list(MANY))]
+    ),
+    "offsets": lambda: lo.ListOffsetsRequest(
+        topics=[
+            lo.ListOffsetsTopic(
+                name="t",
+                partitions=[lo.ListOffsetsPartition(partition_index=n, timestamp=-2) for n in MANY],
+            )
+        ]
+    ),
+}
+
+
+@pytest.mark.parametrize("kind", _LARGE)
+async def test_no_turn_does_most_of_the_work_for_a_large_request(kind: str) -> None:
+    async with node_with_coordinator() as (_, client):
+        request = _LARGE[kind]()
+        await client.send(request, request.versions[1])
+        with counting_turns() as turns:
+            await client.frame()
+    assert turns.most < turns.total / 3

@@ -10,7 +10,7 @@ from dev.support.calls import counting_turns
 from dev.support.logs import TOPIC_ID, Harness, batch, config, drain, read, settle
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.log import PartitionLog, ReadResult
-from pegel_broker.log.directory import read_turns
+from pegel_broker.log.directory import log_directory
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.read.file_reader import Reading
 from pegel_broker.log.read.file_slice import FileSlice
@@ -21,7 +21,7 @@ BATCHES, BATCH_BYTES = 500, len(batch())
 
 @pytest.fixture(autouse=True)
 def short_turns(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(read_turns, "TURN_BYTES", BATCHES * BATCH_BYTES // 2)
+    monkeypatch.setattr(log_directory, "READ_BYTES_PER_TURN", BATCHES * BATCH_BYTES // 2)
 
 
 async def _old_log(harness: Harness, *, is_compacted: bool = False) -> PartitionLog:

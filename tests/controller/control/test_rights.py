@@ -110,3 +110,15 @@ def test_exact_filters_delete_acls_without_scanning_the_others() -> None:
     assert rules(h.image) == sorted(there[50:])
     alter(h, *there)
     assert len(alter(h, remove=(Filter(*several),)).removed[0].removed) == 1
+
+
+def test_filters_with_a_name_or_principal_look_only_at_their_own_rules() -> None:
+    h = Harness()
+    added = [READ._replace(name=f"t{n}", principal=f"User:{n}") for n in range(100)]
+    alter(h, *added)
+    filters = [Filter(name=rule.name) for rule in added[:50]]
+    filters += [Filter(principal=rule.principal) for rule in added[50:]]
+    with mock.patch.object(Filter, "takes", autospec=True, side_effect=Filter.takes) as takes:
+        results = alter(h, remove=tuple(filters)).removed
+    assert [Rule(*fields) for result in results for fields in result.removed] == added
+    assert takes.call_count == len(added)

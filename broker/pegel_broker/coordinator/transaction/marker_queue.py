@@ -7,6 +7,7 @@ waits for ``sort``, which looks up the leader again. Partitions of deleted topic
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Set
+from heapq import nsmallest
 from typing import NamedTuple
 
 from pegel.protocol.errors import ErrorCode
@@ -25,8 +26,9 @@ from pegel_broker.coordinator.transaction.states import State
 # partition has no leader or was deleted.
 NO_LEADER = -1
 DELETED = -2
-# The maximum number of markers in one request.
-MAX_MARKERS = 1_000
+# The maximum number of markers in one request, counting each partition. A leader writes them in one
+# turn of its event loop, which takes about 40 ms.
+MAX_MARKERS = 500
 # After these results, the marker need not be sent again. There are three cases: the marker was
 # written, a later transaction has begun in the partition, or the partition cannot contain
 # transactional records.
@@ -107,13 +109,19 @@ class MarkerQueue:
     def take(self, broker: int) -> Markers:
         """Remove and return the next markers for a broker, oldest first."""
         queue = self._queues.get(broker, {})
-        taken = {}
+        taken, room = {}, MAX_MARKERS
         for ending in list(queue):
-            partitions = queue.pop(ending)
-            if self._is_current(ending):
-                taken[ending] = partitions
-                if len(taken) == MAX_MARKERS:
-                    break
+            if not self._is_current(ending):
+                del queue[ending]
+                continue
+            if len(queue[ending]) > room:
+                taken[ending] = set(nsmallest(room, queue[ending]))
+                queue[ending] -= taken[ending]
+            else:
+                taken[ending] = queue.pop(ending)
+            room -= len(taken[ending])
+            if not room:
+                break
         if not queue:
             self._queues.pop(broker, None)
         return taken

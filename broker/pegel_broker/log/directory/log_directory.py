@@ -19,9 +19,9 @@ from pegel.runtime import World
 from pegel.runtime.disk import Disk, DiskResult, File
 from pegel.runtime.disk_retry import RetryingDiskQueue, is_temporary, lacks_room
 from pegel.runtime.reserved_space import AUTOMATIC, ReservedSpace
+from pegel.runtime.turn_budget import TurnBudget
 from pegel_broker.log.directory.disk_reserve import DiskReserve
 from pegel_broker.log.directory.read_handles import ReadHandles
-from pegel_broker.log.directory.read_turns import ReadTurns
 from pegel_broker.log.directory.space_watch import SpaceWatch
 from pegel_broker.log.errors import CorruptLogError, LogError, NoRoomError
 from pegel_broker.log.open_files import UNLIMITED_FILES, OpenFiles
@@ -30,6 +30,11 @@ from pegel_broker.log.segments.segment import Segment, sync_path
 from pegel_broker.log.stats import LogStats
 
 _log = logging.getLogger("pegel.broker")
+
+# The event loop looks at every batch that it reads from the page cache, and this many bytes of the
+# smallest batches take about 15 ms. Further reads wait for a later turn. A thread would not help,
+# because it would compete with the loop for the interpreter.
+READ_BYTES_PER_TURN = 512 << 10
 
 T = TypeVar("T")
 
@@ -259,7 +264,7 @@ class LogDirectory:
         # Until this time, the event loop does no writes itself and leaves all of them to the write
         # queue.
         self._at_once_from = 0.0
-        self.read_turns = ReadTurns()
+        self.read_budget = TurnBudget(READ_BYTES_PER_TURN)
         self._reading = 0  # The number of unfinished reads.
         # The start of the current wait for the disk: the time when the latest read finished, or
         # when a read was requested while no other read was pending.

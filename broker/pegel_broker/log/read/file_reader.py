@@ -7,8 +7,8 @@ from collections.abc import Callable
 from functools import partial
 
 from pegel.runtime.disk import Buffer, File
+from pegel.runtime.turn_budget import TurnBudget
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX
-from pegel_broker.log.directory.read_turns import ReadTurns
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.read.checked_read import CheckedRead, Wanted
 from pegel_broker.log.read.file_slice import FileSlice
@@ -33,6 +33,8 @@ _UNKNOWN = -1
 # they are sent.
 _WINDOW_BYTES = 16 << 10
 _DEVICE_WINDOW_BYTES = 1 << 20
+# A read of a few bytes takes as long as looking through this many.
+_LEAST_COUNTED_BYTES = 2 << 10
 
 Reading = ReadResult | asyncio.Future[ReadResult]
 
@@ -71,7 +73,7 @@ class FileReader:
         Raises:
             CorruptLogError: a wanted batch is damaged.
         """
-        if self._reads.directory.read_turns.is_over:
+        if self._reads.directory.read_budget.is_spent:
             return asyncio.ensure_future(_read_later(self._reads.later(partial(read_from, offset))))
         segments = self._state.segments
         number = segments.number_of(offset)
@@ -108,7 +110,7 @@ class FileReader:
             # batch's header says where the batch ends.
             if not self._state.has_gaps:
                 pick = partial(pick, known=_indexed(segment, wanted.limit_offset))
-        read = _nowait(segment.reader, self._reads.directory.read_turns)
+        read = _nowait(segment.reader, self._reads.directory.read_budget)
         try:
             return checked.run(pick, read, position)
         except WouldBlockError:
@@ -219,12 +221,12 @@ def _indexed(segment: Segment, limit_offset: int) -> Callable[[int], int]:
     return lambda most: min(below, find_indexed_byte(index.offsets, most))
 
 
-def _nowait(file: File, turns: ReadTurns) -> Reader:
+def _nowait(file: File, budget: TurnBudget) -> Reader:
     def read(position: int, size: int) -> Buffer:
         data = file.read_nowait(position, size)
         if data is None:
             raise WouldBlockError
-        turns.spend(size)
+        budget.spend(max(size, _LEAST_COUNTED_BYTES))
         return data
 
     return read

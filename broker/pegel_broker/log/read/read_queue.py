@@ -73,7 +73,7 @@ class ReadQueue:
             else:
                 DiskResult(read, Exception).settle(done)
 
-        self.directory.read_turns.defer(on_turn)
+        self.directory.read_budget.defer(on_turn)
         return done
 
     def damaged(self, error: CorruptLogError) -> CorruptLogError:

@@ -162,13 +162,16 @@ class Filter(NamedTuple):
         return self.pattern in (Pattern.ANY, rule.pattern) and self.name in (None, rule.name)
 
 
+_OPERATIONS_OF_RULES = frozenset(Operation) - {Operation.ANY}
+
+
 def problem_of(rule: Rule) -> str:
     """Why a rule cannot be added, or ""."""
     if rule.resource not in OPERATIONS:
         return f"Invalid resourceType {_called(Resource, rule.resource)}"
     if rule.pattern not in (Pattern.LITERAL, Pattern.PREFIXED):
         return f"Invalid patternType {_called(Pattern, rule.pattern)}"
-    if rule.operation == Operation.ANY or rule.operation not in set(Operation):
+    if rule.operation not in _OPERATIONS_OF_RULES:
         return f"Invalid operation {_called(Operation, rule.operation)}"
     if rule.permission not in (Permission.DENY, Permission.ALLOW):
         return f"Invalid permissionType {_called(Permission, rule.permission)}"

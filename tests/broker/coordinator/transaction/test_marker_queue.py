@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.write_txn_markers import (
     WritableTxnMarkerPartitionResult,
@@ -76,6 +78,18 @@ def test_the_markers_in_a_request_are_limited() -> None:
     outbox.sort()
     assert len(outbox.take(1)) == module.MAX_MARKERS
     assert list(outbox.take(1)) == [ending(count - 1)]
+
+
+def test_a_wide_transaction_is_divided_among_requests(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(module, "MAX_MARKERS", 3)
+    outbox = MarkerQueue(lambda _: 1, lambda _: True)
+    outbox.add(ending(7), [A0, A1, B0, C0])
+    outbox.add(ending(8), [A0, A1, B0])
+    outbox.sort()
+    assert outbox.take(1) == {ending(7): {A0, A1, B0}}
+    assert outbox.take(1) == {ending(7): {C0}, ending(8): {A0, A1}}
+    assert outbox.take(1) == {ending(8): {B0}}
+    assert list(outbox.brokers()) == []
 
 
 def test_markers_that_were_not_written_remain_pending() -> None:

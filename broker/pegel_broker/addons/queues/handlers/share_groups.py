@@ -32,6 +32,7 @@ from pegel_broker.handlers.find_coordinator import ensure_topic
 from pegel_broker.handlers.group_membership import ask_group, caller_of, modern_group
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
+from pegel_broker.handlers.turns import Steps, stepwise
 from pegel_controller.metadata import MetadataImage
 
 NOT_OFFERED = (
@@ -99,21 +100,22 @@ def _beat(
 
 
 @handles(ApiKey.SHARE_GROUP_DESCRIBE)
-def describe(request: Request) -> ShareGroupDescribeResponse:
+@stepwise
+def describe(request: Request) -> Steps[Message]:
     message, broker = request.message, request.broker
     assert isinstance(message, ShareGroupDescribeRequest)
     offered = share_groups_offered(broker.image)
     operations = OPERATIONS_NOT_ASKED
     if message.include_authorized_operations:
         operations = ALL_GROUP_OPERATIONS
-    return ShareGroupDescribeResponse(
-        groups=[
-            _describe(broker, group_id, operations)
-            if offered
-            else _failed(group_id, ErrorCode.UNSUPPORTED_VERSION, NOT_OFFERED)
-            for group_id in dict.fromkeys(message.group_ids)
-        ]
-    )
+    groups = []
+    for group_id in dict.fromkeys(message.group_ids):
+        if offered:
+            groups.append(_describe(broker, group_id, operations))
+        else:
+            groups.append(_failed(group_id, ErrorCode.UNSUPPORTED_VERSION, NOT_OFFERED))
+        yield 1 + sum(2 + len(m.assignment.topic_partitions) for m in groups[-1].members)
+    return ShareGroupDescribeResponse(groups=groups)
 
 
 def _failed(group_id: str, error: ErrorCode, message: str | None = None) -> DescribedGroup:

@@ -42,8 +42,18 @@ def _group(broker: Broker, group_id: str) -> ShareGroup | tuple[ErrorCode, str |
     return modern_group(broker, group_id, ShareGroup)
 
 
-async def _all(awaitables: Iterable[Awaitable[T]]) -> list[T]:
-    return list(await asyncio.gather(*awaitables))
+async def _all(broker: Broker, work: Iterable[Awaitable[T]]) -> list[T]:
+    """Like ``asyncio.gather``, but only a few of the tasks begin in each turn of the event loop."""
+    tasks: list[asyncio.Future[T]] = []
+    try:
+        for one in work:
+            tasks.append(asyncio.ensure_future(one))
+            await broker.service(Queues).groups.persister.budget.take()
+        return list(await asyncio.gather(*tasks))
+    except asyncio.CancelledError:
+        for task in tasks:
+            task.cancel()
+        raise
 
 
 # -- describe
@@ -51,9 +61,9 @@ async def _all(awaitables: Iterable[Awaitable[T]]) -> list[T]:
 
 @handles(ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS)
 async def describe_offsets(request: Request) -> s.DescribeShareGroupOffsetsResponse:
-    message = request.message
+    message, broker = request.message, request.broker
     assert isinstance(message, s.DescribeShareGroupOffsetsRequest)
-    groups = await _all(_described(request.broker, asked) for asked in message.groups)
+    groups = await _all(broker, (_described(broker, asked) for asked in message.groups))
     return s.DescribeShareGroupOffsetsResponse(groups=groups)
 
 
@@ -76,7 +86,9 @@ async def _described(
         ]
     else:
         topics = [(topic.topic_name, topic.partitions) for topic in asked.topics]
-    entry.topics = await _all(_topic(broker, asked.group_id, *topic) for topic in sorted(topics))
+    entry.topics = await _all(
+        broker, (_topic(broker, asked.group_id, *topic) for topic in sorted(topics))
+    )
     return entry
 
 
@@ -94,9 +106,13 @@ async def _topic(
     entry.topic_id = topic.topic_id
     persister = broker.service(Queues).groups.persister
     summaries = await _all(
-        persister.summary(SharePartitionKey(group_id, topic.topic_id, number)) for number in numbers
+        broker,
+        (
+            persister.summary(SharePartitionKey(group_id, topic.topic_id, number))
+            for number in numbers
+        ),
     )
-    ends = await _all(_end(broker, name, number) for number in numbers)
+    ends = await _all(broker, (_end(broker, name, number) for number in numbers))
     entry.partitions = [
         _partition(number, summary, end)
         for number, summary, end in zip(numbers, summaries, ends, strict=True)
@@ -234,7 +250,9 @@ async def _alter(
         entry = a.AlterShareGroupOffsetsResponseTopic(topic_name=topic.topic_name)
         if (known := image.topics_by_name.get(topic.topic_name)) is not None:
             entry.topic_id = known.topic_id
-        entry.partitions = await _all(alter(topic.topic_name, p) for p in topic.partitions)
+        entry.partitions = await _all(
+            broker, (alter(topic.topic_name, p) for p in topic.partitions)
+        )
         response.responses.append(entry)
     return ErrorCode.NONE
 
@@ -299,7 +317,8 @@ async def _delete_closed(broker: Broker, group_id: str) -> ErrorCode:
     if group.state_partitions:
         await prepare_persister(broker)
     errors = await _all(
-        _delete_states(broker, group, topic_id) for topic_id in group.state_partitions
+        broker,
+        (_delete_states(broker, group, topic_id) for topic_id in list(group.state_partitions)),
     )
     if error := next(filter(None, errors), None):
         return error
@@ -311,9 +330,12 @@ async def _delete_states(broker: Broker, group: ShareGroup, topic_id: UUID) -> E
     """Returns an error if some are left."""
     numbers = group.state_partitions[topic_id][1] if topic_id in group.state_partitions else ()
     errors = await _all(
-        broker.service(Queues).groups.persister.delete(
-            SharePartitionKey(group.group_id, topic_id, number)
-        )
-        for number in sorted(numbers)
+        broker,
+        (
+            broker.service(Queues).groups.persister.delete(
+                SharePartitionKey(group.group_id, topic_id, number)
+            )
+            for number in sorted(numbers)
+        ),
     )
     return next(filter(None, errors), ErrorCode.NONE)

@@ -29,6 +29,7 @@ from pegel_broker.coordinator.runtime.effects import Effects, Moment
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.turns import WRITES_PER_TURN
 
 # With the moment, the key, the partition's part of the request, and who waits.
 Operation = Callable[[ShareStateShard, Moment, SharePartitionKey, Any, object], Effects]
@@ -48,7 +49,11 @@ async def _each(
         for p in topic.partitions
     ]
     if request.is_for_brokers:
-        handles = [_ask(request.broker, key, operation, p) for _, p, key in asked]
+        handles = []
+        for number, (_, p, key) in enumerate(asked, 1):
+            handles.append(_ask(request.broker, key, operation, p))
+            if number % WRITES_PER_TURN == 0:
+                await asyncio.sleep(0)
         answers = [await handle for handle in handles]
     else:
         answers = [StateResult(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)] * len(asked)

@@ -26,6 +26,7 @@ from pegel.protocol.messages.read_share_group_state import (
 )
 from pegel.protocol.schema import Message
 from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.turn_budget import TurnBudget
 from pegel_broker.addons.queues.leader.partition import StateChanges
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.addons.queues.state.runs import StateBatch
@@ -37,6 +38,8 @@ _log = logging.getLogger("pegel.broker")
 
 # Seconds.
 TIMEOUT = 5.0
+# If this broker is the coordinator too, this many requests take about 10 ms.
+REQUESTS_PER_TURN = 50
 
 
 class PersistedState(NamedTuple):
@@ -86,11 +89,14 @@ class Persister:
     def __init__(self, coordinators: CoordinatorManager, peers: InterBrokerClient) -> None:
         self._coordinators = coordinators
         self._peers = peers
+        # For callers that send a request for each of many partitions.
+        self.budget = TurnBudget(REQUESTS_PER_TURN)
         self._writes: list[_Write] = []
         self._tasks: set[asyncio.Task[None]] = set()
         self._initializing: dict[SharePartitionKey, asyncio.Task[ErrorCode]] = {}
 
     async def read(self, key: SharePartitionKey, leader_epoch: int) -> PersistedState:
+        await self.budget.take()
         asked = PartitionData(partition=key.partition, leader_epoch=leader_epoch)
         request = ReadShareGroupStateRequest(
             group_id=key.group_id,
