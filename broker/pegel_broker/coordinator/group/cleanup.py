@@ -152,6 +152,9 @@ class Cleanup:
         self._live = live
         if deleted is None:
             self._index.mark_deleted(t for t in self._index.topics if not self._exists(t))
+        if deleted and len(deleted) > len(self._index.topics):  # every shard hears of all topics
+            used = {topic.name for topic in self._index.topics}
+            deleted = {topic_id: name for topic_id, name in deleted.items() if name in used}
         for topic_id, name in (deleted or {}).items():
             self._index.mark_deleted([_Topic(name, topic_id), _Topic(name, NULL_UUID)])
         effects, step = Effects(), CleanupStep()

@@ -375,7 +375,9 @@ class ShareGroupMembers:
         """A deleted topic stays listed while members wait for one of its name."""
         if states != group.state_partitions:
             awaited = {
-                name for name in group.topic_names if self._topics.ids([name]).isdisjoint(states)
+                name
+                for name in group.topic_names
+                if states.keys().isdisjoint(self._topics.ids([name]))
             }
             listed = [
                 r.StateTopic(topic_id=topic_id, topic_name=name, partitions=sorted(numbers))
