@@ -48,6 +48,7 @@ _OF_CLIENT = (
 )
 _OF_BROKER = (
     "handlers/fetch",
+    "handlers/fetched_topics",
     "handlers/produce",
     "log/compaction/key_table",
     "log/directory/log_directory",

@@ -143,7 +143,7 @@ class TransactionalProduce:
         if not operation.done:
             operation.result = result
             operation.complete(ErrorCode.NONE)
-            self._replicas.purgatory.finished(len(result.record_errors))
+            self._replicas.purgatory.finished(operation)
 
 
 def refusal(

@@ -139,6 +139,7 @@ class Broker:
         for service in self.services.values():
             service.on_disconnected(peer)
         self.member_connections.on_disconnected(peer)
+        self.fetch_sessions.on_disconnected(peer)
         self.refused_clients.discard(peer)
 
     def on_node_suspected(self) -> None:

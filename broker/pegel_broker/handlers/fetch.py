@@ -8,22 +8,18 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import partial
-from uuid import UUID
+from typing import Any
 
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import (
-    AbortedTransaction,
-    EpochEndOffset,
-    FetchableTopicResponse,
     FetchRequest,
     FetchResponse,
-    LeaderIdAndEpoch,
     NodeEndpoint,
-    PartitionData,
 )
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.handlers.context import Answer, Request
+from pegel_broker.handlers.fetched_topics import FetchedTopics
 from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import leader_endpoints
@@ -32,8 +28,6 @@ from pegel_broker.replication.results import FetchItem, FetchPlan, Found, Partit
 from pegel_broker.security.authorizer import BrokerAuthorizer
 
 _REFUSED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
-# Errors of partitions that no log was asked for.
-_UNREAD = {_REFUSED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID}
 
 
 @handles(ApiKey.FETCH)
@@ -55,7 +49,8 @@ def fetch(request: Request) -> Answer:
             message.session_epoch if version >= 7 else -1,
             named,
             forgotten,
-            follower=follower,
+            follower=is_broker,
+            peer=request.peer,
             now=broker.world.clock.monotonic(),
             by_id=version >= 13,
         )
@@ -88,7 +83,7 @@ def fetch(request: Request) -> Answer:
             results = _still_readable(request, broker.authorizer, items, results)
         found = resolved.visible(items, results)
         if refused:
-            found += resolved.visible(refused, [PartitionFetchResult(_REFUSED)] * len(refused))
+            found += resolved.visible(refused, [PartitionFetchResult(_REFUSED) for _ in refused])
         return build(found)
 
     return replicas.fetch(plan, respond)
@@ -109,10 +104,10 @@ def _readable(
     who, address, topics = request.principal, request.address, request.broker.image.topics_by_id
     if who in authorizer.super_users:
         return items, ()
-    may: dict[tuple[str, UUID], bool] = {}
+    may: dict[tuple[str, int], bool] = {}
     refused = []
     for item in items:
-        named = (item.topic, item.topic_id)
+        named = (item.topic, item.topic_id.int)
         if named not in may:
             topic = None if item.topic else topics.get(item.topic_id)
             name = item.topic or (topic.name if topic is not None else "")
@@ -129,7 +124,7 @@ def _readable(
             refused.append(item)
     if not refused:
         return items, ()
-    return [item for item in items if may[item.topic, item.topic_id]], refused
+    return [item for item in items if may[item.topic, item.topic_id.int]], refused
 
 
 def _still_readable(
@@ -142,9 +137,8 @@ def _still_readable(
     lost = set(_readable(request, authorizer, items)[1])
     if not lost:
         return results
-    refused = PartitionFetchResult(_REFUSED)
     pairs = zip(items, results, strict=True)
-    return [refused if item in lost else result for item, result in pairs]
+    return [PartitionFetchResult(_REFUSED) if item in lost else result for item, result in pairs]
 
 
 def _partitions(message: FetchRequest) -> tuple[list[FetchItem], list[Key]]:
@@ -155,16 +149,18 @@ def _partitions(message: FetchRequest) -> tuple[list[FetchItem], list[Key]]:
     named: list[FetchItem] = []
     forgotten: list[Key] = []
     for topic in message.topics:
+        name, topic_id = topic.topic, topic.topic_id
         for p in topic.partitions:
+            # With keyword arguments, this call would take more than twice as long.
             item = FetchItem(
-                topic=topic.topic,
-                topic_id=topic.topic_id,
-                partition=p.partition,
-                fetch_offset=p.fetch_offset,
-                max_bytes=p.partition_max_bytes,
-                current_leader_epoch=p.current_leader_epoch,
-                last_fetched_epoch=p.last_fetched_epoch,
-                log_start_offset=p.log_start_offset,
+                name,
+                topic_id,
+                p.partition,
+                p.fetch_offset,
+                p.partition_max_bytes,
+                p.current_leader_epoch,
+                p.last_fetched_epoch,
+                p.log_start_offset,
             )
             named.append(item)
     for gone in message.forgotten_topics_data:
@@ -176,48 +172,24 @@ def _response(
     request: Request, plan: FetchPlan, resolved: SessionRequest, found: Found
 ) -> FetchResponse:
     replicas, follower = request.broker.replicas, plan.replica_id >= 0
-    topics: dict[tuple[str, int], FetchableTopicResponse] = {}
     leaders: set[int] = set()
-    committed = plan.read_committed  # the others do not need aborted transactions
     for item, result in found:
-        if follower:
-            replicas.stats.sent_bytes += result.size
-        elif result.size:
-            replicas.count_sent(item, result.size)
+        if result.size:
+            if follower:
+                replicas.stats.sent_bytes += result.size
+            else:
+                replicas.count_sent(item, result.size)
         elif result.error:
-            replicas.count_failed_fetch(item)
-            note_refused(request, result.error)
-        data = PartitionData(
-            partition_index=item.partition,
-            error_code=result.error,
-            high_watermark=result.high_watermark,
-            last_stable_offset=result.last_stable_offset,
-            log_start_offset=result.log_start_offset,
-            aborted_transactions=[] if committed or result.error in _UNREAD else None,
-            preferred_read_replica=result.preferred_read_replica,
-            records=result.records if result.size else b"",
-        )
-        if result.aborted and result.size:
-            data.aborted_transactions = [
-                AbortedTransaction(producer_id=producer_id, first_offset=first_offset)
-                for producer_id, first_offset in result.aborted
-            ]
-        if result.diverging is not None:
-            epoch, end_offset = result.diverging
-            data.diverging_epoch = EpochEndOffset(epoch=epoch, end_offset=end_offset)
-        if result.leader_id >= 0:
-            data.current_leader = LeaderIdAndEpoch(
-                leader_id=result.leader_id, leader_epoch=result.leader_epoch
-            )
-            leaders.add(result.leader_id)
-        key = (item.topic, item.topic_id.int)
-        if key not in topics:
-            topics[key] = FetchableTopicResponse(topic=item.topic, topic_id=item.topic_id)
-        topics[key].partitions.append(data)
+            if not follower:
+                replicas.count_failed_fetch(item)
+                note_refused(request, result.error)
+            if result.leader_id >= 0:
+                leaders.add(result.leader_id)
+    topics: Any = FetchedTopics(found, request.version, plan.read_committed)
     return FetchResponse(
         # Followers that copy data for a reassignment slow down in favour of the leader's clients.
         throttle_time_ms=round(replicas.clients.present_for() * 1000) if follower else 0,
         session_id=resolved.session_id,
-        responses=list(topics.values()),
+        responses=topics,
         node_endpoints=leader_endpoints(request, leaders, NodeEndpoint) if leaders else [],
     )

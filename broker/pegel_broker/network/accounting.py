@@ -24,6 +24,7 @@ from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.messages.share_fetch import ShareFetchRequest
 from pegel.protocol.schema import Message
 from pegel.runtime.log_events import Event, LogLimit
+from pegel_broker.handlers.fetched_topics import topics_of
 from pegel_broker.handlers.registry import advertised
 from pegel_broker.log.stats import ApiStats
 from pegel_broker.network.client_stats import BROKERS, ClientStats, ClientTable
@@ -303,10 +304,9 @@ class Accounting:
             for topic in message.responses:
                 for answer in topic.partition_responses:
                     return topic.name or self._name(topic.topic_id), answer.index
-        elif isinstance(message, FetchResponse):
-            for fetched in message.responses:
-                for data in fetched.partitions:
-                    return fetched.topic or self._name(fetched.topic_id), data.partition_index
+        elif isinstance(message, FetchResponse) and (topics := topics_of(message)) is not None:
+            for item, _ in topics.found:
+                return item.topic or self._name(item.topic_id), item.partition
         return "", -1
 
     def _name(self, topic_id: UUID) -> str:

@@ -11,7 +11,6 @@ from typing import Any
 
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.pre_encoded import CachedStructs
 from pegel.protocol.schema import Message, StructType
 
 Finder = Callable[[Message], bool]
@@ -70,7 +69,7 @@ def _counter(cls: StructType) -> Counter:
 
 
 def _compiled(head: str, body: list[str]) -> Any:
-    scope: dict[str, Any] = {"CachedStructs": CachedStructs}
+    scope: dict[str, Any] = {}
     exec("\n".join([head, *body]), scope)
     return scope["made"]
 
@@ -88,7 +87,7 @@ def _lines(cls: StructType, variable: str, depth: int, statement: str) -> list[s
             inner = _lines(field.element, f"m{depth}", depth + 1, statement)
             if inner:
                 if field.pre_encoded:
-                    where = f"({where}.failed if isinstance({where}, CachedStructs) else {where})"
+                    where = f"getattr({where}, 'failed', {where})"
                 lines.append(f"{pad}for m{depth} in {where} or ():")
                 lines += inner
     return lines

@@ -15,9 +15,10 @@ from typing import Any, Protocol
 
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.fetch import FetchRequest, FetchResponse
-from pegel.protocol.schema import Message, Records
+from pegel.protocol.schema import Message
 from pegel.runtime.log_events import Event
 from pegel_broker.handlers.context import Answer, Handler, Request
+from pegel_broker.handlers.fetched_topics import topics_of
 from pegel_broker.handlers.quota_client import client_id_of, is_exempt, quota_user
 from pegel_broker.network.accounting import Accounting
 from pegel_broker.quota.clients import ClientQuotas, Throttle
@@ -112,8 +113,8 @@ class _Client:
     def tell(self, answer: Message) -> Message:
         """The response, with the remaining throttle time."""
         if isinstance(answer, FetchResponse):
-            sent = sum(_size(p.records) for topic in answer.responses for p in topic.partitions)
-            self.charge(CONSUMER_BYTE_RATE, sent)
+            topics = topics_of(answer)
+            self.charge(CONSUMER_BYTE_RATE, 0 if topics is None else topics.size)
         now = self._metering.now()
         asked = getattr(answer, "throttle_time_ms", 0) / 1000
         if asked > 0:  # by the controller, which counts mutations
@@ -142,13 +143,6 @@ class _Client:
                 **more,
             )
         )
-
-
-def _size(records: Records) -> int:
-    """Size of records in bytes, even if they are still on disk."""
-    if records is None or isinstance(records, bytes | bytearray | memoryview):
-        return len(records or b"")
-    return sum(map(len, records))
 
 
 def _then(

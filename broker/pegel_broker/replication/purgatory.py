@@ -10,8 +10,8 @@ from typing import ClassVar
 from pegel.protocol.mypyc_support import mypyc_attr
 from pegel.runtime.ticks import EARLY_MAX
 
-# Finished operations are removed from the heap once there are more than this many of them and they
-# also outnumber the operations that are still waiting.
+# The deadlines of finished operations are removed from the heap once there are more than this many
+# of them and they also outnumber the operations that are still waiting.
 _SWEEP_AT = 1_024
 
 
@@ -19,12 +19,13 @@ _SWEEP_AT = 1_024
 class DelayedOperation:
     """A waiting operation. At the deadline, ``on_timeout`` runs unless ``done`` is already set."""
 
-    __slots__ = ("deadline", "done")
+    __slots__ = ("deadline", "done", "ticket")
     kind: ClassVar[str] = "other"
 
     def __init__(self, deadline: float) -> None:
         self.deadline = deadline
         self.done = False
+        self.ticket = 0  # identifies the operation in the purgatory
 
     def on_timeout(self) -> None:
         raise NotImplementedError
@@ -43,41 +44,35 @@ class Purgatory:
 
     def __init__(self) -> None:
         self.loop = asyncio.get_running_loop()
-        self._heap: list[tuple[float, int, DelayedOperation]] = []
-        self._sequence = 0
-        self._record_errors = 0
-        self._finished = 0
+        self._waiting: dict[int, DelayedOperation] = {}
+        # The heap has deadlines and tickets, so that it keeps no finished operation in memory.
+        self._heap: list[tuple[float, int]] = []
+        self._ticket = 0
         self._timer: asyncio.TimerHandle | None = None
         # The time at which ``_timer`` fires. It is kept here because some uvloop handles cannot
         # report their time.
         self._timer_at = float("inf")
 
     def __len__(self) -> int:
-        return len(self._heap) - self._finished
+        return len(self._waiting)
 
     def by_kind(self) -> Counter[str]:
         """Number of waiting operations of each kind; safe to call from another thread."""
-        return Counter([entry[2].kind for entry in self._heap.copy() if not entry[2].done])
+        return Counter([each.kind for each in self._waiting.copy().values() if not each.done])
 
     def add(self, operation: DelayedOperation) -> None:
-        self._sequence += 1
-        heappush(self._heap, (operation.deadline, self._sequence, operation))
+        self._ticket = operation.ticket = self._ticket + 1
+        self._waiting[operation.ticket] = operation
+        heappush(self._heap, (operation.deadline, operation.ticket))
         if self._timer is None or operation.deadline < self._timer_at:
             self._arm(operation.deadline)
 
-    def finished(self, record_errors: int = 0) -> None:
-        """Note that an operation is done. Call this for each one that ends before its deadline.
-
-        The operation stays in the heap until its deadline, or until enough finished operations have
-        piled up for a bulk removal. ``record_errors`` is the number of invalid records that its
-        result names. They can take a megabyte, so they bring that removal forward.
-        """
-        self._finished += 1
-        self._record_errors += record_errors
-        is_crowded = self._finished > _SWEEP_AT and self._finished * 2 > len(self._heap)
-        if is_crowded or self._record_errors > _SWEEP_AT:
-            self._heap = sorted(entry for entry in self._heap if not entry[2].done)
-            self._finished = self._record_errors = 0
+    def finished(self, operation: DelayedOperation) -> None:
+        """Forget an operation. Call this for each one that ends before its deadline."""
+        waiting = self._waiting
+        waiting.pop(operation.ticket, None)
+        if len(self._heap) - len(waiting) > max(_SWEEP_AT, len(waiting)):
+            self._heap[:] = sorted([(each.deadline, each.ticket) for each in waiting.values()])
 
     def _arm(self, deadline: float) -> None:
         if self._timer is not None:
@@ -89,11 +84,9 @@ class Purgatory:
         self._timer = None
         now = self.loop.time() + EARLY_MAX
         heap = self._heap
-        while heap and (heap[0][2].done or heap[0][0] <= now):
-            operation = heappop(heap)[2]
-            if operation.done:
-                self._finished = max(0, self._finished - 1)
-            else:
+        while heap and (heap[0][1] not in self._waiting or heap[0][0] <= now):
+            operation = self._waiting.pop(heappop(heap)[1], None)
+            if operation is not None and not operation.done:
                 operation.done = True
                 operation.on_timeout()
         if heap:
@@ -103,3 +96,4 @@ class Purgatory:
         if self._timer is not None:
             self._timer.cancel()
         self._heap.clear()
+        self._waiting.clear()

@@ -94,6 +94,7 @@ class FetchItem:
         "log_start_offset",
         "max_bytes",
         "partition",
+        "told",
         "topic",
         "topic_id",
     )
@@ -117,6 +118,8 @@ class FetchItem:
         self.current_leader_epoch = current_leader_epoch
         self.last_fetched_epoch = last_fetched_epoch
         self.log_start_offset = log_start_offset
+        # In a fetch session: the latest result, if sending it again would tell the client nothing.
+        self.told: PartitionFetchResult | None = None
 
 
 class FetchPlan:
@@ -174,10 +177,12 @@ class PartitionFetchResult:
     __slots__ = (
         "aborted",
         "diverging",
+        "encoded",
         "error",
         "find_aborted",
         "high_watermark",
         "last_stable_offset",
+        "layout",
         "leader_epoch",
         "leader_id",
         "log_start_offset",
@@ -216,6 +221,9 @@ class PartitionFetchResult:
         self.preferred_read_replica = preferred_read_replica
         self.leader_id = leader_id
         self.leader_epoch = leader_epoch
+        # A result without records may be sent many times, so ``FetchedTopics`` keeps its bytes.
+        self.encoded = b""
+        self.layout = -1
 
     def take(self, found: ReadResult) -> None:
         """Fill in the records that were read."""

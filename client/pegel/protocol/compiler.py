@@ -15,7 +15,6 @@ from typing import Any, NamedTuple
 
 from pegel.protocol.api_keys import NEWEST
 from pegel.protocol.non_ignorable import NON_IGNORABLE, refuse
-from pegel.protocol.pre_encoded import CachedStructs, EncodedList
 from pegel.protocol.schema import Field, StructType
 from pegel.protocol.source import Source
 from pegel.protocol.wire import HELPERS, Writer, cheap_elements, unsigned_varint
@@ -186,9 +185,8 @@ class _Encoder(_Generator):
         if field.element is not None:
             self._count_array()
             if field.pre_encoded:
-                encoded = code.name((CachedStructs, EncodedList))
                 encode = struct_codec(field.element, self._version, self._flexible).encode
-                with code.block(f"if isinstance(v, {encoded}):"):
+                with code.block("if hasattr(v, 'write'):"):
                     code.add(f"v.write(w, {code.name(encode)}); out = w.buffer; v = ()")
                     self._count_written("n")
             with code.block(f"for m{depth + 1} in v:"):

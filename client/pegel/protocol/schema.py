@@ -52,7 +52,8 @@ class Field:
     ``resource_type``), "coordinated" (a group or a transaction), "topics" and "transactions" (a
     pattern for them), "subscription" and "assignment" (bytes that contain topics).
 
-    ``pre_encoded``: an array of structs that can also be given as ``CachedStructs``.
+    ``pre_encoded``: an array of structs that can also be given as an object that writes them
+    itself, such as ``CachedStructs``.
 
     ``cheap``: an array of numbers that take little time each; see ``cheap_elements``.
     """

@@ -80,7 +80,7 @@ def test_completed_operations_do_not_time_out(loop: HandTurnedLoop) -> None:
     purgatory.add(early)
     purgatory.add(late)
     early.done = True
-    purgatory.finished()
+    purgatory.finished(early)
     assert len(purgatory) == 1
     loop.turn(5)
     assert (early.timed_out_at, late.timed_out_at) == ([], [2])
@@ -95,7 +95,7 @@ def test_completed_operations_do_not_accumulate(loop: HandTurnedLoop) -> None:
         operation = Operation(loop, 30)
         purgatory.add(operation)
         operation.done = True
-        purgatory.finished()
+        purgatory.finished(operation)
         assert len(purgatory._heap) <= 2 * module._SWEEP_AT + 2
     assert len(purgatory) == 1
     loop.turn(2_000)
@@ -129,7 +129,7 @@ def test_random_operations(
             case 2 if waiting:
                 operation = waiting.pop(rng.randrange(len(waiting)))
                 operation.done = True
-                purgatory.finished()
+                purgatory.finished(operation)
                 finished.append(operation)
             case _:
                 loop.turn(loop.now + rng.randrange(5))

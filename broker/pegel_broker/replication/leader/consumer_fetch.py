@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from operator import attrgetter
 from typing import Any, TypeVar
 
 from pegel.protocol.mypyc_support import Forwarded
 from pegel_broker.replication.leader.reading import (
     ConsumerReader,
+    FetchReader,
     FollowerReader,
+    Gathered,
     ReadContext,
     collect,
 )
@@ -25,7 +26,7 @@ from pegel_broker.replication.purgatory import Purgatory
 from pegel_broker.replication.results import FetchPlan, PartitionFetchResult
 
 T = TypeVar("T")
-_SIZE = attrgetter("size")
+_UNREAD = PartitionFetchResult()  # holds the place of records that will be read again
 Results = list[PartitionFetchResult]
 
 
@@ -47,12 +48,13 @@ def fetch(
     true, a consumer's fetch waits briefly until those records are replicated, and then calls this
     function again with ``is_first=False``.
     """
-    reader = (FollowerReader if plan.replica_id >= 0 else ConsumerReader)(source, plan)
+    reader = _reader(source, plan)
     results: Results = []
     replicas: list[LocalReplica | None] = []
     for number, item in enumerate(plan.items):
-        replicas.append(source.partitions.find(item))
-        results.append(reader.read(number, item, replicas[number]))
+        found = source.partitions.find(item)
+        replicas.append(found)
+        results.append(reader.read(number, item, found))
     for replica in reader.contradicted:
         replica.ask_again(plan.replica_id)
     if reader.pending:
@@ -64,6 +66,12 @@ def fetch(
     if reader.urgent or reader.size >= plan.min_bytes or plan.max_wait_ms <= 0 or not plan.items:
         return respond(results)
     return DelayedFetch(source, purgatory, plan, respond, results).watch(replicas)
+
+
+def _reader(source: ReadContext, plan: FetchPlan, gathered: Gathered | None = None) -> FetchReader:
+    if plan.replica_id >= 0:
+        return FollowerReader(source, plan, gathered)
+    return ConsumerReader(source, plan, gathered)
 
 
 async def _fetch_counted(
@@ -83,13 +91,14 @@ async def _fetch_counted(
 class DelayedFetch(FetchWaiter):
     """A fetch in the purgatory.
 
-    Only the partitions that have changed are read again. Unchanged partitions keep their results.
+    Only the partitions that have changed are read again, and only from where the previous read
+    ended. Unchanged partitions keep their results.
     """
 
     __slots__ = (
         "_at_once",
         "_changed",
-        "_kept_bytes",
+        "_gathered",
         "_plan",
         "_purgatory",
         "_replicas",
@@ -115,26 +124,27 @@ class DelayedFetch(FetchWaiter):
         self._respond = respond
         self._results = results
         self._changed: set[int] = set()
-        # The size of the results that need not be read again. This size counts towards min_bytes
-        # and max_bytes.
-        self._kept_bytes = sum(map(_SIZE, results))
+        self._gathered: Gathered | None = None
         self._scheduled = False
         self._at_once = False
         self._replicas: list[LocalReplica] = []
-        # This reference is cleared as soon as the response is complete. Otherwise the response
-        # would stay in memory until the deadline, when the purgatory releases this object.
         self._response: PromptFuture | None = None
 
     def watch(self, replicas: list[LocalReplica | None]) -> asyncio.Future[Any]:
         """Start watching the replicas of the fetched items. Return the response's future."""
         response = self._response = PromptFuture(loop=self._purgatory.loop)
         response.on_cancel = self._leave  # the client may disconnect before there is data
+        items = self._plan.items
         for number, replica in enumerate(replicas):
             assert replica is not None, "an error is answered at once"
             replica.watchers[self] = number
             self._replicas.append(replica)
-            offset = self._plan.items[number].fetch_offset
-            if self.waits_for_appends and replica.log.state.log_end_offset > offset:
+            if self._results[number].size:
+                self._gather(number)
+            if (
+                self.waits_for_appends
+                and replica.log.state.log_end_offset > items[number].fetch_offset
+            ):
                 # Records were appended during the read. A follower's fetch can itself cause that,
                 # because the fetch acknowledges earlier records, and a coordinator may then append
                 # more.
@@ -143,9 +153,7 @@ class DelayedFetch(FetchWaiter):
         return response
 
     def signal(self, item: int, wake: WakeUrgency) -> None:
-        if item not in self._changed:
-            self._changed.add(item)
-            self._kept_bytes -= self._results[item].size
+        self._changed.add(item)
         self._at_once |= wake is WakeUrgency.ANYWAY
         if wake and not self._scheduled and not self.done:
             # Respond after this turn of the event loop, so that one response covers everything that
@@ -160,29 +168,54 @@ class DelayedFetch(FetchWaiter):
     def _respond_if_ready(self) -> None:
         """Read the changed items, and respond if there is enough data or the wait is over."""
         self._scheduled = False
-        response, source, plan = self._response, self._source, self._plan
+        response = self._response
         if response is None:
             return
-        new_reader = FollowerReader if self.waits_for_appends else ConsumerReader
-        reader, results = new_reader(source, plan, self._kept_bytes), self._results.copy()
-        for number in sorted(self._changed):
-            item = plan.items[number]
-            results[number] = reader.read(number, item, source.partitions.find(item))
+        changed, self._changed = self._changed, set()
+        reader = self._read(changed, self._gathered)
+        is_due = self._at_once or reader.urgent or reader.size >= self._plan.min_bytes
+        if not is_due and not reader.pending:
+            for number in changed:
+                if self._results[number].size:
+                    self._gather(number)
+            return
+        self._leave(response)
+        if self._gathered is not None:
+            for read in reader.pending.values():
+                read.add_done_callback(_ignore)
+            reader = self._read(changed.union(self._gathered.ends), None)
+        if reader.pending:
+            collected = asyncio.ensure_future(collect(self._results, reader.pending))
+            response.set_from(self._respond, collected)
+        else:
+            response.set_from(self._respond, self._results)
+
+    def _read(self, numbers: set[int], gathered: Gathered | None) -> FetchReader:
+        reader = _reader(self._source, self._plan, gathered)
+        for number in sorted(numbers):
+            item = self._plan.items[number]
+            self._results[number] = reader.read(number, item, self._source.partitions.find(item))
         for replica in reader.contradicted:
             replica.ask_again(self.follower, but_for=self)
-        if reader.pending:
-            self._leave(response)
-            response.set_from(
-                self._respond, asyncio.ensure_future(collect(results, reader.pending))
-            )
-        elif self._at_once or reader.urgent or reader.size >= plan.min_bytes:
-            self._leave(response)
-            response.set_from(self._respond, results)
+        return reader
+
+    def _gather(self, number: int) -> None:
+        """Count the records of a result, and free them."""
+        if self._gathered is None:
+            self._gathered = Gathered()
+        self._gathered.add(number, self._results[number])
+        self._results[number] = _UNREAD
 
     def _leave(self, _response: PromptFuture) -> None:
         self._response = None
         if not self.done:
             self.done = True
-            self._purgatory.finished()
+            self._purgatory.finished(self)
         for replica in self._replicas:
             replica.watchers.pop(self, None)
+
+
+def _ignore(read: asyncio.Future[Any]) -> None:
+    """Drop the outcome of a read. A later read of the same records reports any error."""
+    if not read.cancelled():
+        read.exception()

@@ -7,7 +7,7 @@ requests and responses contain only what changed.
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from random import Random
 
@@ -21,6 +21,8 @@ MAX_SESSION_ID = 0x7FFFFFFF
 # Seconds until an unused session may be evicted (Kafka's
 # min.incremental.fetch.session.eviction.ms).
 STALE_AFTER = 120.0
+# The memory for all sessions of clients, and what a partition takes beside its topic's name.
+MAX_SESSION_BYTES, PARTITION_BYTES = 16 << 20, 400
 
 # Identifies a partition by topic name, topic id and partition number. The topic id is stored as an
 # integer, which is quicker to hash than a UUID.
@@ -75,7 +77,8 @@ class SessionPartition:
 class FetchSession:
     """The partitions that one client or follower fetches.
 
-    ``epoch`` is the session epoch that the next request is expected to have.
+    ``epoch`` is the session epoch that the next request is expected to have. ``peer`` is the
+    connection of the latest request, and ``size`` the bytes that the session takes in memory.
     """
 
     session_id: int
@@ -86,6 +89,9 @@ class FetchSession:
     privileged: bool = False
     by_id: bool = False
     used_at: float = 0.0
+    peer: str = ""
+    size: int = 0
+    on_closed: Callable[[], None] | None = None
 
     def update(self, items: Sequence[FetchItem], forgotten: Iterable[Key]) -> SessionRequest:
         """Apply what an incremental request adds, changes and removes."""
@@ -95,6 +101,7 @@ class FetchSession:
             if key in partitions:
                 gone.append(partitions.pop(key).number)
                 del self.by_number[gone[-1]]
+                self.size -= PARTITION_BYTES + len(key[0])
         for item in items:
             key = (item.topic, item.topic_id.int, item.partition)
             known = partitions.get(key)
@@ -102,6 +109,7 @@ class FetchSession:
                 known = SessionPartition(self.next_number, item)
                 partitions[key] = self.by_number[known.number] = known
                 self.next_number += 1
+                self.size += PARTITION_BYTES + len(item.topic)
             elif self.privileged and (
                 item.fetch_offset <= known.item.fetch_offset
                 or item.current_leader_epoch != known.item.current_leader_epoch
@@ -162,9 +170,12 @@ class SessionRequest:
         partitions = self.session.partitions
         chosen: Found = []
         for item, result in pairs:
+            if result is item.told:
+                continue
             key = (item.topic, item.topic_id.int, item.partition)
             known = partitions.get(key)
             changed = known is not None and known.note(result)
+            item.told = None if known is None or known.is_news(result) else result
             if changed or not self.incremental:
                 chosen.append((item, result))
             if known is not None and result.size:
@@ -175,17 +186,24 @@ class SessionRequest:
 
 
 class FetchSessionCache:
-    """Holds up to ``max_sessions`` fetch sessions for a broker.
+    """Holds a broker's fetch sessions. A session ends with the connection that last used it.
 
-    If the cache is full, a new session evicts one that was unused for ``STALE_AFTER`` seconds. If
+    There are at most ``max_sessions``, and those of clients take at most ``max_bytes``. The size of
+    followers' sessions follows from the number of replicas.
+
+    If the cache is full, a session evicts those that were unused for ``STALE_AFTER`` seconds. If
     no session is that old, a follower's new session may evict the least recently used session of a
-    client.
+    client. A client that finds no room is served without a session.
     """
 
-    def __init__(self, random: Random, max_sessions: int = 1_000) -> None:
+    def __init__(
+        self, random: Random, max_sessions: int = 1_000, max_bytes: int = MAX_SESSION_BYTES
+    ) -> None:
         self._random = random
         self._max_sessions = max_sessions
+        self._room = max_bytes
         self._sessions: OrderedDict[int, FetchSession] = OrderedDict()
+        self._by_peer: dict[str, set[int]] = {}
 
     def __len__(self) -> int:
         return len(self._sessions)
@@ -200,6 +218,7 @@ class FetchSessionCache:
         follower: bool,
         now: float,
         by_id: bool = False,
+        peer: str = "",
     ) -> SessionRequest:
         """Find or create the session of a request.
 
@@ -209,11 +228,11 @@ class FetchSessionCache:
             SessionError: the session is unknown, or the request does not match it.
         """
         if epoch in {FINAL_EPOCH, INITIAL_EPOCH}:
-            if session_id != NO_SESSION:
-                self._sessions.pop(session_id, None)
+            if session_id in self._sessions:
+                self._close(self._sessions[session_id])
             if epoch == FINAL_EPOCH:
                 return SessionRequest(items, None, False)
-            return SessionRequest(items, self._open(items, follower, by_id, now), False)
+            return SessionRequest(items, self._open(items, follower, by_id, now, peer), False)
         session = self._sessions.get(session_id)
         if session is None:
             raise SessionError(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
@@ -224,10 +243,22 @@ class FetchSessionCache:
         self._sessions.move_to_end(session_id)
         session.used_at = now
         session.epoch = 1 if epoch == MAX_SESSION_ID else epoch + 1
-        return session.update(items, forgotten)
+        if peer != session.peer:
+            self._detach(session)
+            self._attach(session, peer)
+        size = session.size
+        request = session.update(items, forgotten)
+        if session.size != size and not self._has_room(session, session.size - size):
+            self._close(session)
+            raise SessionError(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
+        return request
+
+    def on_disconnected(self, peer: str) -> None:
+        for session_id in sorted(self._by_peer.get(peer, ())):
+            self._close(self._sessions[session_id])
 
     def _open(
-        self, items: Sequence[FetchItem], follower: bool, by_id: bool, now: float
+        self, items: Sequence[FetchItem], follower: bool, by_id: bool, now: float, peer: str
     ) -> FetchSession | None:
         """Create a session, or return None if there is no room.
 
@@ -241,17 +272,48 @@ class FetchSessionCache:
         session = FetchSession(session_id, 1, privileged=follower, by_id=by_id, used_at=now)
         session.update(items, ())
         self._sessions[session_id] = session
-        return session
+        self._attach(session, peer)
+        if self._has_room(session, session.size):
+            return session
+        self._close(session)
+        return None
+
+    def _has_room(self, session: FetchSession, grown: int) -> bool:
+        """Count the bytes by which a session has grown, and evict stale ones if necessary."""
+        if not session.privileged:
+            self._room -= grown
+        while self._room < 0:
+            if not self._evict(False, session.used_at):
+                return False
+        return True
+
+    def _attach(self, session: FetchSession, peer: str) -> None:
+        session.peer = peer
+        self._by_peer.setdefault(peer, set()).add(session.session_id)
+
+    def _detach(self, session: FetchSession) -> None:
+        self._by_peer[session.peer].remove(session.session_id)
+        if not self._by_peer[session.peer]:
+            del self._by_peer[session.peer]
+
+    def _close(self, session: FetchSession) -> None:
+        del self._sessions[session.session_id]
+        self._detach(session)
+        if not session.privileged:
+            self._room += session.size
+        on_closed, session.on_closed = session.on_closed, None
+        if on_closed is not None:
+            on_closed()
 
     def _evict(self, follower: bool, now: float) -> bool:
         oldest = next(iter(self._sessions.values()), None)
         if oldest is not None and now - oldest.used_at > STALE_AFTER:
-            del self._sessions[oldest.session_id]
+            self._close(oldest)
             return True
         if not follower:
             return False
-        for session_id, session in self._sessions.items():
+        for session in self._sessions.values():
             if not session.privileged:
-                del self._sessions[session_id]
+                self._close(session)
                 return True
         return False

@@ -23,6 +23,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
+from functools import partial
 from itertools import islice
 from typing import ClassVar, TypeVar
 
@@ -134,7 +135,20 @@ class FollowerFetches:
             watches[session.session_id] = FollowerFetch(
                 self._source, self._purgatory, session, follower, self._stats
             )
+            session.on_closed = partial(self._on_closed, follower, session.session_id)
         return watches[session.session_id].request(plan, request, respond)
+
+    def _on_closed(self, follower: int, session_id: int) -> None:
+        """Free what a session watches, but remember when its follower was last heard."""
+        watches = self._by_follower.get(follower, {})
+        closed = watches.pop(session_id, None)
+        if closed is None:
+            return
+        if not watches:
+            del self._by_follower[follower]
+        heard_at = min(closed.heard_at, self._source.clock.monotonic())
+        self._heard_at[follower] = max(heard_at, self._heard_at.get(follower, self._began))
+        closed.close()
 
     def close(self) -> None:
         for watches in self._by_follower.values():
@@ -144,11 +158,7 @@ class FollowerFetches:
 
 
 class _Wait(DelayedOperation):
-    """A fetch request that waits for data.
-
-    The purgatory keeps this object until the deadline. The response is stored elsewhere, so that
-    its memory can be freed earlier.
-    """
+    """A fetch request that waits for data."""
 
     __slots__ = ("follower_fetch", "plan", "respond")
     kind: ClassVar[str] = "fetch"
@@ -504,7 +514,7 @@ class FollowerFetch(FetchWaiter):
         self._wait = self._response = None
         if wait is not None and not wait.done:
             wait.done = True
-            self._purgatory.finished()
+            self._purgatory.finished(wait)
         if wait is not None and response is not None:
             response.set_from(wait.respond, found)
 

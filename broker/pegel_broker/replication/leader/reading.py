@@ -53,10 +53,32 @@ class ReadContext:
     authority: Authority
 
 
+class Gathered:
+    """How many bytes a waiting fetch has found, which are fewer than its ``min_bytes``.
+
+    Only sizes are kept. The records are read again, once, for the response.
+
+    Attributes:
+        ends: for the number of an item, the offset after its records and their size.
+    """
+
+    __slots__ = ("ends", "size")
+
+    def __init__(self) -> None:
+        self.ends: dict[int, tuple[int, int]] = {}
+        self.size = 0
+
+    def add(self, number: int, result: PartitionFetchResult) -> None:
+        _, size = self.ends.get(number, (0, 0))
+        self.ends[number] = result.next_offset, size + result.size
+        self.size += result.size
+
+
 class FetchReader:
     """Reads the items of a fetch plan in order, without exceeding the plan's ``max_bytes``."""
 
     __slots__ = (
+        "_gathered",
         "_in_memory",
         "_now",
         "_source",
@@ -68,12 +90,15 @@ class FetchReader:
         "urgent",
     )
 
-    def __init__(self, source: ReadContext, plan: FetchPlan, size: int = 0) -> None:
-        """Create a reader for a response that already holds ``size`` bytes of records."""
+    def __init__(
+        self, source: ReadContext, plan: FetchPlan, gathered: Gathered | None = None
+    ) -> None:
+        """With ``gathered``, the reader skips those records, but counts their size."""
+        self._gathered = gathered
         self._source = source
         self._now = source.clock.monotonic()  # A reader is used in one turn of the event loop.
         self.plan = plan
-        self.size = size
+        self.size = 0 if gathered is None else gathered.size
         self._in_memory = 0  # bytes of records that the response holds in memory
         # An error or a divergence sets this flag, so that the response is sent without waiting.
         self.urgent = False
@@ -130,14 +155,18 @@ class FetchReader:
         all_in_memory: bool = False,
     ) -> None:
         """Add the records below offset ``limit`` to ``result``, or an error if the read fails."""
-        room = min(item.max_bytes, self.plan.max_bytes - self.size)
+        offset, max_bytes = item.fetch_offset, item.max_bytes
+        if self._gathered is not None and number in self._gathered.ends:
+            offset, size = self._gathered.ends[number]
+            max_bytes -= size
+        room = min(max_bytes, self.plan.max_bytes - self.size)
         if room <= 0 and self.size:
-            result.next_offset = item.fetch_offset
+            result.next_offset = offset
             return
         memory = _ALL if all_in_memory else self._source.sending.answer_bytes() - self._in_memory
         try:
             read = log.read(
-                item.fetch_offset,
+                offset,
                 max(room, 0),
                 limit_offset=limit,
                 min_one=self.size == 0,
@@ -147,7 +176,7 @@ class FetchReader:
             result.error, self.urgent = refused.code, True
             return
         if self.plan.read_committed:
-            result.find_aborted = log.aborted_from(item.fetch_offset)
+            result.find_aborted = log.aborted_from(offset)
         if isinstance(read, asyncio.Future):
             self.pending[number] = read
             # Reserve space in the response for the maximum number of bytes that this read may
@@ -158,7 +187,7 @@ class FetchReader:
         self.size += read.size
         if read.stored is None:
             self._in_memory += read.size
-        if read.size and read.next_offset < limit and room < item.max_bytes:
+        if read.size and read.next_offset < limit and room < max_bytes:
             # More records are available than fit into this response, so do not wait for min_bytes.
             self.urgent = True
 
@@ -166,7 +195,13 @@ class FetchReader:
 class ConsumerReader(FetchReader):
     """Reads committed records, from the leader or a follower."""
 
-    __slots__ = ()
+    __slots__ = ("_look",)
+
+    def __init__(
+        self, source: ReadContext, plan: FetchPlan, gathered: Gathered | None = None
+    ) -> None:
+        super().__init__(source, plan, gathered)
+        self._look = min(plan.max_wait_ms / 1000, LONGEST_LOOK)
 
     def read(
         self, number: int, item: FetchItem, replica: LocalReplica | None
@@ -177,7 +212,7 @@ class ConsumerReader(FetchReader):
         error = core.check_leader(item.current_leader_epoch, or_follower=plan.allow_follower)
         if error or log.state.offline is not None:
             return self._refuse(item, replica, error or ErrorCode.KAFKA_STORAGE_ERROR)
-        committed = core.high_watermark
+        committed, start = core.high_watermark, log.state.log_start_offset
         stable = log.last_stable_offset(committed)
         limit = stable if plan.read_committed else committed
         standing = self._source.authority.standing(replica, self._now)
@@ -186,7 +221,15 @@ class ConsumerReader(FetchReader):
             # another broker leads. This broker cannot name that leader.
             self.urgent = True
             return PartitionFetchResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-        result = PartitionFetchResult(ErrorCode.NONE, committed, stable, log.state.log_start_offset)
+        held = replica.expedite_followers(self._now, self._look)
+        epoch = item.last_fetched_epoch
+        if (
+            start <= item.fetch_offset == limit
+            and (epoch < 0 or epoch == log.state.epochs.epoch_for(limit - 1))
+            and not (held or plan.rack)
+        ):
+            return replica.nothing_new(stable)
+        result = PartitionFetchResult(ErrorCode.NONE, committed, stable, start)
         leads = isinstance(core.state, Leader)
         if not leads and item.fetch_offset > committed:
             # The consumer's offset is beyond this follower's high watermark. The consumer got that
@@ -194,14 +237,10 @@ class ConsumerReader(FetchReader):
             # the offset exists until its high watermark gets there (KIP-392), so the fetch waits.
             result.error = ErrorCode.OFFSET_NOT_AVAILABLE
             return result
-        is_ahead = (
-            item.fetch_offset > log.state.log_end_offset
-            or item.last_fetched_epoch > core.state.epoch
-        )
+        is_ahead = item.fetch_offset > log.state.log_end_offset or epoch > core.state.epoch
         if leads and is_ahead and standing.beyond is REFUSE:
             self.urgent = True
             return PartitionFetchResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-        held = replica.expedite_followers(min(plan.max_wait_ms / 1000, LONGEST_LOOK))
         if self._diverges(item, log.state, result):
             return result
         if plan.rack and leads:

@@ -254,7 +254,7 @@ class ValidationQueue:
             operation.result = result
             operation.complete(ErrorCode.NONE)
             if waiting.acks != ACKS_NONE:
-                self._purgatory.finished(len(result.record_errors))
+                self._purgatory.finished(operation)
 
     def close(self) -> None:
         """Stop checking. Queued batches get no response, because the listener is closed already."""

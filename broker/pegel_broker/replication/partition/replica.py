@@ -30,6 +30,7 @@ from pegel_broker.replication.partition.partition import (
 )
 from pegel_broker.replication.partition.throttle import throttled_replicas
 from pegel_broker.replication.purgatory import Purgatory
+from pegel_broker.replication.results import PartitionFetchResult
 from pegel_controller.config import Value
 from pegel_controller.metadata import PartitionState
 
@@ -54,6 +55,7 @@ class LocalReplica:
 
     __slots__ = (
         "_awaited_until",
+        "_nothing_new",
         "acks_all",
         "acks_leader",
         "adding",
@@ -117,6 +119,7 @@ class LocalReplica:
         # This maps each waiting fetch to the position of this partition in the fetch's list of
         # items.
         self.watchers: dict[FetchWaiter, int] = {}
+        self._nothing_new: PartitionFetchResult | None = None
         # The DeleteRecords requests that wait until every live replica has deleted the records.
         self.delayed_delete_records: list[DelayedDeleteRecords] = []
         # Until this time, consumers may be reading from a follower, so each new high watermark is
@@ -192,14 +195,32 @@ class LocalReplica:
         assert isinstance(state, Idle)
         return -1, state.epoch
 
+    def nothing_new(self, last_stable_offset: int) -> PartitionFetchResult:
+        """Return the result for consumers that have read everything. Do not change it.
+
+        The result is the same object until an offset moves, so it is encoded only once.
+        """
+        result = self._nothing_new
+        committed, start = self.core.high_watermark, self.log.state.log_start_offset
+        if (
+            result is None
+            or result.high_watermark != committed
+            or result.last_stable_offset != last_stable_offset
+            or result.log_start_offset != start
+        ):
+            result = PartitionFetchResult(ErrorCode.NONE, committed, last_stable_offset, start)
+            self._nothing_new = result
+        return result
+
     def is_read_elsewhere(self) -> bool:
         """Whether consumers read from a follower of this partition (KIP-392)."""
         return self.purgatory.loop.time() < self.read_elsewhere_until
 
     def send_readers_elsewhere(self) -> None:
         """Note that a consumer was redirected to a follower."""
-        self.read_elsewhere_until = self.purgatory.loop.time() + READ_ELSEWHERE_TIME
-        self.expedite_followers(READ_ELSEWHERE_TIME)
+        now = self.purgatory.loop.time()
+        self.read_elsewhere_until = now + READ_ELSEWHERE_TIME
+        self.expedite_followers(now, READ_ELSEWHERE_TIME)
 
     def await_offset(self, operation: DelayedProduce, *, all_replicas: bool) -> bool:
         """Make the operation wait until its records are written.
@@ -231,19 +252,20 @@ class LocalReplica:
         """Whether the latest append has to reach all in-sync replicas before it is acknowledged."""
         return self.alone_until != self.log.state.log_end_offset
 
-    def expedite_followers(self, seconds: float = 0.0) -> bool:
+    def expedite_followers(self, now: float, seconds: float = 0.0) -> bool:
         """Stop holding records back from followers, because a consumer needs the high watermark.
 
         Followers get their missing records now. Each new record is then sent at once, for a period
         of ``seconds`` plus a short margin. Returns True if records that are already acknowledged
         (acks=0 or 1) may have been held back until this call.
         """
-        now, high_watermark = self.purgatory.loop.time(), self.core.high_watermark
+        high_watermark = self.core.high_watermark
         is_first = now >= self._awaited_until
         if is_first and high_watermark < self.log.state.log_end_offset:
             # Some records may have been held back, so send them now.
             self._tell_followers(WakeUrgency.NOW)
-        self._awaited_until = max(self._awaited_until, now + seconds + LOOKS_AGAIN_SECONDS)
+        until = now + seconds + LOOKS_AGAIN_SECONDS
+        self._awaited_until = until if until > self._awaited_until else self._awaited_until
         return is_first and high_watermark < self.alone_until
 
     def catch_up(self, deadline: float, end: int) -> asyncio.Future[None] | None:
@@ -260,7 +282,8 @@ class LocalReplica:
         if log.offline is not None or log.truncation is not None:
             return None
         if not self.core.has_enough_in_sync(self.min_insync_replicas):
-            self.expedite_followers()  # Do not wait, because the high watermark cannot advance.
+            # Do not wait, because the high watermark cannot advance.
+            self.expedite_followers(self.purgatory.loop.time())
             return None
         waiting = DelayedListOffsets(deadline, end, self.delayed_list_offsets)
         self.delayed_list_offsets.append(waiting)
@@ -372,7 +395,7 @@ class LocalReplica:
     def _complete_list_offsets(self, reached: float = float("inf")) -> None:
         for operation in [each for each in self.delayed_list_offsets if each.end <= reached]:
             operation.finish()
-            self.purgatory.finished()
+            self.purgatory.finished(operation)
 
     def fail_waiting(self, error: ErrorCode) -> None:
         """Fail every waiting operation, because the leadership has ended or the log has failed."""
@@ -381,13 +404,13 @@ class LocalReplica:
                 operation = waiting.popleft()
                 if not operation.done:
                     operation.complete(error)
-                    self.purgatory.finished()
+                    self.purgatory.finished(operation)
         self._complete_list_offsets()
         delayed_delete_records, self.delayed_delete_records = self.delayed_delete_records, []
         for trim in delayed_delete_records:
             if not trim.done:
                 trim.complete(error)
-                self.purgatory.finished()
+                self.purgatory.finished(trim)
         self.wake_readers()
 
     def ask_again(self, follower: int, but_for: FetchWaiter | None = None) -> None:
@@ -431,7 +454,7 @@ class LocalReplica:
             trim.low_watermark = low_watermark
             if low_watermark >= trim.offset:
                 trim.complete(ErrorCode.NONE)
-                self.purgatory.finished()
+                self.purgatory.finished(trim)
             else:
                 self.delayed_delete_records.append(trim)
 
@@ -443,7 +466,7 @@ def _complete(
         operation = waiting.popleft()
         if not operation.done:
             operation.complete(error)
-            purgatory.finished()
+            purgatory.finished(operation)
 
 
 async def followed_up_to(asked: Iterable[tuple[LocalReplica, int]], deadline: float) -> None:

@@ -122,5 +122,5 @@ class FetchResponse(Message):
     throttle_time_ms: int = int32("1+")
     error_code: int = int16("7+")
     session_id: int = int32("7+")
-    responses: list[FetchableTopicResponse] = array(FetchableTopicResponse, "0+")
+    responses: list[FetchableTopicResponse] = array(FetchableTopicResponse, "0+", pre_encoded=True)
     node_endpoints: list[NodeEndpoint] = array(NodeEndpoint, "16+", tag=0)

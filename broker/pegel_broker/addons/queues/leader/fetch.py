@@ -109,7 +109,7 @@ class ShareFetch(DelayedOperation):
 
     def _finish(self, *, in_purgatory: bool = True) -> None:
         if self.is_waiting and in_purgatory and not self.done:
-            self._purgatory.finished()
+            self._purgatory.finished(self)
         self.done = True
         queues, self._queues = self._queues, []
         for queue in queues:

@@ -278,7 +278,8 @@ class ShareLeader:
         self._fetched_at = self._now()
         self._queue[fetch] = None
         fetch.join(self)
-        self._replica.expedite_followers(min(max(fetch.deadline - self._now(), 0.0), LONGEST_LOOK))
+        seconds = min(max(fetch.deadline - self._now(), 0.0), LONGEST_LOOK)
+        self._replica.expedite_followers(self._replica.purgatory.loop.time(), seconds)
         self.serve()
 
     def leave(self, fetch: ShareFetch) -> None:
