@@ -15,6 +15,7 @@ from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SU
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.log.segments.batch_check import BatchCheck
+from pegel_broker.log.segments.index import SegmentIndex
 from pegel_broker.log.segments.segment import Segment, read_if_there
 
 T = TypeVar("T")
@@ -91,11 +92,8 @@ class LogCheck:
         ensure_current()
         if state.replacement is not None:  # Compaction may not have put the files in place yet.
             raise _OutdatedError
-        if segment.index is None:
-            read = partial(_read_indexes, disk, segment)
-            entries = await self._read(segment.path(OFFSET_INDEX_SUFFIX), 0, read, ensure_current)
-        else:
-            entries = bytes(segment.index.offsets), bytes(segment.index.times)
+        read = partial(_read_indexes, disk, segment, segment.index and segment.index.copy())
+        entries = await self._read(segment.path(OFFSET_INDEX_SUFFIX), 0, read, ensure_current)
         indexes, path = IndexCheck(segment, *entries), segment.path()
         check = BatchCheck(
             path,
@@ -155,11 +153,17 @@ class LogCheck:
         return result
 
 
-def _read_indexes(disk: Disk, segment: Segment) -> tuple[bytes, bytes]:
-    """Read both index files. A missing one only makes lookups slower."""
-    offsets = read_if_there(disk, segment.path(OFFSET_INDEX_SUFFIX))
-    times = read_if_there(disk, segment.path(TIME_INDEX_SUFFIX))
-    return offsets or b"", times or b""
+def _read_indexes(disk: Disk, segment: Segment, newest: SegmentIndex | None) -> tuple[bytes, bytes]:
+    """Return the entries that lookups use. A missing file only makes lookups slower."""
+    offsets = times = b""
+    if newest is None or not newest.is_whole:
+        offsets = read_if_there(disk, segment.path(OFFSET_INDEX_SUFFIX)) or b""
+        times = read_if_there(disk, segment.path(TIME_INDEX_SUFFIX)) or b""
+    if newest is None:
+        return offsets, times
+    return offsets[: newest.unloaded_offsets] + newest.offsets, times[
+        : newest.unloaded_times
+    ] + newest.times
 
 
 def _read_part(disk: Disk, path: str, position: int, end: int) -> Buffer:

@@ -24,8 +24,11 @@ from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.leader_epochs import NO_EPOCH, LeaderEpochs
 from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments import recovery
+from pegel_broker.log.segments.index_lookup import (
+    indexed_position,
+)
 from pegel_broker.log.segments.reading import find_batch_end
-from pegel_broker.log.segments.segment import Segment, indexed_position, open_batches
+from pegel_broker.log.segments.segment import Segment, open_batches
 
 
 def epochs_are_of_log(

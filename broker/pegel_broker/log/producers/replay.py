@@ -8,17 +8,17 @@ from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_hea
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.control import read_marker
 from pegel.runtime.disk import Disk
-from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.producers.producer_state import ProducerTable
 from pegel_broker.log.producers.snapshot import EMPTY_SNAPSHOT, Snapshot, SnapshotError
 from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments import recovery
-from pegel_broker.log.segments.index import find_indexed_byte
-from pegel_broker.log.segments.segment import (
-    IndexFile,
-    Segment,
+from pegel_broker.log.segments.index_lookup import (
+    indexed_byte,
     indexed_position,
+)
+from pegel_broker.log.segments.segment import (
+    Segment,
     read_if_there,
     remove_snapshots,
     snapshot_path,
@@ -176,11 +176,7 @@ class ProducerReplay:
         segment = before[-1]
         position = indexed_position(self._disk, segment, self.start - 1) - REFILL_BYTES
         if position > 0:
-            if segment.index is not None:
-                position = find_indexed_byte(segment.index.offsets, position)
-            else:
-                index = IndexFile(self._disk, segment.path(OFFSET_INDEX_SUFFIX))
-                position = index.find_indexed_byte(position)
+            position = indexed_byte(self._disk, segment, position)
         headers: dict[int, list[BatchHeader]] = {}
 
         def collect(_: Segment, _read: recovery.Reader, _at: int, header: BatchHeader) -> None:

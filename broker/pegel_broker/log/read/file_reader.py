@@ -8,13 +8,16 @@ from functools import partial
 
 from pegel.runtime.disk import Buffer, File
 from pegel.runtime.turn_budget import TurnBudget
-from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.read.checked_read import CheckedRead, Wanted
 from pegel_broker.log.read.file_slice import FileSlice
 from pegel_broker.log.read.read_queue import ReadQueue
 from pegel_broker.log.results import ReadResult
 from pegel_broker.log.segments.index import find_indexed_byte, find_position
+from pegel_broker.log.segments.index_lookup import (
+    indexed_position,
+    position_in_memory,
+)
 from pegel_broker.log.segments.reading import (
     FileRead,
     Reader,
@@ -22,7 +25,7 @@ from pegel_broker.log.segments.reading import (
     find_batches,
     read_batches,
 )
-from pegel_broker.log.segments.segment import IndexFile, Segment
+from pegel_broker.log.segments.segment import Segment
 from pegel_broker.log.state import LogState
 
 _UNKNOWN = -1
@@ -132,8 +135,7 @@ class FileReader:
                 file = opened = disk.open(segment.path())
             try:
                 if at == _UNKNOWN:
-                    index = IndexFile(disk, segment.path(OFFSET_INDEX_SUFFIX))
-                    at = index.find_position(wanted.offset - segment.base_offset)
+                    at = indexed_position(disk, segment, wanted.offset)
                 return checked.run(pick, file.read, at), opened
             except BaseException:
                 if opened is not None:
@@ -169,11 +171,9 @@ class FileReader:
             and hint[2] < segment.written
         ):
             return hint[2], 0  # the previous read ended exactly here
-        if segment.index is None:
-            return (0, 0) if offset <= segment.base_offset else (_UNKNOWN, 8192)
-        relative = max(offset - segment.base_offset, 0)
-        position = find_position(segment.index.offsets, relative)
-        return position, self._state.config.index_interval_bytes + 4096
+        position = position_in_memory(segment, offset)
+        slack = self._state.config.index_interval_bytes + 4096
+        return _UNKNOWN if position is None else position, slack
 
     def _result(self, checked: CheckedRead, found: FileRead) -> ReadResult | None:
         """Turn the batches in ``found`` into the result of the read.
@@ -212,7 +212,7 @@ async def _read_on(
 def _indexed(segment: Segment, limit_offset: int) -> Callable[[int], int]:
     """Return a function that tells ``find_batches`` how far it may skip, using the index.
 
-    For a closed segment nothing can be skipped, because its index is not in memory.
+    Only the entries in memory are used, so nothing is skipped in a closed segment.
     """
     index = segment.index
     if index is None:

@@ -8,11 +8,12 @@ from operator import attrgetter
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE
 from pegel.runtime.disk import Disk
-from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
 from pegel_broker.log.read.read_queue import ReadQueue
 from pegel_broker.log.results import TimestampOffset
-from pegel_broker.log.segments.index import find_position
-from pegel_broker.log.segments.index import find_time as find_time_entry
+from pegel_broker.log.segments.index_lookup import (
+    indexed_position,
+    indexed_time,
+)
 from pegel_broker.log.segments.reading import (
     find_timestamp,
     find_timestamp_in,
@@ -21,9 +22,7 @@ from pegel_broker.log.segments.reading import (
 )
 from pegel_broker.log.segments.recent_batches import RecentBatches
 from pegel_broker.log.segments.segment import (
-    IndexFile,
     Segment,
-    indexed_position,
     open_batches,
 )
 from pegel_broker.log.state import LogState
@@ -62,15 +61,15 @@ def _search_from(
     disk, segments = reads.directory.disk, state.segments
     offset = max(offset, state.log_start_offset)
     plans = [
-        (segment, _time_position(segment, timestamp, offset), segment.written)
+        (segment, segment.written)
         for segment in segments.all[segments.number_of(offset) :]
         if segment.max_timestamp >= timestamp and segment.written
     ]
     unwritten = tail.batches_from(state.written_offset)
 
     def search() -> TimestampOffset | int | None:
-        for segment, position, end in plans:
-            found = _search_segment(disk, segment, position, end, timestamp, offset)
+        for segment, end in plans:
+            found = _search_segment(disk, segment, end, timestamp, offset)
             if found is not None:
                 return found
         return find_timestamp_in(unwritten, timestamp, offset)
@@ -78,24 +77,10 @@ def _search_from(
     return reads.run(search, lambda found: found)
 
 
-def _time_position(segment: Segment, timestamp: int, offset: int) -> int:
-    """Return the byte position to search from; ``_UNKNOWN`` if the index is not in memory.
-
-    An index in memory may be used only on the event loop, so the read queue cannot do this lookup.
-    """
-    if segment.index is None:
-        return _UNKNOWN
-    relative = find_time_entry(segment.index.times, timestamp)
-    return find_position(segment.index.offsets, max(relative, offset - segment.base_offset))
-
-
 def _search_segment(
-    disk: Disk, segment: Segment, position: int, end: int, timestamp: int, offset: int
+    disk: Disk, segment: Segment, end: int, timestamp: int, offset: int
 ) -> TimestampOffset | int | None:
-    if position == _UNKNOWN:
-        relative = IndexFile(disk, segment.path(TIME_INDEX_SUFFIX)).find_time(timestamp)
-        relative = max(relative, offset - segment.base_offset)
-        position = IndexFile(disk, segment.path(OFFSET_INDEX_SUFFIX)).find_position(relative)
+    position = indexed_position(disk, segment, max(indexed_time(disk, segment, timestamp), offset))
     with open_batches(disk, segment) as file:
         return find_timestamp(file.read, position, end, timestamp, offset, STEP_BYTES)
 
@@ -135,7 +120,7 @@ async def _largest_in_file(state: LogState, reads: ReadQueue, segment: Segment) 
     """
     disk, start = reads.directory.disk, state.log_start_offset
     largest, end = -1, segment.written
-    position = indexed_position(disk, segment, start) if segment.index is not None else _UNKNOWN
+    position = _UNKNOWN
 
     def look(at: int) -> tuple[int, int]:
         at = indexed_position(disk, segment, start) if at == _UNKNOWN else at

@@ -24,6 +24,9 @@ TIME_ENTRY = struct.Struct(">qi")
 OFFSET_ENTRY_SIZE = 8
 TIME_ENTRY_SIZE = 12
 MAX_RELATIVE_OFFSET = 2**31 - 1
+# So many saved entries of each index stay in memory, for readers near the log end. By default, they
+# cover at least a megabyte.
+KEPT_ENTRIES = 256
 
 
 def last_at_most(count: int, key: Callable[[int], int], target: int) -> int:
@@ -130,12 +133,15 @@ def time_entries_below(entries: Buffer, relative_offset: int) -> int:
 
 @mypyc_attr(serializable=True)  # for ``copy``
 class SegmentIndex:
-    """The offset index and the time index of the active segment, in memory.
+    """The offset index and the time index of the active segment: their newest entries, in memory.
+
+    The first ``unloaded_offsets`` and ``unloaded_times`` bytes of the indexes are only in the
+    files. With small batches, whole indexes would take 5 MB for each partition.
 
     ``max_timestamp`` is the largest timestamp in the segment (-1 if there is none).
     ``max_timestamp_offset`` identifies the first batch with that timestamp: it is that batch's last
     offset, relative to the segment's base offset. ``saved_offsets`` and ``saved_times`` say how
-    many bytes of each index are already in its file.
+    many of the bytes in memory are in the files too.
     """
 
     __slots__ = (
@@ -146,6 +152,8 @@ class SegmentIndex:
         "saved_offsets",
         "saved_times",
         "times",
+        "unloaded_offsets",
+        "unloaded_times",
     )
 
     def __init__(self, offsets: bytearray | None = None, times: bytearray | None = None) -> None:
@@ -153,6 +161,7 @@ class SegmentIndex:
         self.times = bytearray() if times is None else times
         self.saved_offsets = len(self.offsets)
         self.saved_times = len(self.times)
+        self.unloaded_offsets = self.unloaded_times = 0
         self.bytes_since_entry = 0
         self.max_timestamp, self.max_timestamp_offset = last_time_entry(self.times)
 
@@ -214,6 +223,7 @@ class SegmentIndex:
         ``max_timestamp`` falls back to the timestamp of the last remaining entry. So the caller
         must call ``add`` again for the batches that follow that entry.
         """
+        assert self.is_whole
         del self.offsets[offset_entries_below(self.offsets, relative_offset) :]
         del self.times[time_entries_below(self.times, relative_offset) :]
         self.saved_offsets = min(self.saved_offsets, len(self.offsets))
@@ -221,12 +231,33 @@ class SegmentIndex:
         self.max_timestamp, self.max_timestamp_offset = last_time_entry(self.times)
         self.bytes_since_entry = 0
 
+    def unload(self, offsets_end: int, times_end: int) -> None:
+        """Free old entries, because the files are written up to these positions.
+
+        Another thread may be searching the entries, so they are replaced instead of changed.
+        """
+        size = offsets_end - self.unloaded_offsets - KEPT_ENTRIES * OFFSET_ENTRY_SIZE
+        if size > 0:
+            self.unloaded_offsets += size
+            self.saved_offsets -= size
+            self.offsets = self.offsets[size:]
+        size = times_end - self.unloaded_times - KEPT_ENTRIES * TIME_ENTRY_SIZE
+        if size > 0:
+            self.unloaded_times += size
+            self.saved_times -= size
+            self.times = self.times[size:]
+
+    @property
+    def is_whole(self) -> bool:
+        """Whether all entries are in memory."""
+        return not self.unloaded_offsets and not self.unloaded_times
+
     @property
     def is_saved(self) -> bool:
         return self.saved_offsets == len(self.offsets) and self.saved_times == len(self.times)
 
     def is_full(self, max_index_bytes: int) -> bool:
         return (
-            len(self.offsets) + OFFSET_ENTRY_SIZE > max_index_bytes
-            or len(self.times) + TIME_ENTRY_SIZE > max_index_bytes
+            self.unloaded_offsets + len(self.offsets) + OFFSET_ENTRY_SIZE > max_index_bytes
+            or self.unloaded_times + len(self.times) + TIME_ENTRY_SIZE > max_index_bytes
         )

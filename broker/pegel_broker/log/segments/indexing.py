@@ -78,4 +78,5 @@ def index_rest(
 
     end = recovery.scan_batches(read, segment.size, *resumed, add, gaps=gaps, checksums=checksums)
     segment.max_timestamp = index.max_timestamp
+    index.unload(index.saved_offsets, index.saved_times)
     return end

@@ -20,11 +20,13 @@ from pegel_broker.log.checkpoint_files import (
 )
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.segments.index import SegmentIndex
+from pegel_broker.log.segments.index_lookup import (
+    indexed_position,
+)
 from pegel_broker.log.segments.segment import (
     CLEANED_SUFFIX,
     SWAP_SUFFIX,
     Segment,
-    indexed_position,
     remove_if_there,
     remove_segment_files,
     remove_snapshots,

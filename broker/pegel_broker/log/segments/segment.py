@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import copy
 from collections.abc import Iterable, Iterator
-from struct import Struct
 
 from pegel.protocol.mypyc_support import mypyc_attr
 from pegel.runtime.disk import Disk, File
@@ -19,11 +18,7 @@ from pegel_broker.log.checkpoint_files import (
 )
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.segments.index import (
-    OFFSET_ENTRY,
-    TIME_ENTRY,
     SegmentIndex,
-    find_position,
-    last_at_most,
 )
 from pegel_broker.log.segments.reading import MisreadError
 
@@ -206,9 +201,9 @@ def take_unsaved(index: SegmentIndex) -> Unsaved:
     For each of the two indexes, the result has a file position and the entries to write there.
     """
     taken = (
-        index.saved_offsets,
+        index.unloaded_offsets + index.saved_offsets,
         bytes(memoryview(index.offsets)[index.saved_offsets :]),
-        index.saved_times,
+        index.unloaded_times + index.saved_times,
         bytes(memoryview(index.times)[index.saved_times :]),
     )
     index.saved_offsets = len(index.offsets)
@@ -262,60 +257,3 @@ def remove_snapshots(disk: Disk, folder: str, offsets: Iterable[int]) -> None:
     """Remove the producer snapshots with these offsets."""
     for offset in offsets:
         remove_if_there(disk, snapshot_path(folder, offset))
-
-
-class IndexFile:
-    """Searches an index file by bisection, reading one entry at a time.
-
-    A missing file counts as empty: in that case, the segment is searched from its beginning.
-    """
-
-    def __init__(self, disk: Disk, path: str) -> None:
-        self._disk = disk
-        self._path = path
-
-    def find_position(self, relative_offset: int) -> int:
-        """Like ``index.find_position``, but searches the file."""
-        entry = self._find(OFFSET_ENTRY, 0, relative_offset)
-        # A damaged entry may be negative. A read there would fail as if the disk had failed.
-        return max(entry[1], 0) if entry else 0
-
-    def find_indexed_byte(self, position: int) -> int:
-        """Like ``index.find_indexed_byte``, but searches the file."""
-        entry = self._find(OFFSET_ENTRY, 1, position)
-        return entry[1] if entry else 0
-
-    def find_time(self, timestamp: int) -> int:
-        """Like ``index.find_time``, but searches the file."""
-        entry = self._find(TIME_ENTRY, 0, timestamp - 1)
-        return entry[1] if entry else 0
-
-    def _find(self, entry: Struct, key: int, target: int) -> tuple[int, int] | None:
-        """Return the last entry in which the field at position ``key`` is at most ``target``."""
-        try:
-            file = self._disk.open(self._path)
-        except FileNotFoundError:
-            return None
-        size = entry.size
-        try:
-            found = last_at_most(
-                file.size() // size,
-                lambda index: int(entry.unpack(file.read(index * size, size))[key]),
-                target,
-            )
-            if found < 0:
-                return None
-            first, second = entry.unpack(file.read(found * size, size))
-            return first, second
-        finally:
-            file.close()
-
-
-def indexed_position(disk: Disk, segment: Segment, offset: int) -> int:
-    """Byte position of an indexed batch at or before ``offset``, or 0."""
-    relative = offset - segment.base_offset
-    if relative < 0:
-        return 0
-    if segment.index is not None:
-        return find_position(segment.index.offsets, relative)
-    return IndexFile(disk, segment.path(OFFSET_INDEX_SUFFIX)).find_position(relative)

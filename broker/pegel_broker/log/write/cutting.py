@@ -84,7 +84,9 @@ class Cut:
 
     def _cut_segment(self, disk: Disk, segment: Segment, aborted_bytes: int) -> int:
         """Truncate ``segment`` and make it the active one. Return the new log end offset."""
-        index = saved_index(disk, segment) if segment.index is None else segment.index
+        index = segment.index
+        if index is None or not index.is_whole:
+            index = saved_index(disk, segment)
         index.truncate(self.offset - segment.base_offset)
         segment.index = index
         # The segment has no file, because nothing has been written to it.

@@ -17,11 +17,13 @@ from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_broker.log.producers.aborted_transactions import replaced_between
 from pegel_broker.log.read.damage import note_damage
+from pegel_broker.log.segments.index_lookup import (
+    indexed_position,
+)
 from pegel_broker.log.segments.reading import newest_in_file
 from pegel_broker.log.segments.retention import SegmentFacts, expired_segments, removal_reason
 from pegel_broker.log.segments.segment import (
     Segment,
-    indexed_position,
     open_batches,
     remove_segment_files,
     remove_snapshots,

@@ -140,6 +140,9 @@ class LogWriter:
         if point.closes:
             point.segment.index = None
             self.forget((point.segment,))
+        elif point.segment.index is not None and self._state.truncation is None:
+            offsets_at, offsets, times_at, times = point.unsaved
+            point.segment.index.unload(offsets_at + len(offsets), times_at + len(times))
         self._advance_recovery_point(point.offset)
 
     # --- writing (see directory.WritableLog) ---
