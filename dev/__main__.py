@@ -46,6 +46,10 @@ TOOLS = {
     "small-site": Tool(
         "dev.campaigns.small_site", "write 10 GB through a node with 256 MB and a disk of 1 GB"
     ),
+    "churn": Tool(
+        "dev.campaigns.small_site.churn",
+        "delete 100,000 partitions on three nodes with 256 MB each",
+    ),
     "uneventful-day": Tool(
         "dev.campaigns.uneventful_day", "compare what clients see of harmless events, by release"
     ),

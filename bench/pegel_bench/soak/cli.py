@@ -53,6 +53,15 @@ from pegel_tools.cli.value_types import Directory, Number
     help="Time after a node's start in which growth does not count as a leak.",
 )
 @click.option(
+    "--churn",
+    default=0,
+    type=click.IntRange(min=0),
+    metavar="PARTITIONS",
+    help="Also create and delete this many partitions, with a tenth as many short-lived "
+    "consumers, beside 100 busy partitions, replays and an admin UI's requests. The run lasts "
+    "until that is done. Growth counts in its second half, and a fenced broker is a finding.",
+)
+@click.option(
     "--set",
     "settings",
     multiple=True,
@@ -75,6 +84,7 @@ def soak(as_json: bool, minutes: float, settings: tuple[str, ...], **chosen: obj
 
     \b
     pegel soak --minutes 60
+    pegel soak --minutes 30 --churn 100000
     pegel soak --minutes 600 --restart-every 1800
     pegel soak --minutes 60 --set log.cleaner.backoff.ms=15000
 

@@ -64,6 +64,11 @@ class Counts:
     compared: int = 0  # checks of the whole compacted topic
     longest_wait: float = 0.0  # seconds until an acknowledgement
     findings: Findings = field(default_factory=Findings)
+    # These count the churn.
+    deleted_partitions: int = 0
+    consumers: int = 0
+    replays: int = 0
+    polls: int = 0
 
 
 class Load:
@@ -116,13 +121,7 @@ class Load:
         self._ends.set()
 
     def _start(self, work: Coroutine[None, None, None]) -> asyncio.Task[None]:
-        return asyncio.get_running_loop().create_task(self._judged(work))
-
-    async def _judged(self, work: Coroutine[None, None, None]) -> None:
-        try:
-            await work
-        except (PegelError, TimeoutError) as error:
-            self.counts.findings.add(f"a client failed: {type(error).__name__}: {error}")
+        return asyncio.get_running_loop().create_task(judged(work, self.counts.findings))
 
     async def _make_topics(self, client: pegel.AsyncClient) -> None:
         for topic in await client.admin.list_topics(timeout=TIMEOUT):
@@ -136,16 +135,16 @@ class Load:
         copies = {"min.insync.replicas": min(2, self._replication)}
         make = partial(client.create_topic, replication=self._replication, timeout=TIMEOUT)
         log = {"retention.bytes": self._log_bytes, "segment.bytes": self._log_bytes // 8}
-        await _until_done(partial(make, LOG, partitions=PARTITIONS, config=copies | log))
+        await until_done(partial(make, LOG, partitions=PARTITIONS, config=copies | log))
         short = {"retention.bytes": 2 * MIB, "segment.bytes": MIB // 4}
-        await _until_done(partial(make, COPIES, partitions=PARTITIONS, config=copies | short))
-        await _until_done(partial(make, JOBS, partitions=PARTITIONS, config=copies | short))
+        await until_done(partial(make, COPIES, partitions=PARTITIONS, config=copies | short))
+        await until_done(partial(make, JOBS, partitions=PARTITIONS, config=copies | short))
         state = {
             "cleanup.policy": "compact",
             "segment.bytes": MIB // 4,
             "min.cleanable.dirty.ratio": 0.2,
         }
-        await _until_done(partial(make, STATE, partitions=1, config=copies | state))
+        await until_done(partial(make, STATE, partitions=1, config=copies | state))
 
     async def _paced(self, seconds: float) -> None:
         """Pause, but only until the end of the test."""
@@ -381,14 +380,22 @@ class Load:
             name = f"soak-passing-{self.counts.passed}"
             async with pegel.AsyncClient(self._bootstrap, **access()) as client:
                 make = partial(client.create_topic, name, partitions=PASSING_PARTITIONS)
-                await _until_done(partial(make, replication=self._replication, timeout=TIMEOUT))
+                await until_done(partial(make, replication=self._replication, timeout=TIMEOUT))
                 await client.send_many(name, [value_of(n) for n in range(BATCH)], timeout=TIMEOUT)
-                await _until_done(partial(client.delete_topic, name, timeout=TIMEOUT))
+                await until_done(partial(client.delete_topic, name, timeout=TIMEOUT))
             self.counts.passed += 1
             await self._paced(5.0)
 
 
-async def _until_done(change: Callable[[], Awaitable[object]]) -> None:
+async def judged(work: Coroutine[None, None, None], findings: Findings) -> None:
+    """Run a client, whose failure is a finding."""
+    try:
+        await work
+    except (PegelError, TimeoutError) as error:
+        findings.add(f"a client failed: {type(error).__name__}: {error}")
+
+
+async def until_done(change: Callable[[], Awaitable[object]]) -> None:
     """Create or delete a topic whose name nobody else uses, with retries.
 
     A controller that is restarted may have done it without responding: the retry then finds it

@@ -27,12 +27,18 @@ COLUMNS = ("node", "what", "before", "after", "seconds between")
 def summary(outcome: SoakResult) -> str:
     """One line of figures."""
     counts = outcome.counts
+    churn = ""
+    if outcome.options.churn:
+        churn = (
+            f"{counts.deleted_partitions:,} partitions deleted, {counts.consumers:,} short-lived "
+            f"consumers, {counts.replays} replays, {counts.polls} polls of all groups; "
+        )
     return (
         f"{outcome.seconds / 60:.1f} minutes, {outcome.restarts} restarts; {counts.acknowledged:,} "
         f"records acknowledged; {counts.updated:,} updates of a compacted topic, compared "
         f"{counts.compared} times; {counts.transactions:,} transactions; {counts.jobs:,} "
         f"jobs of a share group; {counts.passed} topics "
-        f"made and deleted; longest wait for an acknowledgement "
+        f"made and deleted; {churn}longest wait for an acknowledgement "
         f"{counts.longest_wait * 1000:,.0f} ms: "
         f"{counts.findings.count + len(outcome.grown)} findings"
     )
@@ -53,6 +59,10 @@ def document(outcome: SoakResult) -> dict[str, Any]:
         "compared": counts.compared,
         "transactions": counts.transactions,
         "jobs": counts.jobs,
+        "deleted_partitions": counts.deleted_partitions,
+        "short_lived_consumers": counts.consumers,
+        "replays": counts.replays,
+        "polls": counts.polls,
         "longest_wait_ms": round(counts.longest_wait * 1000, 1),
         "findings": outcome.findings,
         "trends": [

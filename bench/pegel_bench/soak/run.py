@@ -16,6 +16,7 @@ from pegel_bench.chaos.wakeups import missed_wakeups
 from pegel_bench.load.access import log_in_all
 from pegel_bench.load.encryption import encrypt_all
 from pegel_bench.processes import resident_mb
+from pegel_bench.soak.churn import Churn
 from pegel_bench.soak.load import MIB, PARTITIONS, Counts, Load
 from pegel_bench.soak.streams import PADDING
 from pegel_bench.soak.trend import Sample, Trend, trend
@@ -39,6 +40,8 @@ class Options:
     """The settings of a soak test.
 
     ``warm_up``: seconds after each start in which caches and logs fill up; not evaluated.
+
+    ``churn``: how many partitions to create and delete.
     """
 
     seconds: float = 600.0
@@ -52,6 +55,7 @@ class Options:
     data_dir: str | None = None
     tls: bool = False
     sasl: bool = False
+    churn: int = 0
 
     @property
     def full_after(self) -> float:
@@ -90,10 +94,12 @@ class SoakResult:
     def trends(self) -> Iterator[tuple[NodeRun, str, Trend]]:
         """The trend of each quantity that should not grow, for every long enough process."""
         options = self.options
+        # With churn, the cluster's histories of topics and groups take longer to fill up.
+        warm_up = max(options.warm_up, self.seconds / 2 if options.churn else 0.0)
         for life in self.lives:
             for name, samples in life.samples.items():
                 full_after = options.full_after if name == "disk_mb" else 0.0
-                found = trend(samples, max(options.warm_up, full_after))
+                found = trend(samples, max(warm_up, full_after))
                 if found is not None:
                     yield life, name, found
 
@@ -124,7 +130,7 @@ class Soak:
         self._options, self._say, self._status = options, say, status
         self._living: dict[int, NodeRun] = {}
 
-    def run(self) -> SoakResult:
+    def run(self, cluster_type: type[LocalCluster] = LocalCluster) -> SoakResult:
         """Run the whole test; if interrupted, ``outcome`` has the results so far.
 
         Raises:
@@ -133,7 +139,7 @@ class Soak:
             PegelError: the topics cannot be created.
         """
         options = self._options
-        cluster = LocalCluster(
+        cluster = cluster_type(
             options.brokers,
             options.data_dir,
             SETTINGS | dict(options.settings),
@@ -163,8 +169,10 @@ class Soak:
             self._begin(node_id, node.pid)
         began = time.monotonic()
         working = asyncio.create_task(load.run())
+        churning = asyncio.create_task(self._churn(cluster))
         try:
-            await self._until_the_end(cluster, working, began)
+            await self._until_the_end(cluster, working, churning, began)
+            churning.cancel()
             self._status("waiting until everything is read")
             load.end()
             await working
@@ -172,16 +180,29 @@ class Soak:
                 load.counts.findings.add(late)
         finally:
             self.outcome.seconds = time.monotonic() - began
-            working.cancel()
-            with contextlib.suppress(asyncio.CancelledError):
-                await working
+            for task in (working, churning):
+                task.cancel()
+                with contextlib.suppress(asyncio.CancelledError):
+                    await task
+
+    async def _churn(self, cluster: LocalCluster) -> None:
+        options, counts = self._options, self.outcome.counts
+        if options.churn:
+            churn = Churn(
+                cluster.bootstrap, options.replication, options.churn, options.seconds, counts
+            )
+            await churn.run()
 
     def _begin(self, node_id: int, pid: int) -> None:
         life = self._living[node_id] = NodeRun(node_id, pid)
         self.outcome.lives.append(life)
 
     async def _until_the_end(
-        self, cluster: LocalCluster, working: asyncio.Task[None], began: float
+        self,
+        cluster: LocalCluster,
+        working: asyncio.Task[None],
+        churning: asyncio.Task[None],
+        began: float,
     ) -> None:
         """Restart nodes in turn, except for the first one, in which slow growth would show.
 
@@ -190,7 +211,10 @@ class Soak:
         options, findings = self._options, self.outcome.counts.findings
         others = sorted(cluster.nodes)[1:]
         restart_at = began + options.restart_every
-        while (now := time.monotonic()) < began + options.seconds and not working.done():
+        while not working.done():
+            now = time.monotonic()
+            if now >= began + options.seconds and churning.done():
+                return
             if findings.count:
                 self._say(findings.lines[0])
                 return
@@ -229,9 +253,10 @@ class Soak:
             for life in self._living.values()
             if life.samples["memory_mb"]
         )
+        deleted = f"{counts.deleted_partitions:,} partitions deleted, " if options.churn else ""
         self._status(
             f"{seconds:,.0f} of {options.seconds:,.0f} s, {counts.acknowledged:,} records, "
-            f"{counts.findings.count} findings; {now}"
+            f"{deleted}{counts.findings.count} findings; {now}"
         )
 
 
