@@ -22,7 +22,7 @@ def memory_limit(root: Path = Path("/")) -> int | None:
     limits = []
     for file in _limit_files(root):
         with suppress(OSError, ValueError):  # Without a limit, the file is missing or says "max".
-            limits.append(int(file.read_text()))
+            limits.append(_limit_in(file))
     return min(limits, default=None)
 
 
@@ -38,8 +38,17 @@ def _limit_files(root: Path) -> Iterator[Path]:
         for group in (own, *own.parents):
             if not controllers:
                 yield mount / group / "memory.max"
+                yield mount / group / "memory.high"  # above this, the kernel slows the process down
             elif "memory" in controllers.split(","):
                 yield mount / "memory" / group / "memory.limit_in_bytes"
+                yield mount / "memory" / group / "memory.stat"
+
+
+def _limit_in(file: Path) -> int:
+    text = file.read_text()
+    if file.name == "memory.stat":  # This covers the ancestors that a container cannot see.
+        text = text.partition("hierarchical_memory_limit ")[2].partition("\n")[0]
+    return int(text)
 
 
 def budgets_within(limit: int | None) -> dict[str, str]:

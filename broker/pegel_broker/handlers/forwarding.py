@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
 from pegel.protocol.errors import ErrorCode
@@ -53,14 +53,15 @@ async def without_holding_up(request: Request, work: Awaitable[T]) -> T:
     began = loop.time()
     timer: asyncio.TimerHandle
 
-    def check() -> None:
+    def check(again: Callable[..., None]) -> None:
+        """``again`` is this function, which would form a reference cycle if it named itself."""
         nonlocal timer
         if request.holds_up_responses() and controllers.searching_for() > ELECTION_SECONDS:
             limit.reschedule(loop.time())
         else:
-            timer = loop.call_later(CHECK_INTERVAL, check)
+            timer = loop.call_later(CHECK_INTERVAL, again, again)
 
-    timer = loop.call_later(CHECK_INTERVAL, check)
+    timer = loop.call_later(CHECK_INTERVAL, check, check)
     try:
         async with asyncio.timeout(None) as limit:
             return await work

@@ -823,6 +823,7 @@ class PartitionLog:
             return done
         self.state.deleted = True
         self._writer.release()
+        self._log_start.on_deleted()
         if self.on_deleted is not None:
             self.on_deleted(self, done)
         remove_directory(self.state, self.checkpoints, done, keeps_files=keeps_files, name=name)

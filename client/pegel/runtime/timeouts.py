@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Iterable
+from contextlib import suppress
 from typing import Any, TypeVar
 
 T = TypeVar("T")
@@ -23,6 +24,7 @@ async def within(future: asyncio.Future[T], timeout: float) -> T:
         return await future
     finally:
         timer.cancel()
+        del future  # The traceback of its error leads here, which would form a reference cycle.
 
 
 async def unless(
@@ -51,6 +53,10 @@ async def end_tasks(tasks: Iterable[asyncio.Future[Any]]) -> None:
     for task in ended:
         task.cancel()
     await asyncio.gather(*ended, return_exceptions=True)
+    for task in ended:
+        # Until its cancellation is retrieved, a task keeps a traceback that leads to its owner.
+        with suppress(asyncio.CancelledError):
+            task.exception()
 
 
 def refuse(future: asyncio.Future[T], error: BaseException) -> None:
@@ -83,6 +89,7 @@ class BroadcastEvent:
         finally:
             if waiter in self._waiters:  # it may have been woken in the same loop iteration
                 self._waiters.remove(waiter)
+            del waiter  # as in ``within``
 
 
 def retrieve(task: asyncio.Future[T]) -> None:

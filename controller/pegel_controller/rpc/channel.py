@@ -212,8 +212,10 @@ class ControllerChannel:
                 if lost is not None and not may_repeat:
                     raise _unknown(method, lost)
                 try:
-                    future = connection.call(method, request.to_wire(), once=not may_repeat)
-                    answer = await within(future, deadline - loop.time())
+                    answer = await within(
+                        connection.call(method, request.to_wire(), once=not may_repeat),
+                        deadline - loop.time(),
+                    )
                 except RpcRefusedError as error:
                     if error.code != ErrorCode.NOT_CONTROLLER:
                         raise
@@ -222,7 +224,7 @@ class ControllerChannel:
                 except RpcClosedError as error:
                     if not may_repeat:
                         raise _unknown(method, error) from None
-                    lost = error
+                    lost = error.with_traceback(None)
                     await asyncio.sleep(0)
                 else:
                     if self._connection is connection:

@@ -1070,7 +1070,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     (
         "a dead letter is written only once no leader will deliver its job again (KIP-1191)",
         "pegel_broker.addons.queues.leader.archiver:Archiver._archive",
-        "if error := await self._persisted():",
+        "if error := await persisted():",
         "if error := None:",
     ),
     (

@@ -348,8 +348,12 @@ class SimTransport(asyncio.Transport):
         self._received.clear()
         if self._protocol is not None and not self._lost:
             self._lost = True
-            self.loop.call_soon(self._protocol.connection_lost, error)
+            self.loop.call_soon(self._tell_lost, self._protocol, error)
         self._forget()
+
+    def _tell_lost(self, protocol: asyncio.BaseProtocol, error: Exception | None) -> None:
+        protocol.connection_lost(error)
+        self._protocol = None  # as in asyncio, so that the protocol can be freed
 
     def _forget(self) -> None:
         """Closed at both ends, with nothing in transit: forget the connection."""

@@ -56,6 +56,7 @@ from pegel_broker.coordinator.group.records import (
 from pegel_broker.coordinator.group.registry import Group, Groups, exists, is_empty, is_of_addon
 from pegel_broker.coordinator.group.sessions import Session
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
+from pegel_broker.coordinator.group.vacancies import Vacancies
 from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.effects import (
     TOO_LARGE,
@@ -118,16 +119,21 @@ class GroupShard:
     ) -> None:
         self.options = options
         self._offset_metadata_max_bytes = offset_metadata_max_bytes
-        self._initial_rebalance_delay = initial_rebalance_delay
         self._is_standby = is_standby
         self.groups = Groups(GroupCounters() if is_standby else counters, options.max_groups)
-        self._random = random
         self._counters = counters
         self._timers: Timers[TimerKey] = Timers()
         self._order = CommitOrder()
         topics = topics or TopicIndex()
         shared = ShardState(self.groups, self._order, topics, self._timers, counters)
         self._addons = {kind.group_class: kind for kind in (new(shared) for new in addon_kinds)}
+
+        def new_classic(group_id: str) -> ClassicGroup:
+            return ClassicGroup(
+                group_id, options, initial_rebalance_delay, shared.timers, random, counters
+            )
+
+        self._vacancies = Vacancies(self.groups, self._order, new_classic)
         self.consumers = ConsumerGroups(
             groups=self.groups,
             order=self._order,
@@ -136,10 +142,15 @@ class GroupShard:
             timers=self._timers,
             random=random,
             counters=counters,
-            make_classic=self._new_classic,
+            make_classic=new_classic,
         )
         self._cleanup = Cleanup(
-            self.groups, self._order, self._timers, options, counters, self._forget_if_vacant
+            self.groups,
+            self._order,
+            self._timers,
+            options,
+            counters,
+            self._vacancies.forget_if_vacant,
         )
         # This maps each producer with an open transaction to the groups for which that transaction
         # has offsets.
@@ -158,41 +169,11 @@ class GroupShard:
 
     def _get_or_create(self, group_id: str) -> Group:
         """Return the group with this id, creating a classic group if there is none."""
-        return self.groups.get(group_id) or self._make_classic(group_id)
-
-    def _new_classic(self, group_id: str) -> ClassicGroup:
-        return ClassicGroup(
-            group_id,
-            self.options,
-            self._initial_rebalance_delay,
-            self._timers,
-            self._random,
-            self._counters,
-        )
-
-    def _make_classic(self, group_id: str) -> ClassicGroup:
-        """Create an empty classic group, which inherits the offsets of any group with that id."""
-        group = self._new_classic(group_id)
-        old = self.groups.replace(group_id, group)
-        if old is not None:
-            group.offsets = old.offsets
-        return group
+        return self.groups.get(group_id) or self._vacancies.make_classic(group_id)
 
     def _classic(self, group_id: str) -> ClassicGroup | None:
         group = self.groups.get(group_id)
         return group if isinstance(group, ClassicGroup) else None
-
-    def _forget_if_vacant(self, now: Moment, group: Group) -> None:
-        if self.groups.get(group.group_id) is not group:
-            return
-        if isinstance(group, ModernGroup):
-            if not group.is_deleted or group.group_id in self._order:
-                return
-            group = self._make_classic(group.group_id)
-        if group.is_vacant:
-            if group.state is not State.DEAD:
-                group.die(now)
-            self.groups.replace(group.group_id, None)
 
     # -- StateMachine
 
@@ -233,7 +214,7 @@ class GroupShard:
             # Apply the record only if the group has no uncommitted writes as a consumer or share
             # group. If there are such writes, the record is outdated: the group changed its
             # protocol after the record was written.
-            (group or self._make_classic(group_id)).persisted = value
+            (group or self._vacancies.make_classic(group_id)).persisted = value
 
     def _replay_offset(self, record: OffsetRecord) -> None:
         group_id, topic, partition, offset = record
@@ -296,7 +277,7 @@ class GroupShard:
                 self.consumers.on_loaded(now, group)
             else:
                 self._addons[type(group)].on_loaded(now, group)
-            self._forget_if_vacant(now, group)
+            self._vacancies.forget_if_vacant(now, group)
 
     def release_some(self, effects: Effects) -> bool:
         if len(self.groups) <= steps.GROUPS_PER_STEP:
@@ -354,7 +335,7 @@ class GroupShard:
             names[write.context.group_id] = None
         for name in names:
             if name in self.groups:
-                self._forget_if_vacant(now, self.groups[name])
+                self._vacancies.forget_if_vacant(now, self.groups[name])
 
     def on_failed(self, now: Moment, write: Write, error: ErrorCode) -> Effects:
         for record in write.records:
@@ -381,7 +362,7 @@ class GroupShard:
             group = self._classic(context.group_id)
             if group is not None and isinstance(context, GroupAssignment):
                 group.on_assignment_failed(now, context.generation, error, effects)
-                self._forget_if_vacant(now, group)
+                self._vacancies.forget_if_vacant(now, group)
             elif group is not None and isinstance(context, StaticRejoin):
                 requests.static_rejoin_failed(group, now, context, error, effects)
         return effects
@@ -416,7 +397,7 @@ class GroupShard:
             elif kind is TimerKind.SYNC:
                 group.on_sync_timer(now, effects)
             if group is not None:
-                self._forget_if_vacant(now, group)
+                self._vacancies.forget_if_vacant(now, group)
         for group_id, due in ahead.items():
             self.consumers.on_due(now, group_id, due, effects)
             for addon in self._addons.values():
@@ -457,9 +438,9 @@ class GroupShard:
         self.consumers.give_up_empty(request.group_id, effects)
         if self.consumers.get(request.group_id) is not None:
             return self.consumers.join(now, request, caller, handle)
-        group = self._classic(request.group_id) or self._make_classic(request.group_id)
+        group = self._classic(request.group_id) or self._vacancies.make_classic(request.group_id)
         requests.join(group, now, request, caller, handle, effects)
-        self._forget_if_vacant(now, group)
+        self._vacancies.forget_if_vacant(now, group)
         if is_new and request.group_id in self.groups:
             # As in Kafka, write a record for the new group, so that the next coordinator knows
             # about the group.
@@ -509,7 +490,7 @@ class GroupShard:
             effects.reply(handle, [ErrorCode.UNKNOWN_MEMBER_ID] * len(leaving))
             return effects
         effects.reply(handle, requests.leave(group, now, leaving, effects))
-        self._forget_if_vacant(now, group)
+        self._vacancies.forget_if_vacant(now, group)
         return effects
 
     def rebalance(self, now: Moment, group_id: str) -> Effects:

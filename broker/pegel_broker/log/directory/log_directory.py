@@ -273,6 +273,7 @@ class LogDirectory:
         self._scheduled = False
         self._cached: deque[tuple[WritableLog, int, int]] = deque()
         self._cached_bytes = 0
+        self._forgotten = 0  # the number of deleted logs
         self._awaiting_room: list[Callable[[], None]] = []
         self._loop = asyncio.get_running_loop()
         self.space = SpaceWatch(self, files.size_max)
@@ -438,6 +439,10 @@ class LogDirectory:
     def forget(self, log: WritableLog) -> None:
         """Write nothing more for ``log``, because the log was deleted."""
         self._dirty.pop(log, None)
+        self._forgotten += 1
+        if self._forgotten % _TIDY_AT == 0:  # An entry of the cache keeps its log in memory.
+            self._cached = deque([entry for entry in self._cached if not entry[0].deleted])
+            self._cached_bytes = sum([size + CACHED_BATCH_BYTES for _, _, size in self._cached])
 
     def stalled_seconds(self) -> float:
         """Return for how long the disk has not responded; 0 if no write or read is waiting.

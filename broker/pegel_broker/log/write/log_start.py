@@ -9,6 +9,7 @@ from functools import partial
 from itertools import groupby
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
+from pegel.runtime.callbacks import ignore
 from pegel.runtime.disk import Disk
 from pegel.runtime.log_events import Event
 from pegel_broker.log.checkpoint_files import LOG_START_FILE
@@ -64,6 +65,9 @@ class LogStart:
         if offset > self._state.log_start_offset:
             self._raise_start(offset)
             self.remove_below_start()
+
+    def on_deleted(self) -> None:
+        self._on_log_start = ignore
 
     def _raise_start(self, offset: int) -> None:
         state = self._state

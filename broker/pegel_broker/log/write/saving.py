@@ -13,6 +13,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
+from pegel.runtime.callbacks import ignore
 from pegel.runtime.disk import Disk
 from pegel.runtime.log_events import Event
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
@@ -251,6 +252,10 @@ class LogSaver:
         if len(store):
             pack = partial(store.freeze().packed, expire_until_ms=until_ms)
             self._checkpoints.directory.run("background", pack, adopt)
+
+    def on_deleted(self) -> None:
+        self.unwritten.clear()
+        self._on_saved = ignore
 
     def release(self) -> None:
         """Withdraw any request for a save, because the log is deleted or has failed."""

@@ -9,6 +9,7 @@ import asyncio
 from collections.abc import Callable, Collection
 from mmap import mmap
 
+from pegel.runtime.callbacks import ignore
 from pegel_broker.log.checkpoint_files import RECOVERY_POINT_FILE
 from pegel_broker.log.config import LONG_MAX
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
@@ -321,8 +322,12 @@ class LogWriter:
         self._on_offline(reason)
 
     def release(self) -> None:
-        """Drop the batches of a deleted log, and fail the callers that wait for the log."""
-        self.saver.unwritten.clear()
+        """Drop the batches of a deleted log, and fail the callers that wait for the log.
+
+        The callbacks are dropped too, because they form reference cycles.
+        """
+        self._on_stable = self._on_offline = ignore
+        self.saver.on_deleted()
         self._stop_writing()
         self._checkpoints.syncs.forget(self.sync_soon)
         self._directory.forget(self)

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from pegel.protocol.mypyc_support import Forwarded
+from pegel.runtime.timeouts import retrieve
 from pegel_broker.replication.leader.reading import (
     ConsumerReader,
     FetchReader,
@@ -182,7 +183,7 @@ class DelayedFetch(FetchWaiter):
         self._leave(response)
         if self._gathered is not None:
             for read in reader.pending.values():
-                read.add_done_callback(_ignore)
+                read.add_done_callback(retrieve)  # the next read reports any error
             reader = self._read(changed.union(self._gathered.ends), None)
         if reader.pending:
             collected = asyncio.ensure_future(collect(self._results, reader.pending))
@@ -213,9 +214,3 @@ class DelayedFetch(FetchWaiter):
             self._purgatory.finished(self)
         for replica in self._replicas:
             replica.watchers.pop(self, None)
-
-
-def _ignore(read: asyncio.Future[Any]) -> None:
-    """Drop the outcome of a read. A later read of the same records reports any error."""
-    if not read.cancelled():
-        read.exception()

@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
 
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.addons.queues.leader.dead_letters import DeadLetterError
@@ -23,53 +24,61 @@ LETTERS_MAX = 500
 # Seconds between attempts, which double up to the limit.
 RETRY_MIN, RETRY_MAX = 0.1, 2.0
 
+Persisted = Callable[[], Awaitable[ErrorCode]]
+Write = Callable[[Sequence[GivenUpRecord]], Awaitable[Sequence[GivenUpRecord]]]
+
 
 class Archiver:
     """Has the dead letters of the share partition ``name`` written, and completes their records.
-
-    Args:
-        persisted: completes when the persister has all changes so far, or with an error.
-        write: writes the letters of the first jobs and returns these; raises DeadLetterError.
-        on_change: called when records have become complete.
 
     Attributes:
         problem: why the last attempt has failed; "" if it has not.
     """
 
-    def __init__(
-        self,
-        name: str,
-        persisted: Callable[[], Awaitable[ErrorCode]],
-        write: Callable[[Sequence[GivenUpRecord]], Awaitable[Sequence[GivenUpRecord]]],
-        on_change: Callable[[], None],
-    ) -> None:
+    def __init__(self, name: str) -> None:
         self.problem = ""
         self.task: asyncio.Task[None] | None = None
         self._name = name
-        self._persisted = persisted
-        self._write = write
-        self._on_change = on_change
 
-    def start(self, core: SharePartition) -> None:
-        """If there is anything to do, and it is not running yet."""
+    def start(
+        self,
+        core: SharePartition,
+        persisted: Persisted,
+        write: Write,
+        on_change: Callable[[], None],
+    ) -> None:
+        """If there is anything to do, and it is not running yet.
+
+        Args:
+            persisted: completes when the persister has all changes so far, or with an error.
+            write: writes the letters of the first jobs and returns these; raises DeadLetterError.
+            on_change: called when records have become complete.
+        """
         if self.task is None and core.archiving:
-            self.task = asyncio.create_task(self._archive(core), name="write dead letters")
-            self.task.add_done_callback(self._on_done)
+            work = self._archive(core, persisted, write, on_change)
+            self.task = asyncio.create_task(work, name="write dead letters")
+            self.task.add_done_callback(partial(self._on_done, on_change))
 
-    def _on_done(self, task: asyncio.Task[None]) -> None:
+    def _on_done(self, on_change: Callable[[], None], task: asyncio.Task[None]) -> None:
         self.task = None
         if not task.cancelled():
             task.result()  # an unexpected error is logged by the event loop
-            self._on_change()
+            on_change()
 
-    async def _archive(self, core: SharePartition) -> None:
+    async def _archive(
+        self,
+        core: SharePartition,
+        persisted: Persisted,
+        write: Write,
+        on_change: Callable[[], None],
+    ) -> None:
         pause = RETRY_MIN
         while jobs := core.given_up(LETTERS_MAX):
             try:
                 # Otherwise, the next leader could deliver a job again that has a dead letter.
-                if error := await self._persisted():
+                if error := await persisted():
                     raise DeadLetterError(f"the group's state cannot be stored: {error.message}")
-                written = await self._write(jobs)
+                written = await write(jobs)
             except DeadLetterError as failure:
                 if str(failure) != self.problem:
                     _log.warning("dead letters of %s wait: %s", self._name, failure)
@@ -81,4 +90,4 @@ class Archiver:
                 _log.info("dead letters of %s no longer wait", self._name)
             self.problem, pause = "", RETRY_MIN
             core.on_archived(written)
-            self._on_change()
+            on_change()

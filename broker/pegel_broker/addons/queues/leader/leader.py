@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from pegel.protocol.errors import ErrorCode
+from pegel.runtime.callbacks import ignore
 from pegel_broker.addons.queues.leader.archiver import Archiver
 from pegel_broker.addons.queues.leader.batch_cache import BatchCache, cache_of
 from pegel_broker.addons.queues.leader.dead_letters import DeadLetterWriter
@@ -71,14 +72,14 @@ class StatePersister(Protocol):
 class _Watcher(FetchWaiter):
     """Learns of new records, and of the end of the leadership."""
 
-    __slots__ = ("_on_change",)
+    __slots__ = ("on_change",)
 
     def __init__(self, on_change: Callable[[], None]) -> None:
         super().__init__(float("inf"), -1)
-        self._on_change = on_change
+        self.on_change = on_change
 
     def signal(self, item: int, wake: WakeUrgency) -> None:
-        self._on_change()
+        self.on_change()
 
 
 class ShareLeader:
@@ -132,10 +133,7 @@ class ShareLeader:
         self._is_gone = False
         self._origin = JobOrigin(key.group_id, *replica.key)
         self.archiver = Archiver(
-            f"share group {key.group_id!r} in {self._origin.topic}-{key.partition}",
-            self._persisted,
-            self._write_letters,
-            self._serve_soon,
+            f"share group {key.group_id!r} in {self._origin.topic}-{key.partition}"
         )
         self._fetched_at = self._now()
         self._watcher = _Watcher(self._serve_soon)
@@ -261,6 +259,7 @@ class ShareLeader:
         self._is_gone = True
         self._count_failed()
         self._replica.watchers.pop(self._watcher, None)
+        self._watcher.on_change = ignore
         for task in (self._loading, self._reading, self._writing, self.archiver.task):
             if task is not None and task is not asyncio.current_task():
                 task.cancel()
@@ -321,7 +320,7 @@ class ShareLeader:
             self._stock = _EMPTY
         self._arm(core)
         self._write_soon()
-        self.archiver.start(core)
+        self.archiver.start(core, self._persisted, self._write_letters, self._serve_soon)
         if self._writing is None and not (self.members or self._queue or core.archiving):
             self.end(ErrorCode.NONE)
 

@@ -77,8 +77,10 @@ def forget_timers(work: GroupOperation, group_id: str, member_id: str) -> None:
     """
     for kind in _MEMBER_TIMERS:
         work.timers.cancel(TimerKey(kind, group_id, member_id))
-    session_ms = work.options.session_timeout_ms
-    work.changes.also(partial(work.set_timer, TimerKind.MEMBER, group_id, member_id, session_ms))
+    # The undo must not refer to ``work``, which would form a reference cycle.
+    deadline = work.now.seconds + work.options.session_timeout_ms / 1000
+    session = TimerKey(TimerKind.MEMBER, group_id, member_id)
+    work.changes.also(partial(work.timers.set, session, deadline))
 
 
 # -- subscriptions
