@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
-from typing import Any, TypeVar
+from collections.abc import Callable, Iterable
+from typing import Any, TypeVar, cast
 
 from pegel.protocol.mypyc_support import Forwarded
 from pegel.runtime.timeouts import retrieve
@@ -50,12 +50,8 @@ def fetch(
     function again with ``is_first=False``.
     """
     reader = _reader(source, plan)
-    results: Results = []
-    replicas: list[LocalReplica | None] = []
-    for number, item in enumerate(plan.items):
-        found = source.partitions.find(item)
-        replicas.append(found)
-        results.append(reader.read(number, item, found))
+    replicas = source.partitions.find_all(plan.items)
+    results = [reader.read(n, item, replicas[n]) for n, item in enumerate(plan.items)]
     for replica in reader.contradicted:
         replica.ask_again(plan.replica_id)
     if reader.pending:
@@ -66,7 +62,13 @@ def fetch(
         return asyncio.ensure_future(_fetch_counted(source, purgatory, plan, respond, reader.held))
     if reader.urgent or reader.size >= plan.min_bytes or plan.max_wait_ms <= 0 or not plan.items:
         return respond(results)
-    return DelayedFetch(source, purgatory, plan, respond, results).watch(replicas)
+    # No replica is missing, because that error is urgent.
+    delayed = DelayedFetch(
+        source, purgatory, plan, respond, results, cast("list[LocalReplica]", replicas)
+    )
+    if reader.size:
+        delayed.gather(range(len(results)))
+    return delayed.watch()
 
 
 def _reader(source: ReadContext, plan: FetchPlan, gathered: Gathered | None = None) -> FetchReader:
@@ -117,6 +119,7 @@ class DelayedFetch(FetchWaiter):
         plan: FetchPlan,
         respond: Callable[[Results], object],
         results: Results,
+        replicas: list[LocalReplica],
     ) -> None:
         super().__init__(source.clock.monotonic() + plan.max_wait_ms / 1000, plan.replica_id)
         self._source = source
@@ -128,20 +131,16 @@ class DelayedFetch(FetchWaiter):
         self._gathered: Gathered | None = None
         self._scheduled = False
         self._at_once = False
-        self._replicas: list[LocalReplica] = []
+        self._replicas = replicas
         self._response: PromptFuture | None = None
 
-    def watch(self, replicas: list[LocalReplica | None]) -> asyncio.Future[Any]:
+    def watch(self) -> asyncio.Future[Any]:
         """Start watching the replicas of the fetched items. Return the response's future."""
         response = self._response = PromptFuture(loop=self._purgatory.loop)
         response.on_cancel = self._leave  # the client may disconnect before there is data
         items = self._plan.items
-        for number, replica in enumerate(replicas):
-            assert replica is not None, "an error is answered at once"
+        for number, replica in enumerate(self._replicas):
             replica.watchers[self] = number
-            self._replicas.append(replica)
-            if self._results[number].size:
-                self._gather(number)
             if (
                 self.waits_for_appends
                 and replica.log.state.log_end_offset > items[number].fetch_offset
@@ -176,9 +175,7 @@ class DelayedFetch(FetchWaiter):
         reader = self._read(changed, self._gathered)
         is_due = self._at_once or reader.urgent or reader.size >= self._plan.min_bytes
         if not is_due and not reader.pending:
-            for number in changed:
-                if self._results[number].size:
-                    self._gather(number)
+            self.gather(changed)
             return
         self._leave(response)
         if self._gathered is not None:
@@ -200,12 +197,13 @@ class DelayedFetch(FetchWaiter):
             replica.ask_again(self.follower, but_for=self)
         return reader
 
-    def _gather(self, number: int) -> None:
-        """Count the records of a result, and free them."""
-        if self._gathered is None:
-            self._gathered = Gathered()
-        self._gathered.add(number, self._results[number])
-        self._results[number] = _UNREAD
+    def gather(self, numbers: Iterable[int]) -> None:
+        """Count the records of these results, and free them."""
+        for number in numbers:
+            if self._results[number].size:
+                self._gathered = self._gathered or Gathered()
+                self._gathered.add(number, self._results[number])
+                self._results[number] = _UNREAD
 
     def _leave(self, _response: PromptFuture) -> None:
         self._response = None

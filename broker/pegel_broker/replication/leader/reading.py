@@ -19,11 +19,11 @@ from pegel_broker.replication.partition.alter_partition import AlterPartitionMan
 from pegel_broker.replication.partition.follower_links import NO_ROOM_BYTES
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.partition import Leader
-from pegel_broker.replication.partition.replica import LocalReplica
+from pegel_broker.replication.partition.replica import LOOKS_AGAIN_SECONDS, LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
 from pegel_broker.replication.partition.standing import REFUSE
 from pegel_broker.replication.partition.throttle import RateLimit
-from pegel_broker.replication.results import FetchItem, FetchPlan, PartitionFetchResult
+from pegel_broker.replication.results import FetchItem, FetchPlan, PartitionFetchResult, QuietEnd
 from pegel_broker.replication.send_memory import SendMemory
 from pegel_controller.metadata import MetadataImage
 
@@ -193,26 +193,44 @@ class FetchReader:
 
 
 class ConsumerReader(FetchReader):
-    """Reads committed records, from the leader or a follower."""
+    """Reads committed records, from the leader or a follower.
 
-    __slots__ = ("_look",)
+    Most partitions of most fetches have nothing new, so that result is reused (``QuietEnd``).
+    """
+
+    __slots__ = ("_awaits_until", "_has_lease", "_look")
 
     def __init__(
         self, source: ReadContext, plan: FetchPlan, gathered: Gathered | None = None
     ) -> None:
         super().__init__(source, plan, gathered)
         self._look = min(plan.max_wait_ms / 1000, LONGEST_LOOK)
+        self._awaits_until = self._now + self._look + LOOKS_AGAIN_SECONDS
+        self._has_lease = source.authority.holds_lease(self._now)
 
     def read(
         self, number: int, item: FetchItem, replica: LocalReplica | None
     ) -> PartitionFetchResult:
         if replica is None:
             return self._refuse(item, None)
+        end = replica.quiet_end
+        if (
+            end is not None
+            and self._has_lease
+            and item.fetch_offset == end.offset == replica.core.high_watermark
+            and (item.current_leader_epoch == end.leader_epoch or item.current_leader_epoch < 0)
+            and (item.last_fetched_epoch < 0 or item.last_fetched_epoch == end.last_epoch)
+            and self.plan.rack == end.rack
+            and (end.leads or self.plan.allow_follower)
+        ):
+            if replica.awaited_until < self._awaits_until:  # noqa: PLR1730 (quicker than max)
+                replica.awaited_until = self._awaits_until
+            return end.result
         plan, core, log = self.plan, replica.core, replica.log
         error = core.check_leader(item.current_leader_epoch, or_follower=plan.allow_follower)
         if error or log.state.offline is not None:
             return self._refuse(item, replica, error or ErrorCode.KAFKA_STORAGE_ERROR)
-        committed, start = core.high_watermark, log.state.log_start_offset
+        committed = core.high_watermark
         stable = log.last_stable_offset(committed)
         limit = stable if plan.read_committed else committed
         standing = self._source.authority.standing(replica, self._now)
@@ -221,15 +239,7 @@ class ConsumerReader(FetchReader):
             # another broker leads. This broker cannot name that leader.
             self.urgent = True
             return PartitionFetchResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-        held = replica.expedite_followers(self._now, self._look)
-        epoch = item.last_fetched_epoch
-        if (
-            start <= item.fetch_offset == limit
-            and (epoch < 0 or epoch == log.state.epochs.epoch_for(limit - 1))
-            and not (held or plan.rack)
-        ):
-            return replica.nothing_new(stable)
-        result = PartitionFetchResult(ErrorCode.NONE, committed, stable, start)
+        result = PartitionFetchResult(ErrorCode.NONE, committed, stable, log.state.log_start_offset)
         leads = isinstance(core.state, Leader)
         if not leads and item.fetch_offset > committed:
             # The consumer's offset is beyond this follower's high watermark. The consumer got that
@@ -237,10 +247,14 @@ class ConsumerReader(FetchReader):
             # the offset exists until its high watermark gets there (KIP-392), so the fetch waits.
             result.error = ErrorCode.OFFSET_NOT_AVAILABLE
             return result
-        is_ahead = item.fetch_offset > log.state.log_end_offset or epoch > core.state.epoch
+        is_ahead = (
+            item.fetch_offset > log.state.log_end_offset
+            or item.last_fetched_epoch > core.state.epoch
+        )
         if leads and is_ahead and standing.beyond is REFUSE:
             self.urgent = True
             return PartitionFetchResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+        held = replica.expedite_followers(self._now, self._look)
         if self._diverges(item, log.state, result):
             return result
         if plan.rack and leads:
@@ -251,6 +265,10 @@ class ConsumerReader(FetchReader):
                 replica.send_readers_elsewhere()
                 self.urgent = True
                 return result
+        if item.fetch_offset == stable == log.state.log_end_offset:
+            last_epoch = log.state.epochs.epoch_for(stable - 1)
+            replica.quiet_end = QuietEnd(result, core.state.epoch, last_epoch, plan.rack, leads)
+            return result
         self._add_records(number, item, log, result, limit=limit)
         if held and result.next_offset >= limit:
             self.held.append(replica)

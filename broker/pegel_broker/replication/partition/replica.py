@@ -30,7 +30,7 @@ from pegel_broker.replication.partition.partition import (
 )
 from pegel_broker.replication.partition.throttle import throttled_replicas
 from pegel_broker.replication.purgatory import Purgatory
-from pegel_broker.replication.results import PartitionFetchResult
+from pegel_broker.replication.results import QuietEnd
 from pegel_controller.config import Value
 from pegel_controller.metadata import PartitionState
 
@@ -54,12 +54,11 @@ class LocalReplica:
     """Everything this broker keeps for one replica. Used only on the event loop."""
 
     __slots__ = (
-        "_awaited_until",
-        "_nothing_new",
         "acks_all",
         "acks_leader",
         "adding",
         "alone_until",
+        "awaited_until",
         "caught_up",
         "core",
         "delayed_delete_records",
@@ -72,6 +71,7 @@ class LocalReplica:
         "on_copied",
         "on_marker",
         "purgatory",
+        "quiet_end",
         "read_elsewhere_until",
         "stats",
         "throttled_as_follower",
@@ -119,7 +119,7 @@ class LocalReplica:
         # This maps each waiting fetch to the position of this partition in the fetch's list of
         # items.
         self.watchers: dict[FetchWaiter, int] = {}
-        self._nothing_new: PartitionFetchResult | None = None
+        self.quiet_end: QuietEnd | None = None
         # The DeleteRecords requests that wait until every live replica has deleted the records.
         self.delayed_delete_records: list[DelayedDeleteRecords] = []
         # Until this time, consumers may be reading from a follower, so each new high watermark is
@@ -134,7 +134,7 @@ class LocalReplica:
         self.delayed_list_offsets: list[DelayedListOffsets] = []
         # Until this time, a consumer needs an up-to-date high watermark, so the leader sends all
         # records to the followers without delay.
-        self._awaited_until = float("-inf")
+        self.awaited_until = float("-inf")
 
     @property
     def key(self) -> tuple[str, int]:
@@ -195,23 +195,6 @@ class LocalReplica:
         assert isinstance(state, Idle)
         return -1, state.epoch
 
-    def nothing_new(self, last_stable_offset: int) -> PartitionFetchResult:
-        """Return the result for consumers that have read everything. Do not change it.
-
-        The result is the same object until an offset moves, so it is encoded only once.
-        """
-        result = self._nothing_new
-        committed, start = self.core.high_watermark, self.log.state.log_start_offset
-        if (
-            result is None
-            or result.high_watermark != committed
-            or result.last_stable_offset != last_stable_offset
-            or result.log_start_offset != start
-        ):
-            result = PartitionFetchResult(ErrorCode.NONE, committed, last_stable_offset, start)
-            self._nothing_new = result
-        return result
-
     def is_read_elsewhere(self) -> bool:
         """Whether consumers read from a follower of this partition (KIP-392)."""
         return self.purgatory.loop.time() < self.read_elsewhere_until
@@ -244,7 +227,7 @@ class LocalReplica:
             bool(self.acks_all)
             or bool(self.delayed_list_offsets)
             or self.on_committed is not None
-            or self.purgatory.loop.time() < self._awaited_until
+            or self.purgatory.loop.time() < self.awaited_until
         )
 
     @property
@@ -260,12 +243,11 @@ class LocalReplica:
         (acks=0 or 1) may have been held back until this call.
         """
         high_watermark = self.core.high_watermark
-        is_first = now >= self._awaited_until
+        is_first = now >= self.awaited_until
         if is_first and high_watermark < self.log.state.log_end_offset:
             # Some records may have been held back, so send them now.
             self._tell_followers(WakeUrgency.NOW)
-        until = now + seconds + LOOKS_AGAIN_SECONDS
-        self._awaited_until = until if until > self._awaited_until else self._awaited_until
+        self.awaited_until = max(self.awaited_until, now + seconds + LOOKS_AGAIN_SECONDS)
         return is_first and high_watermark < self.alone_until
 
     def catch_up(self, deadline: float, end: int) -> asyncio.Future[None] | None:
@@ -303,6 +285,7 @@ class LocalReplica:
 
         ``awaited`` is true if the producer waits until the followers have the records.
         """
+        self.quiet_end = None
         if not awaited:
             self.alone_until = self.log.state.log_end_offset
         self._tell_followers(
@@ -329,6 +312,7 @@ class LocalReplica:
         emptied and starts again at its current end offset.
         """
         core, log = self.core, self.log
+        self.quiet_end = None
         if log.log_end_offset < before:
             _log.info(
                 Event(
@@ -427,6 +411,7 @@ class LocalReplica:
 
     def wake_readers(self) -> None:
         """Make every waiting fetch read this partition again, after a leader or epoch change."""
+        self.quiet_end = None
         for waiter, item in list(self.watchers.items()):
             waiter.signal(item, WakeUrgency.NOW)
 
@@ -439,6 +424,7 @@ class LocalReplica:
 
     def on_log_start(self) -> None:
         """Let followers learn of a new log start offset with their next response."""
+        self.quiet_end = None
         self._tell_followers(WakeUrgency.NO)
 
     def announce_log_start(self) -> None:
