@@ -48,6 +48,7 @@ _OF_CLIENT = (
 )
 _OF_BROKER = (
     "handlers/fetch",
+    "handlers/fetch_items",
     "handlers/fetched_topics",
     "handlers/produce",
     "log/compaction/key_table",
@@ -77,6 +78,7 @@ _OF_BROKER = (
     "replication/leader/fetch_session",
     "replication/leader/follower_fetch",
     "replication/leader/producing",
+    "replication/leader/quiet_partitions",
     "replication/leader/reading",
     "replication/leader/retried_batches",
     "replication/partition/delayed_operations",

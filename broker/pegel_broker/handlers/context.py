@@ -140,6 +140,7 @@ class Broker:
             service.on_disconnected(peer)
         self.member_connections.on_disconnected(peer)
         self.fetch_sessions.on_disconnected(peer)
+        self.replicas.on_disconnected(peer)
         self.refused_clients.discard(peer)
 
     def on_node_suspected(self) -> None:

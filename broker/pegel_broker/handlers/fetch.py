@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import partial
-from typing import Any
+from itertools import groupby
+from operator import attrgetter
 
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -28,6 +29,7 @@ from pegel_broker.replication.results import FetchItem, FetchPlan, Found, Partit
 from pegel_broker.security.authorizer import BrokerAuthorizer
 
 _REFUSED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+_TOPIC = attrgetter("topic", "topic_id")
 
 
 @handles(ApiKey.FETCH)
@@ -42,7 +44,10 @@ def fetch(request: Request) -> Answer:
         return FetchResponse(error_code=ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     replicas = broker.replicas
     is_broker = follower and replicas.on_follower_request(replica_id, message.max_bytes)
-    named, forgotten = _partitions(message)
+    named: list[FetchItem] = message.topics  # type: ignore[assignment]  # see ``FetchItems``
+    forgotten: list[Key] = []
+    for gone in message.forgotten_topics_data:
+        forgotten += [(gone.topic, gone.topic_id.int, number) for number in gone.partitions]
     try:
         resolved = broker.fetch_sessions.resolve(
             message.session_id,
@@ -83,10 +88,10 @@ def fetch(request: Request) -> Answer:
             results = _still_readable(request, broker.authorizer, items, results)
         found = resolved.visible(items, results)
         if refused:
-            found += resolved.visible(refused, [PartitionFetchResult(_REFUSED) for _ in refused])
+            found += resolved.visible(refused, [PartitionFetchResult(_REFUSED)] * len(refused))
         return build(found)
 
-    return replicas.fetch(plan, respond)
+    return replicas.fetch(plan, respond, request.peer)
 
 
 def _min_bytes(requested: int, max_bytes: int, *, follower: bool) -> int:
@@ -104,27 +109,18 @@ def _readable(
     who, address, topics = request.principal, request.address, request.broker.image.topics_by_id
     if who in authorizer.super_users:
         return items, ()
-    may: dict[tuple[str, int], bool] = {}
-    refused = []
-    for item in items:
-        named = (item.topic, item.topic_id.int)
-        if named not in may:
-            topic = None if item.topic else topics.get(item.topic_id)
-            name = item.topic or (topic.name if topic is not None else "")
-            # Nobody is authorized for a topic that does not exist, and its own error is more
-            # helpful.
-            may[named] = not name or authorizer.allows(
-                who, address, Operation.READ, Resource.TOPIC, name
-            )
-            if not may[named]:
-                authorizer.on_refused(
-                    who, request.peer, "Fetch", Operation.READ, Resource.TOPIC, name
-                )
-        if not may[named]:
-            refused.append(item)
-    if not refused:
-        return items, ()
-    return [item for item in items if may[item.topic, item.topic_id.int]], refused
+    readable: list[FetchItem] = []
+    refused: list[FetchItem] = []
+    for (asked, topic_id), partitions in groupby(items, _TOPIC):
+        topic = None if asked else topics.get(topic_id)
+        name = asked or (topic.name if topic is not None else "")
+        # Nobody is authorized for a topic that does not exist, and its own error is more helpful.
+        if not name or authorizer.allows(who, address, Operation.READ, Resource.TOPIC, name):
+            readable.extend(partitions)
+        else:
+            authorizer.on_refused(who, request.peer, "Fetch", Operation.READ, Resource.TOPIC, name)
+            refused.extend(partitions)
+    return readable, refused
 
 
 def _still_readable(
@@ -141,55 +137,28 @@ def _still_readable(
     return [PartitionFetchResult(_REFUSED) if item in lost else result for item, result in pairs]
 
 
-def _partitions(message: FetchRequest) -> tuple[list[FetchItem], list[Key]]:
-    """Those that the request asks for, and those that it removes from its session.
-
-    Topics have a name before version 13 and an id from then on; the other field is empty.
-    """
-    named: list[FetchItem] = []
-    forgotten: list[Key] = []
-    for topic in message.topics:
-        name, topic_id = topic.topic, topic.topic_id
-        for p in topic.partitions:
-            # With keyword arguments, this call would take more than twice as long.
-            item = FetchItem(
-                name,
-                topic_id,
-                p.partition,
-                p.fetch_offset,
-                p.partition_max_bytes,
-                p.current_leader_epoch,
-                p.last_fetched_epoch,
-                p.log_start_offset,
-            )
-            named.append(item)
-    for gone in message.forgotten_topics_data:
-        forgotten += [(gone.topic, gone.topic_id.int, number) for number in gone.partitions]
-    return named, forgotten
-
-
 def _response(
     request: Request, plan: FetchPlan, resolved: SessionRequest, found: Found
 ) -> FetchResponse:
     replicas, follower = request.broker.replicas, plan.replica_id >= 0
     leaders: set[int] = set()
-    for item, result in found:
+    topics = FetchedTopics(found, request.version, plan.read_committed)
+    for item, result in topics.notable:
         if result.size:
             if follower:
                 replicas.stats.sent_bytes += result.size
             else:
                 replicas.count_sent(item, result.size)
-        elif result.error:
+        else:
             if not follower:
                 replicas.count_failed_fetch(item)
                 note_refused(request, result.error)
             if result.leader_id >= 0:
                 leaders.add(result.leader_id)
-    topics: Any = FetchedTopics(found, request.version, plan.read_committed)
     return FetchResponse(
         # Followers that copy data for a reassignment slow down in favour of the leader's clients.
         throttle_time_ms=round(replicas.clients.present_for() * 1000) if follower else 0,
         session_id=resolved.session_id,
-        responses=topics,
+        responses=topics,  # type: ignore[arg-type]
         node_endpoints=leader_endpoints(request, leaders, NodeEndpoint) if leaders else [],
     )

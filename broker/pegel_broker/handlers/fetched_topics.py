@@ -11,14 +11,10 @@ from typing import Final
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchableTopicResponse, FetchResponse, PartitionData
+from pegel.protocol.schema import NULL_UUID
 from pegel.protocol.wire import Writer, unsigned_varint
+from pegel_broker.handlers.fetch_items import FLEXIBLE, LOG_START, PREFERRED_REPLICA, TOPIC_ID
 from pegel_broker.replication.results import FetchItem, Found, PartitionFetchResult
-
-# The first versions with each of these.
-_LOG_START: Final = 5
-_PREFERRED_REPLICA: Final = 11
-_FLEXIBLE: Final = 12
-_TOPIC_ID: Final = 13
 
 _int16: Final = Struct(">h").pack
 _int32: Final = Struct(">i").pack
@@ -35,45 +31,74 @@ _UNREAD: Final = {
 }
 
 
+class _Topic:
+    """The encoded partitions of a topic. Those with records are encoded only up to the records."""
+
+    __slots__ = ("partitions", "with_records")
+
+    def __init__(self) -> None:
+        self.partitions: list[bytes] = []
+        self.with_records: list[tuple[int, PartitionFetchResult]] = []
+
+
 class FetchedTopics:
     """Stands in for ``FetchResponse.responses``, as a ``pre_encoded`` array.
 
     Attributes:
         failed: the error code of each partition that has one, for the metrics.
+        notable: the partitions with records or an error.
         size: the bytes of all records.
     """
 
-    __slots__ = ("_read_committed", "_topics", "_version", "failed", "found", "size")
+    __slots__ = ("_read_committed", "_topics", "_version", "failed", "found", "notable", "size")
 
     def __init__(self, found: Found, version: int, read_committed: bool) -> None:
         self.found = found
         self._version = version
         self._read_committed = read_committed
-        self._topics: dict[tuple[str, int], Found] = {}
+        self._topics: dict[tuple[str, int], _Topic] = {}
         self.failed: list[FetchableTopicResponse] = []
+        self.notable: Found = []
         self.size = 0
-        first: FetchItem | None = None
-        partitions: Found = []
-        for pair in found:
-            item, result = pair
-            if first is None or item.topic_id is not first.topic_id or item.topic != first.topic:
-                first = item
-                partitions = self._topics.setdefault((item.topic, item.topic_id.int), [])
-            partitions.append(pair)
+        layout = 2 * version + read_committed
+        name, topic_id = "", NULL_UUID
+        topic: _Topic | None = None
+        for item, result in found:
+            if topic is None or item.topic_id is not topic_id or item.topic != name:
+                name, topic_id = item.topic, item.topic_id
+                topic = self._topics.setdefault((name, topic_id.int), _Topic())
+            if result.layout == layout:
+                topic.partitions.append(result.encoded)
+            else:
+                self._add(topic, item, result, layout)
+
+    def _add(
+        self, topic: _Topic, item: FetchItem, result: PartitionFetchResult, layout: int
+    ) -> None:
+        encoded = self._before_records(item, result)
+        if result.size:
             self.size += result.size
-            if result.error:
-                data = PartitionData(partition_index=item.partition, error_code=result.error)
-                self.failed.append(FetchableTopicResponse(partitions=[data]))
+            topic.with_records.append((len(topic.partitions), result))
+        else:
+            encoded += b"\1" if self._version >= FLEXIBLE else b"\0\0\0\0"
+            encoded += self._after_records(result)
+        topic.partitions.append(encoded)
+        if result.error:
+            data = PartitionData(partition_index=item.partition, error_code=result.error)
+            self.failed.append(FetchableTopicResponse(partitions=[data]))
+        if result.size or result.error:
+            self.notable.append((item, result))
+        else:
+            result.encoded, result.layout = encoded, layout
 
     def __len__(self) -> int:
         return len(self._topics)
 
     def write(self, writer: Writer, _encode: object) -> None:
         version = self._version
-        is_flexible = version >= _FLEXIBLE
-        layout = 2 * version + self._read_committed
-        for (name, topic_id), partitions in self._topics.items():
-            if version >= _TOPIC_ID:
+        is_flexible = version >= FLEXIBLE
+        for (name, topic_id), topic in self._topics.items():
+            if version >= TOPIC_ID:
                 writer.buffer += topic_id.to_bytes(16)
             else:
                 text = name.encode()
@@ -81,28 +106,21 @@ class FetchedTopics:
                     unsigned_varint(len(text) + 1) if is_flexible else _int16(len(text))
                 )
                 writer.buffer += text
-            count = len(partitions)
+            count = len(topic.partitions)
             writer.buffer += unsigned_varint(count + 1) if is_flexible else _int32(count)
-            for item, result in partitions:
-                if result.size:
-                    writer.buffer += self._before_records(item, result)
-                    writer.put_records(result.records, is_flexible)
-                    writer.buffer += self._after_records(result)
-                    continue
-                if result.layout != layout:
-                    result.layout = layout
-                    result.encoded = (
-                        self._before_records(item, result)
-                        + (b"\1" if is_flexible else b"\0\0\0\0")
-                        + self._after_records(result)
-                    )
-                writer.buffer += result.encoded
+            begin = 0
+            for number, result in topic.with_records:
+                writer.buffer += b"".join(topic.partitions[begin : number + 1])
+                writer.put_records(result.records, is_flexible)
+                writer.buffer += self._after_records(result)
+                begin = number + 1
+            writer.buffer += b"".join(topic.partitions[begin:])
             if is_flexible:
                 writer.buffer += b"\0"
 
     def _before_records(self, item: FetchItem, result: PartitionFetchResult) -> bytes:
         version = self._version
-        is_flexible = version >= _FLEXIBLE
+        is_flexible = version >= FLEXIBLE
         encoded = _offsets(
             item.partition,
             result.error,
@@ -110,7 +128,7 @@ class FetchedTopics:
             result.last_stable_offset,
             result.log_start_offset,
         )
-        if version < _LOG_START:
+        if version < LOG_START:
             encoded = encoded[:-8]
         if result.size and result.aborted:
             count, end = len(result.aborted), b"\0" if is_flexible else b""
@@ -120,12 +138,12 @@ class FetchedTopics:
             encoded += b"\1" if is_flexible else b"\0\0\0\0"  # an empty array
         else:
             encoded += b"\0" if is_flexible else b"\xff\xff\xff\xff"  # null
-        if version >= _PREFERRED_REPLICA:
+        if version >= PREFERRED_REPLICA:
             encoded += _int32(result.preferred_read_replica)
         return encoded
 
     def _after_records(self, result: PartitionFetchResult) -> bytes:
-        if self._version < _FLEXIBLE:
+        if self._version < FLEXIBLE:
             return b""
         if result.diverging is None and result.leader_id < 0:
             return b"\0"

@@ -32,6 +32,7 @@ from pegel_broker.handlers.api_versions import refused
 from pegel_broker.handlers.authorization.gate import answer as answer_within
 from pegel_broker.handlers.confirmed import UnconfirmedError
 from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.fetch_items import FetchItems
 from pegel_broker.handlers.registry import advertised, handlers
 from pegel_broker.network.accounting import Accounting, ResponseSlot, Sender
 from pegel_broker.network.client_stats import ClientStats
@@ -109,6 +110,7 @@ class ClientConnection(FrameProtocol):
         self._owner = owner
         self._broker = shared.broker
         self._apis, self._handlers = advertised(), handlers()
+        self._read_fetch_items = FetchItems().read
         self._accounting = shared.accounting
         # The client id of the last request, and its counters. They are attached while connected.
         self._client_id: str | None = None
@@ -277,7 +279,7 @@ class ClientConnection(FrameProtocol):
         if session is not None:
             session.check_allowed(header.api_key, started)
         self.has_asked = True
-        message = decode_request(header, frame)
+        message = decode_request(header, frame, self._read_fetch_items)
         if session is None and header.api_key == ApiKey.SASL_HANDSHAKE:
             session = self.login.meet_broker(message, self.peer)
         request = Request(

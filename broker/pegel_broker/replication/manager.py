@@ -8,6 +8,7 @@ lease, the metadata cache and the purgatory.
 from __future__ import annotations
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any, TypeVar
 
@@ -24,6 +25,7 @@ from pegel_broker.replication.leader.authority import Authority
 from pegel_broker.replication.leader.delete_records import RecordDeletion
 from pegel_broker.replication.leader.follower_fetch import FollowerFetches
 from pegel_broker.replication.leader.producing import ProduceRequests
+from pegel_broker.replication.leader.quiet_partitions import QuietPartitions
 from pegel_broker.replication.leader.reading import ReadContext
 from pegel_broker.replication.leader.retried_batches import RetriedBatches
 from pegel_broker.replication.leader.succession import Succession
@@ -177,6 +179,7 @@ class ReplicaManager:
             self.authority,
         )
         self.follower_fetches = FollowerFetches(self._source, purgatory, self.stats)
+        self._quiet: defaultdict[str, QuietPartitions] = defaultdict(QuietPartitions)  # by peer
         # These components serve this broker's follower replicas, and apply metadata updates.
         fetchers = self._fetchers = ReplicaFetchers(
             world=world,
@@ -399,12 +402,17 @@ class ReplicaManager:
         self._send_heartbeat()
 
     def fetch(
-        self, plan: FetchPlan, respond: Callable[[list[PartitionFetchResult]], T]
+        self, plan: FetchPlan, respond: Callable[[list[PartitionFetchResult]], T], peer: str = ""
     ) -> T | asyncio.Future[T]:
         """Read the plan's items and return ``respond(results)``, or a future if the fetch waits."""
         if plan.replica_id >= 0 and self.follower_fetches.knows(plan.replica_id):
             self.follower_fetches.on_heard(plan.replica_id)
-        return consumer_fetch.fetch(self._source, self.purgatory, plan, respond)
+        quiet = self._quiet[peer] if peer and plan.replica_id < 0 else None
+        return consumer_fetch.fetch(self._source, self.purgatory, plan, respond, quiet)
+
+    def on_disconnected(self, peer: str) -> None:
+        if peer in self._quiet:
+            self._quiet.pop(peer).clear()
 
     def list_offset(
         self,

@@ -234,31 +234,6 @@ class PartitionFetchResult:
             self.aborted = self.find_aborted(found.next_offset)
 
 
-class QuietEnd:
-    """The result for a consumer that has read a whole log, and the requests that it is right for.
-
-    A replica keeps this until its log or its role changes. ``last_epoch`` is the leader epoch of
-    the last record.
-    """
-
-    __slots__ = ("last_epoch", "leader_epoch", "leads", "offset", "rack", "result")
-
-    def __init__(
-        self,
-        result: PartitionFetchResult,
-        leader_epoch: int,
-        last_epoch: int,
-        rack: str,
-        leads: bool,
-    ) -> None:
-        self.result = result
-        self.offset = result.high_watermark
-        self.leader_epoch = leader_epoch
-        self.last_epoch = last_epoch
-        self.rack = rack
-        self.leads = leads
-
-
 # The partitions of a Fetch response.
 Found = list[tuple[FetchItem, PartitionFetchResult]]
 

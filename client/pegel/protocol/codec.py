@@ -18,7 +18,7 @@ from functools import cache
 from typing import NamedTuple, TypeVar
 
 from pegel.protocol.api_keys import APIS, ApiKey
-from pegel.protocol.compiler import MAX_TAGGED_FIELDS, stepwise_encoder, struct_codec
+from pegel.protocol.compiler import MAX_TAGGED_FIELDS, ReadArray, stepwise_encoder, struct_codec
 from pegel.protocol.errors import ProtocolError
 from pegel.protocol.messages import REQUESTS
 from pegel.protocol.schema import Buffer, Message, Stored
@@ -107,13 +107,13 @@ def read_request_header(frame: memoryview) -> RequestHeader:
             raise ProtocolError("client id has a negative length")
         info = APIS.get(api_key)
         if info is not None and info.flexible_from <= version <= info.max_version:
-            position = _skip_tagged_fields(frame, position) if frame[position] else position + 1
+            position = skip_tagged_fields(frame, position) if frame[position] else position + 1
     except (struct.error, UnicodeDecodeError, IndexError) as error:
         raise ProtocolError(f"bad request header: {error}") from None
     return tuple.__new__(RequestHeader, (api_key, version, correlation_id, client_id, position))
 
 
-def _skip_tagged_fields(frame: memoryview, position: int) -> int:
+def skip_tagged_fields(frame: memoryview, position: int) -> int:
     count, position = read_unsigned_varint(frame, position)
     if count > MAX_TAGGED_FIELDS:
         raise ProtocolError(f"{count} tagged fields, at most {MAX_TAGGED_FIELDS} are read")
@@ -126,7 +126,9 @@ def _skip_tagged_fields(frame: memoryview, position: int) -> int:
     return position
 
 
-def decode_request(header: RequestHeader, frame: memoryview) -> Message:
+def decode_request(
+    header: RequestHeader, frame: memoryview, read: ReadArray | None = None
+) -> Message:
     """Decode the body of a request.
 
     Raises:
@@ -134,7 +136,7 @@ def decode_request(header: RequestHeader, frame: memoryview) -> Message:
     """
     api_key, version, _, _, position = header
     cls = _request_type(api_key, version)
-    return _decode(cls, version, frame, position, max_request_elements(api_key))
+    return _decode(cls, version, frame, position, max_request_elements(api_key), read)
 
 
 @cache
@@ -201,7 +203,7 @@ def decode_response(response_type: type[M], version: int, frame: memoryview) -> 
     position = 4
     if version >= response_type.flexible_from and response_type.api_key != _API_VERSIONS:
         try:
-            position = _skip_tagged_fields(frame, position) if frame[position] else position + 1
+            position = skip_tagged_fields(frame, position) if frame[position] else position + 1
         except IndexError:
             raise ProtocolError("a response without its header") from None
     return _decode(response_type, version, frame, position, MAX_RESPONSE_ELEMENTS)
@@ -210,10 +212,17 @@ def decode_response(response_type: type[M], version: int, frame: memoryview) -> 
 _DECODE_ERRORS = (ProtocolError, struct.error, IndexError, ValueError, OverflowError)
 
 
-def _decode(cls: type[M], version: int, frame: memoryview, position: int, max_elements: int) -> M:
+def _decode(
+    cls: type[M],
+    version: int,
+    frame: memoryview,
+    position: int,
+    max_elements: int,
+    read: ReadArray | None = None,
+) -> M:
     message: M
     try:
-        message, position = struct_codec(cls, version).decode(frame, position, max_elements)
+        message, position = struct_codec(cls, version).decode(frame, position, max_elements, read)
     except _DECODE_ERRORS as error:
         raise ProtocolError(f"{cls.__name__} v{version}: {error}") from None
     if position != len(frame) and not cls.is_request:

@@ -39,7 +39,11 @@ STRUCTS_PER_STEP = 5_000
 Encode = Callable[..., None]
 EncodeSteps = Callable[[Any, Writer], Iterator[None]]
 # From the frame, a position and the most array elements allowed, to the struct and its end.
-Decode = Callable[[memoryview, int, int], tuple[Any, int]]
+# A ``ReadArray`` is optional.
+Decode = Callable[..., tuple[Any, int]]
+# Reads the field with ``own_reader``. From the message so far, its version, the frame, a position
+# and the array elements allowed, to the field's value, its end and the elements still allowed.
+ReadArray = Callable[[Any, int, memoryview, int, int], tuple[Any, int, int]]
 
 
 class ManyStructsError(Exception):
@@ -248,7 +252,7 @@ class _Decoder(_Generator):
 
     def compile(self, cls: StructType) -> Decode:
         code = self._code
-        with code.block("def decode(b, p, elements_left):"):
+        with code.block("def decode(b, p, elements_left, read=None):"):
             code.add("size = len(b)")
             self._struct(cls, 0)
             code.add("return m0, p")
@@ -287,6 +291,11 @@ class _Decoder(_Generator):
         null = f"{target} = None" if nullable else f"raise ProtocolError('{field.name} is null')"
         if _is_fixed(field):
             self._fixed([(field.kind, target)])
+        elif field.own_reader:
+            read = f"read(m0, {self._version}, b, p, elements_left)"
+            code.add(f"if read: {target}, p, elements_left = {read}")
+            with code.block("else:"):
+                self._array(field, depth, null)
         elif field.is_array:
             self._array(field, depth, null)
         elif field.element is None:

@@ -55,6 +55,8 @@ class Field:
     ``pre_encoded``: an array of structs that can also be given as an object that writes them
     itself, such as ``CachedStructs``.
 
+    ``own_reader``: an array of structs in a message, for which a caller may give a ``ReadArray``.
+
     ``cheap``: an array of numbers that take little time each; see ``cheap_elements``.
     """
 
@@ -67,6 +69,7 @@ class Field:
         "name",
         "names",
         "nullable",
+        "own_reader",
         "pre_encoded",
         "secret",
         "tag",
@@ -85,11 +88,13 @@ class Field:
         is_array: bool = False,
         secret: bool = False,
         names: str = "",
+        own_reader: bool = False,
         pre_encoded: bool = False,
         cheap: bool = False,
     ) -> None:
         self.name = ""
         self.cheap = cheap
+        self.own_reader = own_reader
         self.pre_encoded = pre_encoded
         self.names = names
         self.kind = kind
@@ -193,6 +198,7 @@ def array(
     nullable: str | None = None,
     tag: int | None = None,
     names: str = "",
+    own_reader: bool = False,
     pre_encoded: bool = False,
     cheap: bool = False,
 ) -> Any:
@@ -216,6 +222,7 @@ def array(
         tag=tag,
         element=element,
         is_array=True,
+        own_reader=own_reader,
         pre_encoded=pre_encoded,
     )
 

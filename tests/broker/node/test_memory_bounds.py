@@ -81,6 +81,16 @@ async def test_a_long_token_is_not_kept_while_its_refusal_is_delayed(
     ("groups", "files", "limit"),
     [
         ("0::/a/b", {"a/b/memory.max": "max", "a/memory.max": "500"}, 500),
+        ("0::/a/b", {"a/b/memory.max": "700", "a/memory.max": "500"}, 500),
+        ("0::/a", {"a/memory.max": "700", "a/memory.high": "400"}, 400),
+        (
+            "4:memory:/",
+            {
+                "memory/memory.limit_in_bytes": "900",
+                "memory/memory.stat": "rss 1\nhierarchical_memory_limit 200\ntotal_rss 1",
+            },
+            200,
+        ),
         ("0::/", {"memory.max": "max"}, None),
         ("4:memory:/docker/x\n0::/", {"memory/memory.limit_in_bytes": "300"}, 300),
     ],

@@ -11,6 +11,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.leader.fetch_session import (
     FINAL_EPOCH,
     MAX_SESSION_ID,
+    PARTITION_BYTES,
     STALE_AFTER,
     FetchSessionCache,
     SessionError,
@@ -199,3 +200,29 @@ def test_a_follower_that_asks_again_without_progress_is_told_the_offsets_again()
     session_id = _open(cache, 0, 1, follower=True)
     again = cache.resolve(session_id, 1, [_item(0), _item(1, offset=5)], [], follower=True, now=0.0)
     assert _answer(again) == [0]
+
+
+def test_clients_share_a_budget_in_bytes() -> None:
+    cache = FetchSessionCache(random.Random(1), max_bytes=5 * (PARTITION_BYTES + len("t")))
+    large = _open(cache, 0, 1, 2)
+    assert _open(cache, 0, 1, 2) == 0, "served without a session"
+    small = _open(cache, 0, 1)
+    assert _open(cache, *range(9), follower=True)
+    with pytest.raises(SessionError) as grown:
+        _next(cache, small, 1, _item(2))
+    assert grown.value.code is ErrorCode.FETCH_SESSION_ID_NOT_FOUND
+    _next(cache, large, 1, _item(3), _item(4))
+    assert _open(cache, *range(5), now=STALE_AFTER + 1)
+
+
+def test_a_session_ends_with_the_connection_that_last_used_it() -> None:
+    cache = FetchSessionCache(random.Random(1))
+    moved, _ = [
+        cache.resolve(0, 0, [_item(0)], [], follower=False, now=0.0, peer="old").session_id
+        for _ in range(2)
+    ]
+    cache.resolve(moved, 1, [], [], follower=False, now=0.0, peer="new")
+    cache.on_disconnected("old")
+    assert list(cache._sessions) == [moved]
+    cache.on_disconnected("new")
+    assert not len(cache)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+import sys
 from typing import Any
 
 import pytest
@@ -96,6 +97,8 @@ def test_completed_operations_do_not_accumulate(loop: HandTurnedLoop) -> None:
         purgatory.add(operation)
         operation.done = True
         purgatory.finished(operation)
+        references = sys.getrefcount(operation)
+        assert references <= 2, "the purgatory keeps no finished operation"
         assert len(purgatory._heap) <= 2 * module._SWEEP_AT + 2
     assert len(purgatory) == 1
     loop.turn(2_000)

@@ -35,6 +35,8 @@ def test_restarts_and_short_retention_lose_nothing() -> None:
             "3",
             "--keep-mib",
             "2",
+            "--churn",
+            "100",
             "--json",
         ],
         capture_output=True,
@@ -47,6 +49,7 @@ def test_restarts_and_short_retention_lose_nothing() -> None:
     assert found["findings"] == []
     assert found["restarts"] >= 1
     assert found["compared"] >= 1
+    assert (found["deleted_partitions"], found["short_lived_consumers"]) == (100, 10)
     assert min(found["acknowledged"], found["updated"], found["topics_passed"], found["jobs"]) > 0
 
 

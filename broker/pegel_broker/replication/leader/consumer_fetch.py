@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable
-from typing import Any, TypeVar, cast
+from itertools import count
+from typing import Any, TypeVar
 
 from pegel.protocol.mypyc_support import Forwarded
 from pegel.runtime.timeouts import retrieve
+from pegel_broker.replication.leader.quiet_partitions import QuietPartitions
 from pegel_broker.replication.leader.reading import (
     ConsumerReader,
     FetchReader,
@@ -24,10 +26,10 @@ from pegel_broker.replication.partition.replica import (
 )
 from pegel_broker.replication.prompt_future import PromptFuture
 from pegel_broker.replication.purgatory import Purgatory
-from pegel_broker.replication.results import FetchPlan, PartitionFetchResult
+from pegel_broker.replication.results import FetchItem, FetchPlan, PartitionFetchResult
 
 T = TypeVar("T")
-_UNREAD = PartitionFetchResult()  # holds the place of records that will be read again
+_UNREAD = PartitionFetchResult()  # holds the place of a result that has yet to be read
 Results = list[PartitionFetchResult]
 
 
@@ -36,13 +38,14 @@ def fetch(
     purgatory: Purgatory,
     plan: FetchPlan,
     respond: Callable[[Results], T],
+    quiet: QuietPartitions | None = None,
     *,
     is_first: bool = True,
 ) -> T | asyncio.Future[T]:
     """Read the requested partitions, and wait for more data if there is too little and no error.
 
     ``respond`` builds the response from the results, which are in the order of ``plan.items``. A
-    fetch that has to wait is kept in the purgatory.
+    fetch that has to wait is kept in the purgatory. ``quiet`` belongs to a consumer's connection.
 
     The leader may hold back records that were written with acks=1 before it sends them to its
     followers. Such records can be acknowledged but not yet visible to consumers. If ``is_first`` is
@@ -50,8 +53,22 @@ def fetch(
     function again with ``is_first=False``.
     """
     reader = _reader(source, plan)
-    replicas = source.partitions.find_all(plan.items)
-    results = [reader.read(n, item, replicas[n]) for n, item in enumerate(plan.items)]
+    # Without a lease, "nothing new" needs fresh evidence. Only one waiting fetch can use ``quiet``.
+    if quiet is not None and quiet.on_active is None and source.authority.holds_lease(reader.now):
+        quiet.on_fetch(plan, reader.now)
+        known = quiet.results
+    else:
+        quiet, known = None, {}
+    results: Results = []
+    active: dict[int, LocalReplica] = {}
+    for item in plan.items:
+        result = known.get(item)
+        if result is None:
+            found = source.partitions.find(item)
+            result = reader.read(len(results), item, found)
+            if found is not None and (quiet is None or not quiet.keep(item, found, result)):
+                active[len(results)] = found
+        results.append(result)
     for replica in reader.contradicted:
         replica.ask_again(plan.replica_id)
     if reader.pending:
@@ -62,13 +79,7 @@ def fetch(
         return asyncio.ensure_future(_fetch_counted(source, purgatory, plan, respond, reader.held))
     if reader.urgent or reader.size >= plan.min_bytes or plan.max_wait_ms <= 0 or not plan.items:
         return respond(results)
-    # No replica is missing, because that error is urgent.
-    delayed = DelayedFetch(
-        source, purgatory, plan, respond, results, cast("list[LocalReplica]", replicas)
-    )
-    if reader.size:
-        delayed.gather(range(len(results)))
-    return delayed.watch()
+    return DelayedFetch(source, purgatory, plan, respond, results).watch(active, quiet)
 
 
 def _reader(source: ReadContext, plan: FetchPlan, gathered: Gathered | None = None) -> FetchReader:
@@ -102,8 +113,10 @@ class DelayedFetch(FetchWaiter):
         "_at_once",
         "_changed",
         "_gathered",
+        "_numbers",
         "_plan",
         "_purgatory",
+        "_quiet",
         "_replicas",
         "_respond",
         "_response",
@@ -119,7 +132,6 @@ class DelayedFetch(FetchWaiter):
         plan: FetchPlan,
         respond: Callable[[Results], object],
         results: Results,
-        replicas: list[LocalReplica],
     ) -> None:
         super().__init__(source.clock.monotonic() + plan.max_wait_ms / 1000, plan.replica_id)
         self._source = source
@@ -131,16 +143,21 @@ class DelayedFetch(FetchWaiter):
         self._gathered: Gathered | None = None
         self._scheduled = False
         self._at_once = False
-        self._replicas = replicas
+        self._replicas: list[LocalReplica] = []
+        self._quiet: QuietPartitions | None = None
+        self._numbers: dict[FetchItem, int] = {}
         self._response: PromptFuture | None = None
 
-    def watch(self) -> asyncio.Future[Any]:
-        """Start watching the replicas of the fetched items. Return the response's future."""
+    def watch(
+        self, active: dict[int, LocalReplica], quiet: QuietPartitions | None
+    ) -> asyncio.Future[Any]:
+        """Start watching the items that are not quiet. Return the response's future."""
         response = self._response = PromptFuture(loop=self._purgatory.loop)
         response.on_cancel = self._leave  # the client may disconnect before there is data
         items = self._plan.items
-        for number, replica in enumerate(self._replicas):
+        for number, replica in active.items():
             replica.watchers[self] = number
+            self._replicas.append(replica)
             if (
                 self.waits_for_appends
                 and replica.log.state.log_end_offset > items[number].fetch_offset
@@ -149,8 +166,20 @@ class DelayedFetch(FetchWaiter):
                 # because the fetch acknowledges earlier records, and a coordinator may then append
                 # more.
                 self.signal(number, WakeUrgency.NOW)
+        self._gather(active)
+        if quiet is not None:
+            self._quiet, quiet.on_active = quiet, self._on_active
         self._purgatory.add(self)
         return response
+
+    def _on_active(self, item: FetchItem, replica: LocalReplica) -> None:
+        if not self._numbers:
+            self._numbers = dict(zip(self._plan.items, count()))
+        number = self._numbers.get(item)
+        if number is not None:
+            replica.watchers[self] = number
+            self._replicas.append(replica)
+            self._changed.add(number)
 
     def signal(self, item: int, wake: WakeUrgency) -> None:
         self._changed.add(item)
@@ -175,7 +204,7 @@ class DelayedFetch(FetchWaiter):
         reader = self._read(changed, self._gathered)
         is_due = self._at_once or reader.urgent or reader.size >= self._plan.min_bytes
         if not is_due and not reader.pending:
-            self.gather(changed)
+            self._gather(changed)
             return
         self._leave(response)
         if self._gathered is not None:
@@ -197,7 +226,7 @@ class DelayedFetch(FetchWaiter):
             replica.ask_again(self.follower, but_for=self)
         return reader
 
-    def gather(self, numbers: Iterable[int]) -> None:
+    def _gather(self, numbers: Iterable[int]) -> None:
         """Count the records of these results, and free them."""
         for number in numbers:
             if self._results[number].size:
@@ -207,6 +236,9 @@ class DelayedFetch(FetchWaiter):
 
     def _leave(self, _response: PromptFuture) -> None:
         self._response = None
+        if self._quiet is not None:
+            self._quiet.on_active = None
+            self._quiet = None
         if not self.done:
             self.done = True
             self._purgatory.finished(self)

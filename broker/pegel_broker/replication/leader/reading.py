@@ -19,11 +19,11 @@ from pegel_broker.replication.partition.alter_partition import AlterPartitionMan
 from pegel_broker.replication.partition.follower_links import NO_ROOM_BYTES
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.partition import Leader
-from pegel_broker.replication.partition.replica import LOOKS_AGAIN_SECONDS, LocalReplica
+from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
 from pegel_broker.replication.partition.standing import REFUSE
 from pegel_broker.replication.partition.throttle import RateLimit
-from pegel_broker.replication.results import FetchItem, FetchPlan, PartitionFetchResult, QuietEnd
+from pegel_broker.replication.results import FetchItem, FetchPlan, PartitionFetchResult
 from pegel_broker.replication.send_memory import SendMemory
 from pegel_controller.metadata import MetadataImage
 
@@ -80,10 +80,10 @@ class FetchReader:
     __slots__ = (
         "_gathered",
         "_in_memory",
-        "_now",
         "_source",
         "contradicted",
         "held",
+        "now",
         "pending",
         "plan",
         "size",
@@ -96,7 +96,7 @@ class FetchReader:
         """With ``gathered``, the reader skips those records, but counts their size."""
         self._gathered = gathered
         self._source = source
-        self._now = source.clock.monotonic()  # A reader is used in one turn of the event loop.
+        self.now = source.clock.monotonic()  # A reader is used in one turn of the event loop.
         self.plan = plan
         self.size = 0 if gathered is None else gathered.size
         self._in_memory = 0  # bytes of records that the response holds in memory
@@ -193,39 +193,15 @@ class FetchReader:
 
 
 class ConsumerReader(FetchReader):
-    """Reads committed records, from the leader or a follower.
+    """Reads committed records, from the leader or a follower."""
 
-    Most partitions of most fetches have nothing new, so that result is reused (``QuietEnd``).
-    """
-
-    __slots__ = ("_awaits_until", "_has_lease", "_look")
-
-    def __init__(
-        self, source: ReadContext, plan: FetchPlan, gathered: Gathered | None = None
-    ) -> None:
-        super().__init__(source, plan, gathered)
-        self._look = min(plan.max_wait_ms / 1000, LONGEST_LOOK)
-        self._awaits_until = self._now + self._look + LOOKS_AGAIN_SECONDS
-        self._has_lease = source.authority.holds_lease(self._now)
+    __slots__ = ()
 
     def read(
         self, number: int, item: FetchItem, replica: LocalReplica | None
     ) -> PartitionFetchResult:
         if replica is None:
             return self._refuse(item, None)
-        end = replica.quiet_end
-        if (
-            end is not None
-            and self._has_lease
-            and item.fetch_offset == end.offset == replica.core.high_watermark
-            and (item.current_leader_epoch == end.leader_epoch or item.current_leader_epoch < 0)
-            and (item.last_fetched_epoch < 0 or item.last_fetched_epoch == end.last_epoch)
-            and self.plan.rack == end.rack
-            and (end.leads or self.plan.allow_follower)
-        ):
-            if replica.awaited_until < self._awaits_until:  # noqa: PLR1730 (quicker than max)
-                replica.awaited_until = self._awaits_until
-            return end.result
         plan, core, log = self.plan, replica.core, replica.log
         error = core.check_leader(item.current_leader_epoch, or_follower=plan.allow_follower)
         if error or log.state.offline is not None:
@@ -233,7 +209,7 @@ class ConsumerReader(FetchReader):
         committed = core.high_watermark
         stable = log.last_stable_offset(committed)
         limit = stable if plan.read_committed else committed
-        standing = self._source.authority.standing(replica, self._now)
+        standing = self._source.authority.standing(replica, self.now)
         if item.fetch_offset >= limit and standing.at_end is REFUSE:
             # Committed records stay valid, but "nothing new" would keep the consumer here while
             # another broker leads. This broker cannot name that leader.
@@ -254,7 +230,7 @@ class ConsumerReader(FetchReader):
         if leads and is_ahead and standing.beyond is REFUSE:
             self.urgent = True
             return PartitionFetchResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-        held = replica.expedite_followers(self._now, self._look)
+        held = replica.expedite_followers(self.now, min(plan.max_wait_ms / 1000, LONGEST_LOOK))
         if self._diverges(item, log.state, result):
             return result
         if plan.rack and leads:
@@ -265,9 +241,7 @@ class ConsumerReader(FetchReader):
                 replica.send_readers_elsewhere()
                 self.urgent = True
                 return result
-        if item.fetch_offset == stable == log.state.log_end_offset:
-            last_epoch = log.state.epochs.epoch_for(stable - 1)
-            replica.quiet_end = QuietEnd(result, core.state.epoch, last_epoch, plan.rack, leads)
+        if item.fetch_offset == limit == log.state.log_end_offset:
             return result
         self._add_records(number, item, log, result, limit=limit)
         if held and result.next_offset >= limit:
@@ -331,7 +305,7 @@ class FollowerReader(FetchReader):
         self, number: int, item: FetchItem, log: PartitionLog, result: PartitionFetchResult
     ) -> None:
         """Add records as far as this leader's quota allows (KIP-73)."""
-        quota, now, before = self._source.limit, self._now, self.size
+        quota, now, before = self._source.limit, self.now, self.size
         if not quota.limited or quota.wait(now) <= 0:
             self._add_records(number, item, log, result, limit=log.log_end_offset)
             if quota.limited:
@@ -341,7 +315,7 @@ class FollowerReader(FetchReader):
         """Record that the follower has all records from its log start to its fetch offset."""
         source, plan, core = self._source, self.plan, replica.core
         if core.on_fetch(
-            self._now,
+            self.now,
             plan.replica_id,
             plan.replica_epoch,
             item.fetch_offset,

@@ -99,7 +99,7 @@ class MetadataApplier:
                     # replica's role now, so that writes to a new topic of the same name cannot end
                     # up in those files.
                     replica.core.on_dropped()
-                    replica.quiet_end = None
+                    replica.end_quiet()
                     (now if at_once else later)[topic_id, number] = replica
         for topic_id, topic in delta.topics_changed.items():
             at_once = topic.new.name in INTERNAL_TOPICS

@@ -30,7 +30,6 @@ from pegel_broker.replication.partition.partition import (
 )
 from pegel_broker.replication.partition.throttle import throttled_replicas
 from pegel_broker.replication.purgatory import Purgatory
-from pegel_broker.replication.results import QuietEnd
 from pegel_controller.config import Value
 from pegel_controller.metadata import PartitionState
 
@@ -48,6 +47,15 @@ COUNTED_WITHIN = 0.1
 # A partition counts as in use for this long after a write. Such a partition will probably be
 # written to again soon, so its producers would notice a slow role change.
 IN_USE_MS = 5_000
+
+
+class QuietReader:
+    """A consumer that has read a whole log, and is told once when that replica changes."""
+
+    __slots__ = ()
+
+    def on_change(self, replica: LocalReplica) -> None:
+        raise NotImplementedError
 
 
 class LocalReplica:
@@ -71,7 +79,7 @@ class LocalReplica:
         "on_copied",
         "on_marker",
         "purgatory",
-        "quiet_end",
+        "quiet_readers",
         "read_elsewhere_until",
         "stats",
         "throttled_as_follower",
@@ -119,7 +127,7 @@ class LocalReplica:
         # This maps each waiting fetch to the position of this partition in the fetch's list of
         # items.
         self.watchers: dict[FetchWaiter, int] = {}
-        self.quiet_end: QuietEnd | None = None
+        self.quiet_readers: dict[QuietReader, None] = {}
         # The DeleteRecords requests that wait until every live replica has deleted the records.
         self.delayed_delete_records: list[DelayedDeleteRecords] = []
         # Until this time, consumers may be reading from a follower, so each new high watermark is
@@ -273,6 +281,12 @@ class LocalReplica:
         self._tell_followers(WakeUrgency.NOW)
         return waiting.future
 
+    def end_quiet(self) -> None:
+        """Call this when the log or the role has changed, before waking any fetch."""
+        readers, self.quiet_readers = self.quiet_readers, {}
+        for reader in readers:
+            reader.on_change(self)
+
     def _tell_followers(self, wake: WakeUrgency) -> None:
         for waiter, item in list(self.watchers.items()):
             if waiter.waits_for_appends:
@@ -285,7 +299,8 @@ class LocalReplica:
 
         ``awaited`` is true if the producer waits until the followers have the records.
         """
-        self.quiet_end = None
+        if self.quiet_readers:
+            self.end_quiet()
         if not awaited:
             self.alone_until = self.log.state.log_end_offset
         self._tell_followers(
@@ -312,7 +327,7 @@ class LocalReplica:
         emptied and starts again at its current end offset.
         """
         core, log = self.core, self.log
-        self.quiet_end = None
+        self.end_quiet()
         if log.log_end_offset < before:
             _log.info(
                 Event(
@@ -361,6 +376,8 @@ class LocalReplica:
         """Pass a new high watermark to the log, complete acks=all requests and wake consumers."""
         high_watermark = self.core.high_watermark
         self.log.high_watermark = high_watermark
+        if self.quiet_readers:
+            self.end_quiet()
         if self.acks_all and self.acks_all[0].required_offset <= high_watermark:
             has_enough = self.core.has_enough_in_sync(self.min_insync_replicas)
             error = ErrorCode.NONE if has_enough else ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
@@ -411,7 +428,7 @@ class LocalReplica:
 
     def wake_readers(self) -> None:
         """Make every waiting fetch read this partition again, after a leader or epoch change."""
-        self.quiet_end = None
+        self.end_quiet()
         for waiter, item in list(self.watchers.items()):
             waiter.signal(item, WakeUrgency.NOW)
 
@@ -424,7 +441,7 @@ class LocalReplica:
 
     def on_log_start(self) -> None:
         """Let followers learn of a new log start offset with their next response."""
-        self.quiet_end = None
+        self.end_quiet()
         self._tell_followers(WakeUrgency.NO)
 
     def announce_log_start(self) -> None:

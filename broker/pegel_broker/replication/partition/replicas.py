@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
@@ -43,16 +42,6 @@ class LocalReplicas:
         if item.topic:
             return self._by_name.get((item.topic, item.partition))
         return self._by_id.get((item.topic_id.int, item.partition))
-
-    def find_all(self, items: Sequence[FetchItem]) -> list[LocalReplica | None]:
-        """Like ``find``, without a call for each of a fetch's many items."""
-        by_name, by_id = self._by_name, self._by_id
-        return [
-            by_name.get((item.topic, item.partition))
-            if item.topic
-            else by_id.get((item.topic_id.int, item.partition))
-            for item in items
-        ]
 
     def __contains__(self, replica: LocalReplica) -> bool:
         return self._by_name.get(replica.key) is replica

@@ -64,7 +64,7 @@ class FetchRequest(Message):
     isolation_level: int = int8("4+")
     session_id: int = int32("7+")
     session_epoch: int = int32("7+", -1)
-    topics: list[FetchTopic] = array(FetchTopic, "0+")
+    topics: list[FetchTopic] = array(FetchTopic, "0+", own_reader=True)
     forgotten_topics_data: list[ForgottenTopic] = array(ForgottenTopic, "7+")
     rack_id: str = string("11+")
 
