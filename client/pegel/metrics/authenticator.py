@@ -118,6 +118,12 @@ class HttpAuthenticator:
         Raises:
             AccessDeniedError: the visitor is not authenticated or not authorized.
         """
+        user = await self.check(credentials)
+        self.successful += 1
+        return user
+
+    async def check(self, credentials: RequestCredentials) -> str:
+        """Like ``admit``, for a visitor whose login has already been counted."""
         scheme, _, value = credentials.authorization.strip().partition(b" ")
         way = scheme.decode("latin-1").lower()
         if not way and (self._certificates is None or credentials.certificate is None):
@@ -140,7 +146,6 @@ class HttpAuthenticator:
                 raise self._refused(way, credentials, user, "no right to describe the cluster", 403)
         except NotKnownYetError as error:
             raise AccessDeniedError(503, f"nobody can authenticate yet: {error}") from None
-        self.successful += 1
         return user
 
     def _is_allowed(self, user: str, credentials: RequestCredentials) -> bool:

@@ -11,6 +11,7 @@ import asyncio
 import gzip
 import logging
 from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 from ipaddress import ip_address
 from typing import cast
 from urllib.parse import parse_qsl
@@ -37,6 +38,8 @@ MAX_API_REQUESTS = 500
 IDLE_TIMEOUT = 120.0
 REQUEST_TIMEOUT = 10.0
 READ_TIMEOUT = 10.0
+# Seconds between checks whether the reader of a stream is still allowed in.
+RECHECK_INTERVAL = 1.0
 # The maximum share of time spent on writing pages.
 MAX_SHARE = 1 / 3
 _COMPRESS_FROM = 1024
@@ -85,7 +88,7 @@ class HttpServer:
         self._quick = quick
         self._slow = slow
         self._authenticator, self._open_paths = authenticator, frozenset(open_paths)
-        # Connections that are being authenticated.
+        # Connections that are being authenticated; those with a stream again and again.
         self._entering: dict[_Connection, asyncio.Task[None]] = {}
         self._queue: DiskQueue | None = None
         self._listener: Listener | None = None
@@ -179,11 +182,7 @@ class HttpServer:
         request: HttpRequest,
         compress: bool,
     ) -> None:
-        credentials = connection.credentials(
-            scrapes=request.path == "/metrics",
-            calls=self.api is not None and self.api.serves(request),
-            browses=self.site is not None and self.site.serves(request),
-        )
+        credentials = self._credentials(connection, request)
         try:
             user = await authenticator.admit(credentials)
         except AccessDeniedError as error:
@@ -201,6 +200,29 @@ class HttpServer:
             return
         del self._entering[connection]
         connection.respond(answer, compressed=False)
+
+    def _credentials(self, connection: _Connection, request: HttpRequest) -> RequestCredentials:
+        return connection.credentials(
+            scrapes=request.path == "/metrics",
+            calls=self.api is not None and self.api.serves(request),
+            browses=self.site is not None and self.site.serves(request),
+        )
+
+    def guard_stream(self, connection: _Connection, request: HttpRequest) -> None:
+        """End this connection's stream as soon as its request would no longer be admitted."""
+
+        async def guard(authenticator: HttpAuthenticator, credentials: RequestCredentials) -> None:
+            try:
+                with suppress(AccessDeniedError):
+                    while True:
+                        await asyncio.sleep(RECHECK_INTERVAL)
+                        await authenticator.check(credentials)
+            finally:
+                connection.abort()
+
+        if self._authenticator is not None and request.path not in self._open_paths:
+            guarding = guard(self._authenticator, self._credentials(connection, request))
+            self._entering[connection] = asyncio.create_task(guarding, name="visitor")
 
     def handle(self, connection: _Connection, request: HttpRequest, *, compress: bool) -> None:
         """Respond with ``connection.respond``, now or later."""
@@ -244,7 +266,7 @@ class HttpServer:
             if isinstance(found, Page):
                 connection.respond(found, compressed=False)
             else:
-                connection.stream(found)
+                connection.stream(found, asked.request)
 
         task = self._loop.create_task(answer(), name="page")
         self._answering.add(task)
@@ -513,7 +535,7 @@ class _Connection(asyncio.Protocol):
 
     # -- streams, as ``site.Reader``
 
-    def stream(self, stream: Stream) -> None:
+    def stream(self, stream: Stream, request: HttpRequest) -> None:
         self._task = None
         if self._transport is None or self._request is None:
             stream.on_gone()
@@ -525,6 +547,7 @@ class _Connection(asyncio.Protocol):
         if self._timer is not None:
             self._timer.cancel()
         self._stream = stream
+        self._server.guard_stream(self, request)
         self._transport.resume_reading()  # to notice when the client disconnects
         if head.body:
             self.send(head.body)

@@ -354,7 +354,8 @@ BROKER_CONFIGS = table([
               "show records and groups) or change. auto: change if only this machine can reach the "
               "page, else look.", choices=("auto", "none", "look", "read", "change")),
     ConfigKey("page.hosts", _T.LIST, None,
-              "Host names at which browsers may open the live page, besides localhost."),
+              "Host names at which browsers may open the live page, besides localhost and the "
+              "names in the node's own listeners."),
     ConfigKey("process.roles", _T.LIST, None, "broker, controller or both."),
     ConfigKey("producer.id.expiration.ms", _T.INT, "86400000",
               "How long an idle producer's state is kept.", dynamic=True, minimum=1),

@@ -89,5 +89,10 @@ def _image(components: NodeComponents) -> MetadataImage:
 
 
 def _hosts(config: NodeConfig) -> Collection[str]:
-    named = config.value_at_start("page.hosts")
-    return [str(name).lower() for name in named] if isinstance(named, list) else []
+    """The names in ``page.hosts``, and those that the node has in its own addresses."""
+    addresses = [config.http, config.controller_listen, config.controllers.get(config.node_id)]
+    addresses += [one.advertise or one.address for one in config.listeners]
+    names = [address[0] for address in addresses if address and address[0]]
+    if isinstance(named := config.value_at_start("page.hosts"), list):
+        names += map(str, named)
+    return {name.lower().rstrip(".") for name in names}

@@ -1,7 +1,7 @@
 """The identity with which a node's live page accesses the cluster.
 
-The state of the cluster is requested as the node itself, as for its other pages. Records, groups
-and changes are requested with the viewer's own credentials, so that their ACLs apply.
+The state of the cluster is requested as the node itself, as for its other pages. Records, groups,
+settings and changes are requested with the viewer's own credentials, so that their ACLs apply.
 """
 
 from __future__ import annotations

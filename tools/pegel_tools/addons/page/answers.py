@@ -48,11 +48,15 @@ Told = Mapping[str, object]
 
 
 class Answer(NamedTuple):
-    """``answer`` returns a page, or what is sent as JSON; it raises ArgumentError or PegelError."""
+    """``answer`` returns a page, or what is sent as JSON; it raises ArgumentError or PegelError.
+
+    ``as_viewer``: the viewer's own rights apply, as they always do above ``Access.LOOK``.
+    """
 
     method: str
     access: Access
     answer: Callable[[AsyncClient, Arguments], Awaitable[Told | Page]]
+    as_viewer: bool = False
 
 
 async def _explain(client: AsyncClient, given: Arguments) -> Told:
@@ -446,7 +450,7 @@ def answers(schemas: Schemas | None = None) -> Mapping[str, Answer]:
     return {
         **of_registry,
         "explain": Answer("GET", Access.LOOK, _explain),
-        "settings": Answer("GET", Access.LOOK, _topic_settings),
+        "settings": Answer("GET", Access.LOOK, _topic_settings, as_viewer=True),
         "health": Answer("GET", Access.LOOK, _health),
         "cluster": Answer("GET", Access.LOOK, _cluster),
         "records": Answer("GET", Access.READ, partial(_records, schemas)),

@@ -82,8 +82,9 @@ class PageSite:
             return _json(
                 {"error": f"page.access allows no more than to {access.name.lower()}"}, 403
             )
+        acting = Access.READ if found.as_viewer else found.access
         try:
-            async with self._clients.client(asked, found.access) as client:
+            async with self._clients.client(asked, acting) as client:
                 told = await found.answer(client, _arguments(asked))
                 if isinstance(told, Page):
                     return told._replace(headers=(*told.headers, *_NO_STORE))
