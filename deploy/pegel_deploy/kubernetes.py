@@ -240,6 +240,10 @@ spec:
   endpoints:
     - port: pages
       scheme: https
+      # The alerts tell clusters apart by this label.
+      relabelings:
+        - sourceLabels: [__meta_kubernetes_namespace]
+          targetLabel: cluster
       authorization:
         credentials:
           name: pegel-monitoring

@@ -90,6 +90,8 @@ def test_the_prometheus_operator_gets_all_rules(tmp_path: Path) -> None:
     monitor = yaml.safe_load((tmp_path / "monitoring" / "service-monitor.yaml").read_text())
     nodes, *_ = yaml.safe_load_all((tmp_path / "pegel.yaml").read_text())
     assert nodes["metadata"]["labels"][monitor["spec"]["jobLabel"]] == "pegel"
+    (label,) = monitor["spec"]["endpoints"][0]["relabelings"]
+    assert label == {"sourceLabels": ["__meta_kubernetes_namespace"], "targetLabel": "cluster"}
     dashboards = Path(pegel_deploy.__file__).parent / "dashboards"
     assert sorted(os.listdir(tmp_path / "grafana")) == sorted(os.listdir(dashboards)) != []
 

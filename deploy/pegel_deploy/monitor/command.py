@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import shlex
 import shutil
 import signal
@@ -17,7 +18,9 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
+from pegel.runtime.encryption import speaks_tls
 from pegel.runtime.free_ports import HOST, Ports
+from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import parse_address, write_address
 from pegel_broker.local_cluster import layout
 from pegel_deploy.monitor import configuration
@@ -32,6 +35,12 @@ from pegel_deploy.monitor.stack import (
 )
 from pegel_tools.cli.output import echo
 from pegel_tools.cli.value_types import Directory
+
+_ONLY_TLS = (
+    "requires TLS, which `pegel monitor` does not use. Run Prometheus with the prometheus.yml that "
+    "`pegel deploy plan` has written, or see 'Your own Prometheus' in docs/operations/monitoring.md"
+)
+_TLS_TIMEOUT = 2.0
 
 
 def _port_options(function: Callable[..., None]) -> Callable[..., None]:
@@ -49,6 +58,8 @@ def _port_options(function: Callable[..., None]) -> Callable[..., None]:
 
 def _addresses(_context: click.Context, _option: click.Parameter, texts: Any) -> list[str]:
     parts = [part.strip() for text in texts for part in text.split(",")]
+    if encrypted := [part for part in parts if part.startswith("https://")]:
+        raise click.BadParameter(f"{encrypted[0]} {_ONLY_TLS}")
     try:
         return [
             write_address(*parse_address(part.removeprefix("http://").rstrip("/")))
@@ -190,12 +201,21 @@ def _check_running(nodes: Sequence[str]) -> None:
     silent = [node for node in nodes if b'"status"' not in (fetch(f"http://{node}/healthz") or b"")]
     problem = f"no node responds at {', '.join(silent)}"
     if len(silent) == len(nodes):
+        for node in silent:
+            if asyncio.run(_requires_tls(node)):
+                raise MonitorError(f"{node} {_ONLY_TLS}")
         raise MonitorError(
             f"{problem}: start the cluster first. If it is running, give each node's "
             "http.listener as --node, not its port for clients"
         )
     if silent:
         click.echo(f"pegel: {problem}; monitoring starts anyway", err=True)
+
+
+async def _requires_tls(node: str) -> bool:
+    with suppress(TimeoutError):
+        return await asyncio.wait_for(speaks_tls(RealNetwork(), *parse_address(node)), _TLS_TIMEOUT)
+    return False
 
 
 def _run(cluster: Cluster, ports: Mapping[str, int]) -> None:
