@@ -39,6 +39,8 @@ def events(
 ) -> None:
     """Show what happened to brokers and partitions, from the metadata log.
 
+    Many partitions that change for one reason count as one event. --topic and --json show each.
+
     \b
     pegel cluster events --last 20
     pegel cluster events --follow --topic orders
@@ -50,30 +52,33 @@ def events(
             after = 0
             while True:
                 page = await client.admin.events(after=after, topic=topic, timeout=timeout)
-                past = [*past, *page.events][-last:] if last else []
+                past += page.events
                 if page.last == after or not page.events:
                     break
                 after = page.last
-            _print(past, as_json)
+            _print(past, last, as_json, folded=not topic)
             while follow:
                 page = await client.admin.events(
                     after=after, topic=topic, max_wait=_FOLLOW_WAIT, timeout=timeout
                 )
-                _print(page.events, as_json)
+                _print(page.events, len(page.events), as_json, folded=not topic)
                 after = page.last
 
     run(work(), interrupt_code=0 if follow else 1)
 
 
-def _print(found: list[ClusterEvent] | tuple[ClusterEvent, ...], as_json: bool) -> None:
+def _print(found: Sequence[ClusterEvent], last: int, as_json: bool, *, folded: bool) -> None:
+    from pegel_tools.health.event_lines import event_lines
     from pegel_tools.health.explain import describe_event
 
-    for event in found:
-        text = describe_event(event)
-        if as_json:
-            print_json({**asdict(event), "text": text})
-        else:
-            echo(f"{clock_time(event.at_ms)}  {text}")
+    if not last:
+        return
+    if as_json:
+        for event in found[-last:]:
+            print_json({**asdict(event), "text": describe_event(event)})
+    else:
+        for at_ms, text in event_lines(found, folded=folded)[-last:]:
+            echo(f"{clock_time(at_ms)}  {text}")
     sys.stdout.flush()
 
 
