@@ -153,7 +153,7 @@ def document() -> str:
     lines = [_HEAD, BROKER.markdown(), *_runtime(), "### Labels", ""]
     lines += [
         "Clients choose the names of topics and groups, and their own ids. There are no",
-        "labels for addresses, and no series for each partition of a group.",
+        "series for each partition of a group.",
         "",
         "| label | values | maximum number |",
         "|---|---|---|",

@@ -20,7 +20,7 @@ from pegel_broker.handlers.services import BrokerService
 from pegel_broker.log.append_check import AppendCheck
 from pegel_broker.monitoring.metrics.collector import Readings
 from pegel_broker.monitoring.metrics.components import NodeComponents
-from pegel_broker.monitoring.metrics.group_lag import GroupProgress
+from pegel_broker.monitoring.metrics.group_positions import GroupProgress
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.security.tls import NodeNetworks
 from pegel_controller.node.extension import ControllerExtension

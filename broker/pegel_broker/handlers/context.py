@@ -11,6 +11,7 @@ from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.coordinator.feature_levels import Abilities, supported_features
+from pegel_broker.coordinator.group.lost_records import LostRecords
 from pegel_broker.coordinator.group.sessions import MemberConnections
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.manager import CoordinatorManager
@@ -93,6 +94,7 @@ class Broker:
     changed: asyncio.Event = field(default_factory=asyncio.Event)
     # Create the state of add-ons, as the last step of the construction.
     new_services: InitVar[Sequence[Callable[[Broker], BrokerService]]] = ()
+    lost_records: LostRecords = field(init=False, default_factory=LostRecords)
     member_connections: MemberConnections = field(init=False)
     # Verifies transactions, and holds the batches that are waiting for that.
     verification: TransactionVerification = field(init=False)

@@ -15,7 +15,7 @@ from pegel.protocol.messages.describe_group_activity import (
 )
 from pegel_broker.coordinator.group.offsets import CommittedOffset
 from pegel_broker.coordinator.group.sessions import MemberConnections, Session
-from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
 
 
@@ -37,7 +37,7 @@ def describe(request: Request) -> DescribeGroupActivityResponse:
             _member(group_id, member_id, session, broker.member_connections)
             for member_id, session in shard.sessions(now, group).items()
         ],
-        topics=_topics(message.topics, shard.all_offsets(group_id), broker.world.clock.wall_ms()),
+        topics=_topics(broker, message, shard.all_offsets(group_id)),
     )
 
 
@@ -57,13 +57,17 @@ def _member(
 
 
 def _topics(
-    names: Iterable[str], offsets: Iterable[tuple[str, int, CommittedOffset]], now_ms: int
+    broker: Broker,
+    message: DescribeGroupActivityRequest,
+    offsets: Iterable[tuple[str, int, CommittedOffset]],
 ) -> list[TopicActivity]:
-    found = {name: TopicActivity(topic_name=name) for name in names}
+    found = {name: TopicActivity(topic_name=name) for name in message.topics}
+    now_ms = broker.world.clock.wall_ms()
     for topic, partition, offset in offsets:
         if topic in found:
             unchanged_ms = max(now_ms - offset.reached_timestamp, 0)
-            found[topic].partitions.append(
-                PartitionActivity(partition_index=partition, unchanged_ms=unchanged_ms)
-            )
+            activity = PartitionActivity(partition_index=partition, unchanged_ms=unchanged_ms)
+            if losses := broker.lost_records.of((message.group_id, topic)).get(partition):
+                activity.lost_records, activity.counted_to = losses.records, losses.counted_to
+            found[topic].partitions.append(activity)
     return list(found.values())

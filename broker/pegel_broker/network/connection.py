@@ -28,6 +28,7 @@ from pegel.protocol.errors import ErrorCode, ProtocolError
 from pegel.protocol.framing import FrameProtocol
 from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.schema import Buffer, Message, Stored
+from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.handlers.api_versions import refused
 from pegel_broker.handlers.authorization.gate import answer as answer_within
 from pegel_broker.handlers.confirmed import UnconfirmedError
@@ -112,8 +113,9 @@ class ClientConnection(FrameProtocol):
         self._apis, self._handlers = advertised(), handlers()
         self._read_fetch_items = FetchItems().read
         self._accounting = shared.accounting
-        # The client id of the last request, and its counters. They are attached while connected.
+        # Who sent the last request, and that client's counters, which are attached while connected.
         self._client_id: str | None = None
+        self._principal = ANONYMOUS
         self._client = ClientStats()
         self._sender = Sender(self._client, self.peer)
         self._counters = shared.counters
@@ -153,7 +155,7 @@ class ClientConnection(FrameProtocol):
         assert self.transport is not None
         peer = self.transport.get_extra_info("peername")
         self.peer = f"{peer[0]}:{peer[1]}" if isinstance(peer, tuple) else str(peer)
-        self._count_for(None)
+        self._count_for(None, ANONYMOUS)
         self.last_used = self.opened_at = self._loop.time()
         try:
             self.max_frame_bytes = self.login.begin(self.transport, self.peer, self.max_frame_bytes)
@@ -164,10 +166,11 @@ class ClientConnection(FrameProtocol):
             return
         self._owner.on_opened(self)
 
-    def _count_for(self, client_id: str | None) -> None:
+    def _count_for(self, client_id: str | None, principal: str) -> None:
         self._detach_client()
         self.line = client_id
-        self._client_id, self._client = client_id, self._accounting.clients.attach(client_id)
+        self._client_id, self._principal = client_id, principal
+        self._client = self._accounting.clients.attach(client_id, principal, self.peer)
         self._sender = Sender(self._client, self.peer)
 
     def _detach_client(self) -> None:
@@ -266,8 +269,10 @@ class ClientConnection(FrameProtocol):
     def _handle(self, frame: memoryview) -> None:
         started = self._now()
         header = read_request_header(frame)
-        if header.client_id != self._client_id:
-            self._count_for(header.client_id)
+        session = self.login.session
+        principal = self.login.principal if session is None else session.principal
+        if header.client_id != self._client_id or principal != self._principal:
+            self._count_for(header.client_id, principal)
         client = self._client
         client.requests += 1
         client.received_bytes += len(frame)
@@ -275,7 +280,6 @@ class ClientConnection(FrameProtocol):
         if info is None or not info.min_version <= header.api_version <= info.max_version:
             self._refuse_version(header)
             return
-        session = self.login.session
         if session is not None:
             session.check_allowed(header.api_key, started)
         self.has_asked = True
@@ -289,7 +293,7 @@ class ClientConnection(FrameProtocol):
             client_id=header.client_id,
             peer=self.peer,
             session=session,
-            principal=self.login.principal if session is None else session.principal,
+            principal=principal if session is None else session.principal,
             listener=self.listener,
             close=self._close_for,
             holds_up_responses=self._has_ready_response,

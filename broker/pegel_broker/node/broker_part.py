@@ -130,6 +130,8 @@ class BrokerPart:
             self.replicas,
             self.broker.coordinators,
             [addon.group_progress(self.broker) for addon in context.addons if addon.group_progress],
+            self.broker.lost_records,
+            self.broker.static_configs,
         )
 
     # -- assembly
@@ -141,8 +143,12 @@ class BrokerPart:
             self._is_encrypted,
             lambda: self.listener.counters,
             encrypted=listener.encrypted,
+            on_refused=self._on_failed_handshake,
         )
         return replace(world, clock=self._storage.clock)
+
+    def _on_failed_handshake(self, peer: str) -> None:
+        self.listener.accounting.clients.on_failed_handshake(peer)
 
     def _new_replicas(self, world: World) -> ReplicaManager:
         config, number = self._config, self._config.number_at_start

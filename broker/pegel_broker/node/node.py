@@ -310,7 +310,7 @@ class Node:
             session=self.session,
             group_lag=broker.group_lag if broker else None,
             broker_obstacle=broker.obstacle if broker else "",
-            certificate=context.tls.own,
+            certificate=context.tls.expiring,
             authenticator=http.authenticator if http else None,
         )
 

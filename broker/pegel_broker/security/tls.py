@@ -28,7 +28,7 @@ from pegel.runtime.handshakes import Cause, HandshakeError
 from pegel.runtime.network import Listener
 from pegel.runtime.parsing.addresses import write_address
 from pegel.security.tls import ReloadingValue, connecting_context
-from pegel.security.x509 import Certificate, read_certificate
+from pegel.security.x509 import Certificate, first_to_expire, read_der
 from pegel_broker.config.node_config import CONTROLLER_PREFIX
 from pegel_broker.security.keystores import read_store
 from pegel_controller.config import Value
@@ -82,7 +82,8 @@ class _TlsMaterial:
 class TlsContexts:
     """The SSL contexts made from one set of configs.
 
-    ``own``: this node's certificate, if it has one.
+    ``own``: this node's certificate, if it has one. ``expiring``: that certificate or the one of
+    a CA above it, whichever expires first.
     """
 
     accepting: ssl.SSLContext
@@ -90,6 +91,7 @@ class TlsContexts:
     accepting_anybody: ssl.SSLContext  # for HTTP pages, including probes
     connecting: ssl.SSLContext
     own: Certificate | None
+    expiring: Certificate | None
 
 
 class ListenerTls:
@@ -182,10 +184,10 @@ class NodeTls:
         return found
 
     @property
-    def own(self) -> Certificate | None:
-        """Of the certificates in use, the one that expires first."""
-        shown = [each.own for each in self._made.values() if each.own is not None]
-        return min(shown, key=lambda own: own.valid_until, default=None)
+    def expiring(self) -> Certificate | None:
+        """Of the certificates in use and their CAs, the one that expires first."""
+        found = [each.contexts.expiring for each in self._made.values() if each.own is not None]
+        return min(filter(None, found), key=lambda one: one.valid_until, default=None)
 
     async def keep_fresh(self) -> None:
         while True:
@@ -207,8 +209,11 @@ def _make(given: _TlsMaterial) -> TlsContexts:
         if given.chain or given.key:
             with _naming(KEYSTORE):
                 present(context, given.chain, given.key, given.key_password)
-    own = read_certificate(certificates_in(given.chain)[0]) if given.chain else None
-    return TlsContexts(accepting, accepting_nodes, accepting_anybody, connecting, own)
+    own = expiring = None
+    if chain := [ssl.PEM_cert_to_DER_cert(one.strip()) for one in certificates_in(given.chain)]:
+        own = read_der(chain[0])
+        expiring = first_to_expire(chain, connecting.get_ca_certs(binary_form=True))
+    return TlsContexts(accepting, accepting_nodes, accepting_anybody, connecting, own, expiring)
 
 
 def _accepting(given: _TlsMaterial, clients: str) -> ssl.SSLContext:
@@ -323,12 +328,15 @@ class NodeNetwork(EncryptedNetwork):
         connects: Callable[[str, int], PortProtocol],
         accepting: Callable[[TlsContexts], ssl.SSLContext] = lambda contexts: contexts.accepting,
         counters: Callable[[], ListenerCounters] | None = None,
+        on_refused: Callable[[str], None] | None = None,
     ) -> None:
         """``connects(host, port)``: whether that port uses TLS. ``accepting``: picks a context."""
 
         def refuse(peer: str, error: HandshakeError) -> None:
             if counters is not None:
                 counters().protocol_errors += 1
+            if on_refused is not None:
+                on_refused(peer)
             complaints.tell("refusing %s", peer, error)
 
         super().__init__(
@@ -403,14 +411,19 @@ class NodeNetworks:
         counters: Callable[[], ListenerCounters],
         *,
         encrypted: bool,
+        on_refused: Callable[[str], None] | None = None,
     ) -> World:
-        """``connects(host, port)``: whether the broker at that address uses TLS."""
+        """``connects(host, port)``: whether the broker at that address uses TLS.
+
+        ``on_refused`` gets the host:port of each client whose handshake has failed.
+        """
         encryption = self._encryptions.at(listener)
         return self._replaced(
             encryption,
             _spoken(encryption, encrypted),
             lambda host, port: PortProtocol.TLS if connects(host, port) else PortProtocol.PLAIN,
             counters=counters,
+            on_refused=on_refused,
         )
 
     def _replaced(
@@ -421,6 +434,7 @@ class NodeNetworks:
         *,
         accepting: Callable[[TlsContexts], ssl.SSLContext] = lambda contexts: contexts.accepting,
         counters: Callable[[], ListenerCounters] | None = None,
+        on_refused: Callable[[str], None] | None = None,
     ) -> World:
         network = NodeNetwork(
             self._world.network,
@@ -430,5 +444,6 @@ class NodeNetworks:
             connects=connects,
             accepting=accepting,
             counters=counters,
+            on_refused=on_refused,
         )
         return replace(self._world, network=network)

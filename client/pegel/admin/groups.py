@@ -5,12 +5,13 @@ from __future__ import annotations
 import asyncio
 import itertools
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 
 from pegel.admin.base import AdminBase, soon_known
 from pegel.admin.describe_groups import describe_at
 from pegel.admin.group_kinds import GroupKind
-from pegel.admin.lag import find_unread
+from pegel.admin.lag import find_unread, with_losses
 from pegel.admin.types import (
     GroupActivity,
     GroupDescription,
@@ -193,12 +194,7 @@ class GroupAdmin(AdminBase):
                 PegelError.
         """
         try:
-            response = await Coordinator(self._cluster, group).ask(
-                DescribeGroupActivityRequest(group_id=group, topics=sorted(set(topics))),
-                DescribeGroupActivityResponse,
-                lambda answer: answer.error_code,
-                timeout=self._timeout(timeout),
-            )
+            response = await self._activity(group, topics, self._timeout(timeout))
         except UnsupportedVersionError:
             raise UnsupportedFeatureError(
                 "this cluster does not tell when members of groups were last heard"
@@ -224,6 +220,16 @@ class GroupAdmin(AdminBase):
                 for topic in response.topics
                 for p in topic.partitions
             },
+        )
+
+    async def _activity(
+        self, group: str, topics: Sequence[str], wait: float
+    ) -> DescribeGroupActivityResponse:
+        return await Coordinator(self._cluster, group).ask(
+            DescribeGroupActivityRequest(group_id=group, topics=sorted(set(topics))),
+            DescribeGroupActivityResponse,
+            lambda answer: answer.error_code,
+            timeout=wait,
         )
 
     async def delete_group(self, group: str, *, timeout: float | None = None) -> None:
@@ -387,7 +393,12 @@ class GroupAdmin(AdminBase):
         known, leaders = await self._existing(wanted, wait, whole_topics=is_whole)
         lags = await self._lags(known, leaders, committed, seconds=seconds, wait=wait)
         if described is None or described.type not in self._group_kinds:
-            return lags
+            activity = []
+            # Only a partition whose oldest records are gone can have lost any.
+            if seconds and (topics := [lag.topic for lag in lags if lag.start_offset]):
+                with suppress(UnsupportedVersionError):
+                    activity = (await self._activity(group, topics, wait)).topics
+            return with_losses(lags, activity)
         kind = self._group_kinds[described.type]
         return await self._with_progress(kind, group, lags, known, wait)
 

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
+from pegel.admin.types import PartitionLag
 from pegel.cluster.cluster import Cluster
 from pegel.errors import PegelError
-from pegel.monitoring.lag import LagClock, Readable, RecordAt, Unread
+from pegel.monitoring.lag import LagClock, Readable, RecordAt, Unread, deleted_unread
 from pegel.monitoring.leaders import Leader, LeaderQuestions
+from pegel.protocol.messages.describe_group_activity import TopicActivity
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.admin")
@@ -42,6 +45,24 @@ async def find_unread(
     questions = LeaderQuestions(cluster.pool, cluster.random, timeout=timeout, on_error=_on_error)
     clock.note_found(await questions.next_records(searches, leaders, at_most=len(searches)))
     return {place.partition: clock.unread(place, readable[place.partition]) for place in places}
+
+
+def with_losses(
+    lags: Sequence[PartitionLag], activity: Sequence[TopicActivity]
+) -> list[PartitionLag]:
+    """Add the lost records: those that the coordinator has counted, and those deleted since."""
+    counts = {(t.topic_name, p.partition_index): p for t in activity for p in t.partitions}
+
+    def lost(lag: PartitionLag) -> int:
+        if lag.committed is None:
+            return 0
+        offset, start = lag.committed.offset, lag.start_offset or 0
+        count = counts.get((lag.topic, lag.partition))
+        if count is None or count.counted_to < 0:
+            return deleted_unread(offset, start)
+        return count.lost_records + max(0, start - max(offset, count.counted_to))
+
+    return [replace(lag, lost=lost(lag)) for lag in lags]
 
 
 def _on_error(error: PegelError) -> None:

@@ -351,6 +351,10 @@ class PartitionLag:
     In a share group, everything before ``committed`` is done, and ``records`` is the number of
     records that are not done. ``progress`` is ``None`` for other groups, and if the brokers do not
     report it.
+
+    ``lost`` is an upper bound on the records that were deleted before a consumer group had
+    committed them. If ``seconds`` was requested, Pegel's brokers add those that the group has
+    skipped within the last hour.
     """
 
     topic: str
@@ -361,6 +365,7 @@ class PartitionLag:
     records: int | None
     seconds: float | None
     progress: ShareProgress | None = None
+    lost: int = 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -81,6 +81,19 @@ def total_lag(lags: Collection[int | None]) -> int | None:
     return known_part(sum(lag or 0 for lag in lags), complete=bool(lags) and None not in lags)
 
 
+def deleted_unread(committed: int, start: int) -> int:
+    """Return how many records were deleted before a group had committed them, at most.
+
+    A single offset is no evidence: a group that has read all of a transaction stops at its marker.
+    """
+    return start - committed if start - committed > 1 else 0
+
+
+def behind_start(positions: Iterable[RecordAt], readable: Mapping[TopicPartition, Readable]) -> int:
+    """Return by how many offsets these positions are below their log start offsets, in total."""
+    return sum(max(0, readable[tp].start - offset) for tp, offset in positions)
+
+
 def reads_whole_topics(protocol_type: str | None) -> bool:
     """Whether a group has to read even the partitions for which it has committed nothing.
 
@@ -133,12 +146,17 @@ class EndHistory:
 class LagTrend:
     """Whether the lag of a group on a topic is shrinking, and how fast."""
 
-    __slots__ = ("_looks",)
+    __slots__ = ("_deleted", "_looks")
 
     def __init__(self) -> None:
         self._looks: deque[tuple[float, int]] = deque(maxlen=TREND_LOOKS)
+        self._deleted = 0
 
-    def note(self, lag: int, now: float) -> None:
+    def note(self, lag: int, now: float, deleted: int = 0) -> None:
+        """``deleted`` changes when unread records are deleted, which is not progress."""
+        if deleted != self._deleted:
+            self._deleted = deleted
+            self._looks.clear()
         self._looks.append((now, lag))
 
     def catch_up_seconds(self) -> float | None:
@@ -169,8 +187,8 @@ class LagClock:
     def note_end(self, topic: str, partition: int, end: int, now: float) -> None:
         self._ends.setdefault((topic, partition), EndHistory()).note(end, now)
 
-    def note_lag(self, group: str, topic: str, lag: int, now: float) -> None:
-        self._trends.setdefault((group, topic), LagTrend()).note(lag, now)
+    def note_lag(self, group: str, topic: str, lag: int, now: float, deleted: int = 0) -> None:
+        self._trends.setdefault((group, topic), LagTrend()).note(lag, now, deleted)
 
     def searches(
         self, positions: Iterable[RecordAt], readable: Mapping[TopicPartition, Readable]

@@ -417,7 +417,12 @@ def unencrypted(network: Network) -> Network:
 
 
 async def shown_certificate(network: Network, host: str, port: int) -> bytes:
-    """The certificate of the server at this address, in DER, without verifying it or sending data.
+    """The server's own certificate, of its ``shown_chain``."""
+    return (await shown_chain(network, host, port))[0]
+
+
+async def shown_chain(network: Network, host: str, port: int) -> list[bytes]:
+    """The certificates that a server presents, in DER, without verifying them or sending data.
 
     Raises:
         HandshakeError: the server does not use TLS, or requires a client certificate first.
@@ -429,9 +434,10 @@ async def shown_certificate(network: Network, host: str, port: int) -> bytes:
     transport, _ = await EncryptedNetwork(network, to_connect=lambda: context).connect(
         asyncio.Protocol, host, port
     )
-    certificate = transport.get_extra_info("ssl_object").getpeercert(binary_form=True)
+    # Python has a public method for this only from 3.13 on.
+    chain = transport.get_extra_info("ssl_object")._sslobj.get_unverified_chain()
     transport.close()
-    return cast(bytes, certificate)
+    return [ssl.PEM_cert_to_DER_cert(one.public_bytes()) for one in chain]
 
 
 async def speaks_tls(network: Network, host: str, port: int) -> bool:

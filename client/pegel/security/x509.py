@@ -9,21 +9,25 @@ from __future__ import annotations
 import ipaddress
 import re
 import ssl
-from dataclasses import dataclass
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
 _COMMON_NAME = bytes((0x55, 4, 3))
 _OTHER_NAMES = bytes((0x55, 29, 17))  # subjectAltName
+_KEY_ID, _ISSUER_KEY_ID = bytes((0x55, 29, 14)), bytes((0x55, 29, 35))
 # The tags we look for; those with the bit 0x20 contain further values.
 _OBJECT_ID, _OCTETS, _UTC_TIME, _VERSION, _EXTENSIONS = 6, 4, 0x17, 0xA0, 0xA3
-_DNS, _ADDRESS = 0x82, 0x87
+_BY_KEY, _DNS, _ADDRESS = 0x80, 0x82, 0x87
 
 
 @dataclass(frozen=True, slots=True)
 class Certificate:
     """The fields of an X.509 certificate that people are shown.
 
-    Times are in UTC; ``names`` are the host names and addresses that it is valid for.
+    Times are in UTC; ``names`` are the host names and addresses that it is valid for. The
+    key identifiers tell CAs with the same name apart; they are empty if the certificate has none.
     """
 
     subject: str
@@ -31,6 +35,38 @@ class Certificate:
     names: tuple[str, ...]
     valid_from: datetime
     valid_until: datetime
+    key_id: bytes = field(default=b"", compare=False)
+    issuer_key_id: bytes = field(default=b"", compare=False)
+
+    def is_issued_by(self, other: Certificate) -> bool:
+        """Whether names and key identifiers match. The signature is not checked."""
+        return self.issuer == other.subject and len({self.issuer_key_id, other.key_id} - {b""}) < 2
+
+
+def first_to_expire(chain: Sequence[bytes], trusted: Iterable[bytes]) -> Certificate:
+    """Return a server's certificate or that of a CA above it, whichever expires first.
+
+    Both arguments are in DER, and ``chain`` begins with the server's own certificate. Other CAs do
+    not count, as a trust store may well have expired ones. Raises ValueError.
+    """
+    own, presented, known = read_der(chain[0]), _readable(chain[1:]), _readable(trusted)
+    # As in OpenSSL, a trusted root takes precedence over a cross-signed copy in the chain.
+    candidates = [*(one for one in known if one.is_issued_by(one)), *presented, *known]
+    path = [own]
+    while True:
+        issuer = next((one for one in candidates if path[-1].is_issued_by(one)), None)
+        if issuer is None or issuer in path:
+            return min(path, key=lambda one: one.valid_until)
+        path.append(issuer)
+
+
+def _readable(certificates: Iterable[bytes]) -> list[Certificate]:
+    """Return those that can be parsed; a renewed certificate comes before the old one."""
+    found = []
+    for data in certificates:
+        with suppress(ValueError):
+            found.append(read_der(data))
+    return sorted(found, key=lambda one: one.valid_until, reverse=True)
 
 
 def read_certificate(pem: str) -> Certificate:
@@ -46,13 +82,15 @@ def read_der(data: bytes) -> Certificate:
             fields = fields[1:]
         _serial, _algorithm, issuer, validity, subject, *rest = fields
         begin, end = (_time(*value) for value in _values(validity[1]))
-        extensions = [v for tag, value in rest if tag == _EXTENSIONS for _, v in _values(value)]
+        extensions = _extensions(dict(rest).get(_EXTENSIONS, b""))
         return Certificate(
             _common_name(subject[1]),
             _common_name(issuer[1]),
-            tuple(name for each in extensions for name in _names(each)),
+            tuple(_names(extensions.get(_OTHER_NAMES, b""))),
             begin,
             end,
+            extensions.get(_KEY_ID, b""),
+            dict(_values(extensions.get(_ISSUER_KEY_ID, b""))).get(_BY_KEY, b""),
         )
     except (IndexError, UnicodeDecodeError) as error:
         raise ValueError(f"not a certificate: {error}") from None
@@ -92,17 +130,23 @@ def _common_name(name: bytes) -> str:
     return common[-1] if common else ", ".join(value for _, value in parts)
 
 
-def _names(extensions: bytes) -> list[str]:
-    found = []
-    for _, extension in _values(extensions):
+def _extensions(data: bytes) -> dict[bytes, bytes]:
+    """Return the contents of the extensions that are read here, by their object identifiers."""
+    found = {}
+    for _, extension in _values(_values(data)[0][1]) if data else ():
         (_, kind), *_, (_, content) = _values(extension)
-        if kind != _OTHER_NAMES:
-            continue
-        for tag, value in _values(_values(content)[0][1]):
-            if tag == _DNS:
-                found.append(value.decode("ascii"))
-            elif tag == _ADDRESS:
-                found.append(str(ipaddress.ip_address(value)))
+        if kind in {_OTHER_NAMES, _KEY_ID, _ISSUER_KEY_ID}:
+            found[kind] = _values(content)[0][1]
+    return found
+
+
+def _names(names: bytes) -> list[str]:
+    found = []
+    for tag, value in _values(names):
+        if tag == _DNS:
+            found.append(value.decode("ascii"))
+        elif tag == _ADDRESS:
+            found.append(str(ipaddress.ip_address(value)))
     return found
 
 

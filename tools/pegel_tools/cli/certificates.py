@@ -5,14 +5,14 @@ from __future__ import annotations
 import asyncio
 import sys
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import counted
-from pegel_tools.cli.options import cluster_options, connect, json_option
-from pegel_tools.cli.output import highlight, print_json, print_table
+from pegel_tools.cli.options import chosen_tls, cluster_options, connect, json_option
+from pegel_tools.cli.output import echo, highlight, print_json, print_table
 
 if TYPE_CHECKING:
     from pegel.security.x509 import Certificate
@@ -21,11 +21,20 @@ if TYPE_CHECKING:
 _SOON_DAYS = 30
 
 
+class _Shown(NamedTuple):
+    """A broker's certificate, and the first to expire of that and its CAs' certificates."""
+
+    own: Certificate
+    expiring: Certificate
+
+
 @click.command(short_help="Show each broker's certificate and when it expires.")
 @cluster_options
 @json_option()
 async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
     """Show each broker's certificate and when it expires.
+
+    A certificate is valid only as long as the CAs above it, so the earliest date counts.
 
     This also works if a certificate has expired or is signed by an authority that is not trusted
     here, but then only for the brokers in --bootstrap. The exit code is 1 if one has expired.
@@ -36,6 +45,7 @@ async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
     """
     from pegel.config import parse_bootstrap
     from pegel.errors import EncryptionError
+    from pegel.security.tls import Tls, as_tls, client_contexts
 
     addresses: list[tuple[int | None, str, int]]
     addresses = [(None, *address) for address in parse_bootstrap(bootstrap)]
@@ -45,7 +55,10 @@ async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
             addresses = [(b.node_id, b.host, b.port) for b in found.brokers]
         except EncryptionError:
             pass  # the certificate shows why
-    shown = await asyncio.gather(*(_look(host, port, timeout) for _, host, port in addresses))
+    trusted = client_contexts(as_tls(chosen_tls()) or Tls())().get_ca_certs(binary_form=True)
+    shown = await asyncio.gather(
+        *(_look(host, port, trusted, timeout) for _, host, port in addresses)
+    )
     told = [(broker, write_address(host, port)) for broker, host, port in addresses]
     now = datetime.now(UTC)
     if as_json:
@@ -65,30 +78,36 @@ async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
                 for (broker, address), certificate in zip(told, shown, strict=True)
             ],
         )
-    if any(not isinstance(c, str) and c.valid_until < now for c in shown):
+        for name in sorted(
+            {c.expiring.subject for c in shown if not isinstance(c, str) and c.expiring != c.own}
+        ):
+            echo(f"the date is that of the CA {name!r}, which expires first")
+    if any(not isinstance(c, str) and c.expiring.valid_until < now for c in shown):
         sys.exit(1)
 
 
-async def _look(host: str, port: int, timeout: float) -> Certificate | str:
+async def _look(host: str, port: int, trusted: list[bytes], timeout: float) -> _Shown | str:
     """The certificate, or the reason why there is none to show."""
     from pegel.errors import in_words
-    from pegel.runtime.encryption import shown_certificate
+    from pegel.runtime.encryption import shown_chain
     from pegel.runtime.network import RealNetwork
-    from pegel.security.x509 import read_der
+    from pegel.security.x509 import first_to_expire, read_der
 
     try:
         async with asyncio.timeout(timeout):
-            return read_der(await shown_certificate(RealNetwork(), host, port))
+            chain = await shown_chain(RealNetwork(), host, port)
+        return _Shown(read_der(chain[0]), first_to_expire(chain, trusted))
     except TimeoutError:
         return "no answer"
     except (OSError, ValueError) as error:
         return in_words(error)
 
 
-def _row(certificate: Certificate | str, now: datetime) -> list[str]:
-    if isinstance(certificate, str):
-        return [certificate, "", "", "", ""]
-    days = (certificate.valid_until - now).days
+def _row(shown: _Shown | str, now: datetime) -> list[str]:
+    if isinstance(shown, str):
+        return [shown, "", "", "", ""]
+    certificate, expiring = shown
+    days = (expiring.valid_until - now).days
     left = "expired" if days < 0 else counted(days, "day")
     if days < _SOON_DAYS:
         left = highlight(left, "red" if days < 0 else "yellow")
@@ -96,19 +115,21 @@ def _row(certificate: Certificate | str, now: datetime) -> list[str]:
         certificate.subject,
         certificate.issuer,
         ", ".join(certificate.names),
-        f"{certificate.valid_until:%Y-%m-%d %H:%M %Z}",
+        f"{expiring.valid_until:%Y-%m-%d %H:%M %Z}",
         left,
     ]
 
 
-def _document(certificate: Certificate | str, now: datetime) -> dict[str, object]:
-    if isinstance(certificate, str):
-        return {"error": certificate}
+def _document(shown: _Shown | str, now: datetime) -> dict[str, object]:
+    if isinstance(shown, str):
+        return {"error": shown}
+    certificate, expiring = shown
     return {
         "subject": certificate.subject,
         "issuer": certificate.issuer,
         "names": certificate.names,
         "valid_from": certificate.valid_from.isoformat(),
-        "valid_until": certificate.valid_until.isoformat(),
-        "days_left": (certificate.valid_until - now).days,
+        "valid_until": expiring.valid_until.isoformat(),
+        "days_left": (expiring.valid_until - now).days,
+        "expires_first": expiring.subject,
     }

@@ -439,6 +439,7 @@ def _details(group: GroupDescription, lags: Sequence[PartitionLag]) -> dict[str,
                 "start_offset": lag.start_offset,
                 "end_offset": lag.end_offset,
                 "lag": lag.records,
+                "lost": lag.lost,
                 "lag_seconds": None if lag.seconds is None else round(lag.seconds, 3),
                 **({} if view is None else view.partition_document(lag)),
             }
@@ -449,6 +450,8 @@ def _details(group: GroupDescription, lags: Sequence[PartitionLag]) -> dict[str,
 
 
 def _print_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> None:
+    from pegel_tools.health.explain_group import lost_records
+
     assignor = f", {group.assignor}" if group.assignor else ""
     epoch = "" if group.epoch is None else f" (epoch {group.epoch})"
     left = total_lag([lag.records for lag in lags])
@@ -465,6 +468,8 @@ def _print_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> None:
     if view is not None:
         view.print_tables(group, lags)
         return
+    for text in lost_records(lags):
+        echo(highlight(f"the group has {text}", "red"))
     names = group.member_names()
     owner = {tuple(tp): m for m in group.members for tp in m.partitions}
     with_epochs = group.epoch is not None

@@ -19,7 +19,7 @@ from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import Endpoint
 from pegel.consumer.offsets import fetch_offsets
 from pegel.errors import PegelError
-from pegel.monitoring.lag import LagClock, Readable, RecordAt, reads_whole_topics
+from pegel.monitoring.lag import LagClock, Readable, RecordAt, behind_start, reads_whole_topics
 from pegel.monitoring.leaders import Leader, LeaderQuestions, leaders_in
 from pegel.monitoring.speed import Speeds
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
@@ -237,7 +237,7 @@ class ClusterWatch:
             await self._leaders.next_records(searches, leaders, at_most=MAX_TIMESTAMPS)
         )
         for (group, topic), places in positions.items():
-            self._add_unread(found, group, topic, places)
+            self._add_unread(found, group, topic, places, readable)
 
     async def _committed(self, group: str) -> dict[TopicPartition, GroupPosition]:
         offsets = await fetch_offsets(
@@ -283,19 +283,25 @@ class ClusterWatch:
         return positions
 
     def _add_unread(
-        self, found: Snapshot, group: str, topic: str, positions: Iterable[RecordAt]
+        self,
+        found: Snapshot,
+        group: str,
+        topic: str,
+        positions: list[RecordAt],
+        readable: Mapping[TopicPartition, Readable],
     ) -> None:
         now, lags = self._now(), found.lags[group, topic]
         records = found.unread[group, topic] = {}
         for position in positions:
             number = position.partition.partition
             records[number] = None
-            if readable := found.topics[topic][number].readable:
-                unread = self._clock.unread(position, readable, in_order=group not in found.kinds)
+            if known := readable.get(position.partition):
+                unread = self._clock.unread(position, known, in_order=group not in found.kinds)
                 records[number] = unread.records
                 lags[number] = lags[number]._replace(seconds=unread.seconds(now))
         if None not in records.values():
-            self._clock.note_lag(group, topic, sum(filter(None, records.values())), now)
+            lag = sum(filter(None, records.values()))
+            self._clock.note_lag(group, topic, lag, now, behind_start(positions, readable))
             catch_up = self._clock.catch_up_seconds(group, topic)
             if catch_up is not None:
                 found.catch_up[group, topic] = catch_up

@@ -53,6 +53,7 @@ def explain_group(
     found = [
         Finding(text, is_problem=True)
         for text in (
+            *(f"the group has {text}" for text in lost_records(lags)),
             *_of_members(group, members, has_unread=any(lag.records for lag in lags)),
             *_of_partitions(group, members, lags, activity.unchanged, held_back or {}),
         )
@@ -236,6 +237,12 @@ def without_leader(lags: Sequence[PartitionLag]) -> Iterable[str]:
             f"{listed(found)} cannot be read, having no leader; `pegel explain "
             f"{found[0].topic}` says why"
         )
+
+
+def lost_records(lags: Sequence[PartitionLag]) -> Iterable[str]:
+    if found := [TopicPartition(lag.topic, lag.partition) for lag in lags if lag.lost]:
+        records = counted(sum(lag.lost for lag in lags), "record")
+        yield f"lost up to {records} of {listed(found)}, which were deleted unread"
 
 
 def listed(partitions: Collection[TopicPartition]) -> str:

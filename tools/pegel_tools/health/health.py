@@ -26,6 +26,7 @@ from pegel.runtime.plurals import counted, span
 from pegel.runtime.reserved_space import AUTOMATIC, reserve_of
 from pegel.types import TopicPartition
 from pegel_tools.health.damage import advice_on, reported_damage, with_repair
+from pegel_tools.health.explain_group import lost_records
 from pegel_tools.health.local_nodes import NOWHERE, LocalNodes
 from pegel_tools.health.losses import (
     Loss,
@@ -191,12 +192,23 @@ def group_problems(groups: Iterable[GroupState]) -> list[Problem]:
     found = []
     for state in groups:
         command = f"pegel explain --group {shlex.quote(state.group)}"
+        about: dict[str, object]
+        for text in lost_records(state.lags):
+            about = {"group": state.group, "records": sum(lag.lost for lag in state.lags)}
+            problem = Problem(
+                Health.HEALTHY,
+                f"group {state.group} has {text}",
+                command,
+                "group lost records",
+                about,
+            )
+            found.append((float("inf"), problem))
         if state.rebalancing >= REBALANCE_SECONDS:
             text = (
                 f"group {state.group} is stuck in a rebalance: its consumers wait for a member "
                 "that does not rejoin"
             )
-            about: dict[str, object] = {"group": state.group}
+            about = {"group": state.group}
             problem = Problem(Health.HEALTHY, text, command, "group rebalancing", about)
             found.append((float("inf"), problem))
             continue

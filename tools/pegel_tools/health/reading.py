@@ -193,7 +193,7 @@ async def held_back(
 
 
 async def read_groups(client: AsyncClient, timeout: float) -> list[GroupState]:
-    """The first ``GROUPS_MAX`` consumer and share groups, as far as this user may see them."""
+    """Up to ``GROUPS_MAX`` consumer and share groups that this user may see, running ones first."""
     admin = client.admin
 
     async def lag(group: GroupDescription) -> GroupState | None:
@@ -205,6 +205,7 @@ async def read_groups(client: AsyncClient, timeout: float) -> list[GroupState]:
 
     try:
         listed = await admin.list_groups(timeout=timeout)
+        listed.sort(key=lambda group: group.state == "Empty")
         names = [g.group for g in listed if g.protocol_type in {"consumer", "share", ""}]
         described = await admin.describe_groups(names[:GROUPS_MAX], timeout=timeout)
     except PegelError:

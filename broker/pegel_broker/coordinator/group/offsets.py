@@ -52,10 +52,11 @@ class _TopicOffsets:
     broker to visit each of them.
     """
 
-    __slots__ = ("_rare", "_rows", "partitions")
+    __slots__ = ("_rare", "_rows", "last_commit_ms", "partitions")
 
     def __init__(self) -> None:
         self.partitions = array("i")
+        self.last_commit_ms = 0
         self._rows = bytearray()
         # The metadata string and ``stale_up_to`` of the few partitions that have either.
         self._rare: dict[int, tuple[str, int]] = {}
@@ -105,6 +106,7 @@ class _TopicOffsets:
         self._rows[start:end] = _ROW.pack(
             offset, epoch, committed, expires, topic_id.bytes, reached, log_epoch
         )
+        self.last_commit_ms = committed
         if metadata or stale_up_to >= 0:
             self._rare[partition] = metadata, stale_up_to
         else:
@@ -149,6 +151,15 @@ class OffsetTable:
         for topic in sorted(self._by_topic):
             for partition, offset in self._by_topic[topic]:
                 yield topic, partition, offset
+
+    def positions(self, topic: str) -> dict[int, int]:
+        """Return the committed offsets in a topic, by partition."""
+        offsets = self._by_topic.get(topic)
+        return {} if offsets is None else {partition: one.offset for partition, one in offsets}
+
+    def last_commit_ms(self) -> int:
+        """Return the time of the latest commit, or 0 if there are no offsets."""
+        return max([offsets.last_commit_ms for offsets in self._by_topic.values()], default=0)
 
     def get(self, topic: str, partition: int) -> CommittedOffset | None:
         of_topic = self._by_topic.get(topic)

@@ -18,6 +18,7 @@ from pegel.monitoring.cut_links import cut_links
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.version import current_version
 from pegel.security.acl.rules import Resource
+from pegel_broker.config.memory_limit import memory_limit
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.stats import ApiStats
 from pegel_broker.monitoring.metrics import declared as d
@@ -35,6 +36,8 @@ _EMPTY: Sequence[str] = ()
 IMAGE_SLICE = 2_000
 # Series for each group and topic.
 _SERIES_PER_LAG = 7
+# Without a limit, cgroups v1 report almost 2**63 bytes.
+_UNLIMITED_BYTES = 2**60
 STARTING, RECOVERING, RUNNING, FENCED, LEAVING = 1, 2, 3, 4, 6
 
 Readings = Callable[[NodeComponents], Iterable[Reading]]
@@ -158,6 +161,8 @@ def _process(node: NodeComponents) -> Iterator[Reading]:
     yield one(d.start_time, process_stats.started_at)
     yield one(d.loop_lag, process_stats.lag)
     yield one(d.loop_busy, process_stats.busy_seconds())
+    if (limit := memory_limit()) is not None and limit < _UNLIMITED_BYTES:
+        yield one(d.memory_limit, limit)
     dropped = 0 if node.replicas is None else partitions.series_dropped(node.replicas)
     if node.group_lag is not None:
         dropped += _SERIES_PER_LAG * node.group_lag.dropped
@@ -313,6 +318,7 @@ def _groups(node: NodeComponents) -> Iterator[Reading]:
     lags, progress, members = (known.lags, known.progress, known.members) if known else ({}, {}, {})
     waiting, read_rates = (known.waiting, known.read_rates) if known else ({}, {})
     yield d.group_read_rate, read_rates.items()
+    yield d.group_lost, known.lost.items() if known else ()
     yield by_label(d.group_members, members.items())
     yield d.group_offsets, [(key, found.offsets) for key, found in progress.items()]
     yield d.group_partition_lag_max, [(key, found.lag_max) for key, found in progress.items()]

@@ -46,7 +46,7 @@ class NodeComponents:
     listener: ClientListener | None
     session: BrokerSession | None
     group_lag: GroupLag | None
-    certificate: Certificate | None  # the node's certificate
+    certificate: Certificate | None  # the first to expire, of the node's own and its CAs'
     authenticator: HttpAuthenticator | None  # if its pages require authentication
     broker_obstacle: str = ""  # why this process must not be the broker
 

@@ -1,7 +1,7 @@
 """The declarations of all metrics of a node; ``pegel server --list-metrics`` prints this table.
 
-The number of label values is limited: few client ids, no addresses, no combination of group and
-partition. ``LABELS`` describes each label, and how many values it can have on one node.
+The number of label values is limited: few clients, and no combination of group and partition.
+``LABELS`` describes each label, and how many values it can have on one node.
 """
 
 from __future__ import annotations
@@ -44,6 +44,8 @@ LABELS = {
     "api": ("name of the API, as in Kafka; a follower's Fetch is FetchFollower", 70),
     "error": ("name of the error code, as in Kafka", 140),
     "client": (f"client ids: the {TOP_CLIENTS} with the highest values", TOP_CLIENTS),
+    "user": ("for each of those clients, its user; empty without authentication", 1),
+    "host": ("for each of those clients, its address if it has a library's default id", 1),
     "outcome": ("successful, failed", 2),
     "phase": (", ".join(PHASES), len(PHASES)),
     "type": ("the types that the meaning lists", 5),
@@ -98,6 +100,9 @@ loop_busy = BROKER.counter(
     "event_loop_busy_seconds_total",
     "CPU time of the event loop's thread; 1 per second means fully busy.",
 )
+memory_limit = BROKER.gauge(
+    "memory_limit_bytes", "The memory limit of the node's cgroup; absent if there is none."
+)
 series_dropped = BROKER.gauge(
     "metrics_series_dropped",
     "Series that are left out, because there are too many replicas, topics or groups.",
@@ -111,7 +116,8 @@ connections = BROKER.gauge("connections", "Open connections.", "listener")
 listener_counters = BROKER.counters(ListenerCounters, "listener")
 certificate_expiry = BROKER.gauge(
     "certificate_expiry_timestamp_seconds",
-    "When the node's certificate expires (Unix time); absent without encryption.",
+    "When the node's certificate, or that of a CA above it, expires (Unix time); absent without "
+    "encryption.",
 )
 logins = BROKER.counter(
     "authentications_total",
@@ -154,17 +160,18 @@ in_flight = BROKER.gauge("requests_in_flight", "Requests whose response has not 
 purgatory = BROKER.gauge("purgatory_size", f"Delayed operations: {', '.join(PURGATORIES)}.", "type")
 
 BROKER.begin("busiest clients, over the last 20 seconds or since the previous scrape")
-client_requests = BROKER.gauge("client_requests_per_second", "Requests of a client.", "client")
+_CLIENT = ("client", "user", "host")
+client_requests = BROKER.gauge("client_requests_per_second", "Requests of a client.", *_CLIENT)
 client_refused = BROKER.gauge(
     "client_refused_requests_per_second",
     "Requests that failed, or for which the connection was closed, as with a client that is too "
-    "old.",
-    "client",
+    "old, and failed TLS handshakes.",
+    *_CLIENT,
 )
 client_received = BROKER.gauge(
-    "client_received_bytes_per_second", "Bytes of a client's requests.", "client"
+    "client_received_bytes_per_second", "Bytes of a client's requests.", *_CLIENT
 )
-client_sent = BROKER.gauge("client_sent_bytes_per_second", "Bytes sent to a client.", "client")
+client_sent = BROKER.gauge("client_sent_bytes_per_second", "Bytes sent to a client.", *_CLIENT)
 
 BROKER.begin("quota")
 quota_counters = BROKER.counters(ThrottleCounters, "quota")
@@ -318,7 +325,14 @@ group_waiting_seconds = BROKER.gauge(
     "group_waiting_seconds",
     "The lag in seconds that alerts use. Topics in which the group has no offsets are left "
     "out. In a partition without a commit, only records that arrived while this coordinator "
-    "watched count.",
+    "watched count. It goes on rising when retention deletes the oldest unread record.",
+    "group",
+    "topic",
+)
+group_lost = BROKER.gauge(
+    "group_lost_records",
+    "Records that were deleted before a group had committed them, until an hour after the group "
+    "has moved past them; absent if there are none.",
     "group",
     "topic",
 )

@@ -11,46 +11,47 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 import random
-from bisect import insort
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from functools import partial
-from typing import NamedTuple, Protocol
-from uuid import UUID
+from typing import NamedTuple, TypeVar
 
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
 from pegel.config import ClientOptions
 from pegel.errors import PegelError
-from pegel.monitoring.lag import (
-    LagClock,
-    Readable,
-    RecordAt,
-    Unread,
-    known_part,
-    reads_whole_topics,
-)
+from pegel.monitoring.lag import LagClock, Readable, RecordAt, Unread, behind_start, known_part
 from pegel.monitoring.leaders import Leader, LeaderQuestions
 from pegel.monitoring.next_record import Batches, NextRecord, find_next_record
 from pegel.monitoring.speed import Speeds
 from pegel.runtime import World
 from pegel.types import TopicPartition
-from pegel_broker.coordinator.group.classic.group import ClassicGroup
+from pegel_broker.coordinator.group.lost_records import LostRecords
 from pegel_broker.coordinator.group.registry import Group
 from pegel_broker.coordinator.inter_broker_client import CONNECT_TIMEOUT
 from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import ReadResult
+from pegel_broker.monitoring.metrics.group_positions import (
+    NO_COMMIT,
+    GroupProgress,
+    GroupTopic,
+    Key,
+    Ranking,
+)
 from pegel_broker.quota.exempt import watcher_id
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Follower
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.security.sasl.sasl import BrokerCredentials
+from pegel_controller.config import topic_value
 
 _log = logging.getLogger("pegel.broker")
 
 INTERVAL = 5.0
-# Maximum share of time for this, over all brokers; if there is more work, the interval gets longer.
+# Maximum share of time for a lane, over all brokers; with more work, its interval gets longer.
 # In seconds, as measured: for one committed offset here, and for one partition requested elsewhere.
 MAX_SHARE = 0.01
 _OFFSET_COST, _QUESTION_COST = 10e-6, 50e-6
@@ -59,16 +60,15 @@ MAX_SERIES = 1_000
 # Records per pass whose timestamps are requested from other brokers. This is needed only for
 # records older than the first pass; each response contains a whole batch.
 MAX_TIMESTAMPS = 20
-# Partitions about which a ``GroupProgress`` is asked at once.
-_ASKED_TOGETHER = 50
+# Groups without members share the lane of the running groups, up to this many partitions.
+_IDLE_PARTITIONS = 2_000
+# With retention.bytes, records of any age are deleted. A group that keeps up has none this old.
+_BEHIND_SECONDS = 60.0
 # The event loop handles other work after this many offsets.
 _SLICE = 500
 _TIMEOUT = 3.0
 
-# The position in a partition for which a group has committed nothing.
-_NO_COMMIT = -1
-
-Key = tuple[str, str]
+Value = TypeVar("Value")
 
 
 class Lag(NamedTuple):
@@ -97,24 +97,21 @@ class OffsetProgress(NamedTuple):
     lag_max: int
 
 
-class GroupProgress(Protocol):
-    """How far the groups of an add-on have got."""
+@dataclass(slots=True)
+class _Lane:
+    """Groups that are looked at together. Old groups have their own lane, and delay no others."""
 
-    def topics(self, group: Group) -> Mapping[UUID, tuple[str, Collection[int]]]:
-        """Name and partitions of the topics that it works on; none if it is of another kind."""
-        ...
-
-    async def offsets(
-        self, group_id: str, topic_id: UUID, partitions: Sequence[int]
-    ) -> dict[int, int] | None:
-        """What corresponds to committed offsets, by partition; None if that is not known now."""
-        ...
+    clock: LagClock = field(default_factory=LagClock)
+    lowest: Mapping[TopicPartition, int] = field(default_factory=dict)  # position of any group
+    cost: float = 0.0  # of the last pass, in seconds
+    due: float = -math.inf
 
 
 class GroupLag:
     """Computes the lag repeatedly; pages show the latest result without waiting.
 
-    ``lags`` has no entry for a group and topic about which nothing is known.
+    ``lags`` has no entry for a group and topic about which nothing is known. ``static`` has the
+    broker's static configs.
     """
 
     def __init__(
@@ -123,20 +120,24 @@ class GroupLag:
         replicas: ReplicaManager,
         coordinators: CoordinatorManager,
         further: Sequence[GroupProgress] = (),
+        losses: LostRecords | None = None,
+        static: Mapping[str, str] | None = None,
     ) -> None:
         self.lags: dict[Key, Lag] = {}  # replaced as a whole, so readers can keep it
         self.progress: dict[Key, OffsetProgress] = {}  # likewise, and for the same keys
         # Likewise, but without records that a group may have passed without a commit.
         self.waiting: dict[Key, Lag] = {}
         self.read_rates: dict[Key, float] = {}  # likewise, in records per second
+        self.lost: dict[Key, int] = {}  # likewise, only for groups that have lost records
         self.members: dict[str, int] = {}  # likewise, by group
         self.dropped = 0
-        self._dropping = 0  # so far in this pass
         self._world = world
         self._replicas = replicas
         self._coordinators = coordinators
         self._further = further
-        self._clock = LagClock()
+        self._losses = losses or LostRecords()
+        self._static = static or {}
+        self._running, self._old = _Lane(), _Lane()
         self._speeds: Speeds[Key] = Speeds()
         # For partitions without a commit: where they ended when this broker first saw the group.
         self._first_ends: dict[Key, dict[int, int]] = {}
@@ -144,7 +145,6 @@ class GroupLag:
         self._questions: LeaderQuestions | None = None
         self._secret = b""  # used by the pool to authenticate
         self._looked_at = 0
-        self._cost = 0.0  # of the last pass, in seconds
 
     async def run(self) -> None:
         """Run until cancelled."""
@@ -166,7 +166,7 @@ class GroupLag:
 
     def pause(self) -> float:
         """Seconds until the next pass."""
-        return max(INTERVAL, self._cost / MAX_SHARE)
+        return max(INTERVAL, self._running.cost / MAX_SHARE)
 
     def groups(self) -> Iterator[Group]:
         """The groups that this broker coordinates; can be called from another thread."""
@@ -177,180 +177,152 @@ class GroupLag:
                 yield from list(shard.machine.groups.values())
 
     async def look(self) -> None:
-        """Compute the lag of all groups once."""
+        """Compute the lag of the running groups once, and that of the old ones if it is due."""
         secret = self._replicas.image.inter_broker_secret
         if secret != self._secret:
             await self.close()
             self._secret, self._questions = secret, None
-        committed = await self._committed()
-        self._cost = 0.0
-        in_order = set(committed)
-        for source in self._further:
-            await self._add_progress(source, committed)
-        # These come last, so that a subscriber to many topics displaces no lag that can alert.
-        subscribed = await self._only_subscribed(MAX_SERIES - len(committed))
-        committed = subscribed | committed
-        in_order.update(subscribed)
-        self.dropped = self._dropping
-        self._cost += _OFFSET_COST * sum(len(committed[key]) for key in in_order)
-        lowest: dict[TopicPartition, int] = {}  # over all groups
-        for (_, topic), partitions in committed.items():
-            for number, offset in partitions.items():
-                tp = TopicPartition(topic, number)
+        chosen = await self._choose()
+        running, old, idle_partitions = list[GroupTopic](), list[GroupTopic](), 0
+        for one in chosen.values():
+            if not one.group.members:
+                idle_partitions += one.partition_count(self._replicas.image)
+            is_old = not one.group.members and idle_partitions > _IDLE_PARTITIONS
+            (old if is_old else running).append(one)
+        await self._look_at(self._running, running, others=old)
+        if (now := self._world.clock.monotonic()) >= self._old.due:
+            await self._look_at(self._old, old, others=running)
+            self._old.due = now + self._old.cost / MAX_SHARE
+        self._speeds.keep(chosen)
+        self._losses.keep(chosen)
+        self._first_ends = {key: ends for key, ends in self._first_ends.items() if key in chosen}
+        self.members = {one.group.group_id: len(one.group.members) for one in chosen.values()}
+
+    async def _choose(self) -> dict[Key, GroupTopic]:
+        ranking = Ranking(self._replicas.image, self._further, MAX_SERIES)
+        for group in reversed(list(self.groups())):  # newest first, as they would displace the rest
+            await self._give_way(1 + ranking.add(group) + len(group.members))
+        self.dropped = ranking.dropped
+        return {one.key: one for one in ranking.first()}
+
+    async def _look_at(
+        self, lane: _Lane, topics: Sequence[GroupTopic], others: Sequence[GroupTopic]
+    ) -> None:
+        """Replace all results, except those of the ``others``."""
+        lane.cost = 0.0
+        committed: dict[Key, dict[int, int]] = {}
+        lowest: dict[TopicPartition, int] = {}
+        for one in topics:
+            if partitions := await one.positions(self._replicas.image):
+                committed[one.key] = partitions
+            for tp, offset in _positions(one.key, partitions):
                 lowest[tp] = min(offset, lowest.get(tp, offset))
+            lane.cost += len(partitions) * (_QUESTION_COST if one.source else _OFFSET_COST)
             await self._give_way(len(partitions))
-        readable = await self._readable(lowest)
+        readable = await self._readable(lane, lowest)
         now = self._now()
         for tp, known in readable.items():
-            self._clock.note_end(*tp, known.end, now)
-        await self._note_offsets(committed, readable, now)
-        await self._search(committed, readable)
-        await self._measure(committed, readable, in_order)
-        included = {group for group, _ in committed}
-        self._clock.keep(set(lowest), included)
-        self.members = await self._count_members(included)
+            lane.clock.note_end(*tp, known.end, now)
+        rates = await self._note_offsets(committed, readable, now)
+        self.read_rates = _only(self.read_rates, others) | rates
+        await self._search(lane.clock, committed, readable)
+        in_order = {one.key for one in topics if one.source is None}
+        await self._measure(lane.clock, committed, readable, in_order, others)
+        lane.clock.keep(set(lowest), {group for group, _ in committed})
+        lane.lowest = lowest
 
     async def _note_offsets(
         self,
         committed: Mapping[Key, Mapping[int, int]],
         readable: Mapping[TopicPartition, Readable],
         now: float,
-    ) -> None:
-        rates, first_ends = {}, {}
+    ) -> dict[Key, float]:
+        """Return the read rates."""
+        rates = {}
         for key, partitions in committed.items():
-            offsets = {number: at for number, at in partitions.items() if at != _NO_COMMIT}
+            offsets = {number: at for number, at in partitions.items() if at != NO_COMMIT}
             if (rate := self._speeds.note(key, offsets, now)) is not None:
                 rates[key] = rate
+            before = self._first_ends.pop(key, {})
             if offsets:  # a group that never commits may be reading everything
-                before = self._first_ends.get(key, {})
-                ends = first_ends[key] = {n: at for n, at in before.items() if n not in offsets}
+                ends = self._first_ends[key] = {
+                    n: at for n, at in before.items() if n not in offsets
+                }
                 for number in sorted(partitions.keys() - offsets.keys()):
                     if known := readable.get(TopicPartition(key[1], number)):
                         ends.setdefault(number, known.end)
             await self._give_way(len(partitions))
-        self._speeds.keep(committed)
-        self.read_rates, self._first_ends = rates, first_ends
+        return rates
 
     async def _measure(
         self,
+        clock: LagClock,
         committed: Mapping[Key, Mapping[int, int]],
         readable: Mapping[TopicPartition, Readable],
         in_order: Collection[Key],
+        others: Sequence[GroupTopic],
     ) -> None:
         def unread(key: Key, offsets: Mapping[int, int]) -> dict[int, Unread]:
             return {
-                at.partition.partition: self._clock.unread(at, known, in_order=key in in_order)
+                at.partition.partition: clock.unread(at, known, in_order=key in in_order)
                 for at in _positions(key, offsets)
                 if (known := readable.get(at.partition))
             }
 
-        lags, progress, waiting = {}, {}, {}
+        lags, progress = _only(self.lags, others), _only(self.progress, others)
+        waiting, lost = _only(self.waiting, others), _only(self.lost, others)
         for key, partitions in committed.items():
             found = unread(key, partitions)
             complete = len(found) == len(partitions)
+            certain = self._note_losses(key, partitions, readable, found, key in in_order)
+            if records := sum(one.records for one in self._losses.of(key).values()):
+                lost[key] = records
             if lag := _sum_up(found.values(), complete=complete):
                 if complete:  # otherwise, missing partitions would look like progress
-                    self._clock.note_lag(*key, lag.records, self._now())
-                    lag = lag._replace(catch_up=self._clock.catch_up_seconds(*key))
+                    deleted = records + behind_start(_positions(key, partitions), readable)
+                    clock.note_lag(*key, lag.records, self._now(), deleted)
+                    lag = lag._replace(catch_up=clock.catch_up_seconds(*key))
                 lags[key] = lag
                 lag_max = max((one.records for one in found.values()), default=0)
-                offsets = sum(at for at in partitions.values() if at != _NO_COMMIT)
+                offsets = sum(at for at in partitions.values() if at != NO_COMMIT)
                 progress[key] = OffsetProgress(offsets, lag_max)
-            certain = {n: one for n, one in found.items() if partitions[n] != _NO_COMMIT}
             certain |= unread(key, self._first_ends.get(key, {}))
             if lag := _sum_up(certain.values(), complete=complete):
                 waiting[key] = lag
             await self._give_way(len(found))
-        self.lags, self.progress, self.waiting = lags, progress, waiting
+        self.lags, self.progress, self.waiting, self.lost = lags, progress, waiting, lost
 
-    async def _count_members(self, included: Collection[str]) -> dict[str, int]:
-        found = {}
-        for group in self.groups():
-            if group.group_id in included:
-                found[group.group_id] = len(group.members)
-            await self._give_way(1)
-        return found
+    def _note_losses(
+        self,
+        key: Key,
+        committed: Mapping[int, int],
+        readable: Mapping[TopicPartition, Readable],
+        found: Mapping[int, Unread],
+        in_order: bool,
+    ) -> dict[int, Unread]:
+        """Return what is unread after each commit, with an age that deletions do not lower."""
+        now, kept_for, waiting = self._now(), self._kept_for(key[1]), {}
+        for number, unread in found.items():
+            offset, start = committed[number], readable[TopicPartition(key[1], number)].start
+            if offset != NO_COMMIT:
+                # A group of an add-on has the position 0 until it begins.
+                losses = self._losses.watch(key, number, offset if in_order else start, start)
+                losses.note(offset, start, unread, now, kept_for)
+                waiting[number] = unread._replace(written_at=losses.unread_since)
+        return waiting
 
-    async def _committed(self) -> dict[Key, dict[int, int]]:
-        """Committed offsets or ``_NO_COMMIT`` by partition, for the included groups and topics."""
-        first: list[Group] = []  # by name
-        others = 0  # topics of the other groups
-        for number, group in enumerate(self.groups(), 1):
-            if len(group.offsets):
-                insort(first, group, key=lambda one: one.group_id)
-            if len(first) > MAX_SERIES:
-                others += len(first.pop().offsets.topics)
-            if number % _SLICE == 0:
-                await asyncio.sleep(0)
-        found: dict[Key, dict[int, int]] = {}
-        for group in first:
-            if len(found) >= MAX_SERIES:
-                others += len(group.offsets.topics)
-                continue
-            if reads_whole_topics(group.protocol_type):
-                for name in group.offsets.topics:
-                    if partitions := self._without_commits(name):
-                        found[group.group_id, name] = partitions
-            for topic, partition, offset in group.offsets:
-                found.setdefault((group.group_id, topic), {})[partition] = offset.offset
-            await self._give_way(len(group.offsets))
-        shown = sorted(found)[:MAX_SERIES]
-        self._dropping = others + len(found) - len(shown)
-        return {key: found[key] for key in shown}
-
-    async def _only_subscribed(self, limit: int) -> dict[Key, dict[int, int]]:
-        """The first ``limit`` groups and topics that have a subscription, but no offsets."""
-        first: list[Key] = []
-        for group in self.groups():
-            names = _subscribed_topics(group)
-            for name in names:
-                if name not in group.offsets.topics and name in self._replicas.image.topics_by_name:
-                    insort(first, (group.group_id, name))
-            self._dropping += len(first[limit:])
-            del first[limit:]
-            await self._give_way(1 + len(names) + len(group.members))
-        return {key: self._without_commits(key[1]) for key in first}
-
-    def _without_commits(self, topic: str) -> dict[int, int]:
-        """``_NO_COMMIT`` for each partition; empty if the topic does not exist."""
-        known = self._replicas.image.topics_by_name.get(topic)
-        return dict.fromkeys(range(len(known.partitions)), _NO_COMMIT) if known else {}
-
-    async def _add_progress(
-        self, source: GroupProgress, committed: dict[Key, dict[int, int]]
-    ) -> None:
-        """Add the groups of an add-on, as if they had committed offsets."""
-        asked: dict[Key, tuple[UUID, list[int]]] = {}
-        for group in self.groups():
-            await self._give_way(1)
-            for topic_id, (name, numbers) in source.topics(group).items():
-                if topic_id in self._replicas.image.topics_by_id:  # its name may be in use again
-                    asked[group.group_id, name] = topic_id, sorted(numbers)
-        shown = sorted(asked)[: MAX_SERIES - len(committed)]
-        self._dropping += len(asked) - len(shown)
-        for key in shown:
-            found = await self._offsets_from(source, key[0], *asked[key])
-            if found:
-                committed[key] = found
-
-    async def _offsets_from(
-        self, source: GroupProgress, group_id: str, topic_id: UUID, partitions: list[int]
-    ) -> dict[int, int]:
-        """By partition; empty if a part of it is unknown."""
-        found: dict[int, int] = {}
-        for first in range(0, len(partitions), _ASKED_TOGETHER):
-            together = partitions[first : first + _ASKED_TOGETHER]
-            self._cost += _QUESTION_COST * len(together)
-            offsets = await source.offsets(group_id, topic_id, together)
-            if offsets is None:
-                return {}
-            found |= offsets
-        return found
+    def _kept_for(self, topic: str) -> float:
+        """Return the age in seconds at which retention may delete a topic's records."""
+        ms = topic_value(self._replicas.image, topic, "retention.ms", self._static)
+        size = topic_value(self._replicas.image, topic, "retention.bytes", self._static)
+        assert isinstance(ms, int)
+        assert isinstance(size, int)
+        return min(ms / 1000 if ms >= 0 else math.inf, _BEHIND_SECONDS if size >= 0 else math.inf)
 
     # -- log start offsets and high watermarks
 
     async def _readable(
-        self, committed: Mapping[TopicPartition, int]
+        self, lane: _Lane, committed: Mapping[TopicPartition, int]
     ) -> dict[TopicPartition, Readable]:
         """For each of these partitions, unless no broker that knows them responds.
 
@@ -366,10 +338,12 @@ class GroupLag:
                 elsewhere[tp] = leader
         if elsewhere:
             ends = await self._leaders().offsets(elsewhere, LATEST)
-            # If all groups are at the end, the log start offset does not matter.
-            found |= {tp: Readable(0, end) for tp, end in ends.items() if committed[tp] >= end}
+            # If all groups have stayed at the end, the log start offset does not matter.
+            for tp, end in ends.items():
+                if min(committed[tp], lane.lowest.get(tp, end)) >= end:
+                    found[tp] = Readable(0, end)
             behind = {tp: elsewhere[tp] for tp in ends if tp not in found}
-            self._cost += _QUESTION_COST * (len(elsewhere) + len(behind))
+            lane.cost += _QUESTION_COST * (len(elsewhere) + len(behind))
             starts = await self._leaders().offsets(behind, EARLIEST)
             found |= {tp: Readable(start, ends[tp]) for tp, start in starts.items()}
         return found
@@ -402,12 +376,14 @@ class GroupLag:
 
     async def _search(
         self,
+        clock: LagClock,
         committed: Mapping[Key, Mapping[int, int]],
         readable: Mapping[TopicPartition, Readable],
     ) -> None:
         searches: dict[RecordAt, range] = {}
-        for key, offsets in (*committed.items(), *self._first_ends.items()):
-            searches |= self._clock.searches(_positions(key, offsets), readable)
+        for key, offsets in committed.items():
+            for positions in offsets, self._first_ends.get(key, {}):
+                searches |= clock.searches(_positions(key, positions), readable)
             await self._give_way(len(offsets))
         found: dict[RecordAt, NextRecord] = {}
         elsewhere: dict[TopicPartition, Leader] = {}
@@ -420,7 +396,7 @@ class GroupLag:
         if elsewhere:
             missing = {at: searched for at, searched in searches.items() if at not in found}
             found |= await self._leaders().next_records(missing, elsewhere, at_most=MAX_TIMESTAMPS)
-        self._clock.note_found(found)
+        clock.note_found(found)
 
     async def _read_here(self, tp: TopicPartition, offset: int, max_bytes: int) -> Batches | None:
         """Read from the local replica; None if there is none, or if it lacks the offset."""
@@ -449,12 +425,8 @@ class GroupLag:
         return self._world.clock.wall_ms() / 1000
 
 
-def _subscribed_topics(group: Group) -> Collection[str]:
-    if not reads_whole_topics(group.protocol_type):
-        return []
-    if isinstance(group, ClassicGroup):
-        return group.roster.subscription(group.protocol_name) or ()
-    return group.topic_names
+def _only(results: Mapping[Key, Value], topics: Sequence[GroupTopic]) -> dict[Key, Value]:
+    return {one.key: results[one.key] for one in topics if one.key in results}
 
 
 def _positions(key: Key, offsets: Mapping[int, int]) -> list[RecordAt]:

@@ -46,8 +46,8 @@ class TopClients:
         for column, metric in enumerate(_METRICS):
             self._pause()
             added = [
-                (total[column] - before.get(client, _NOTHING)[column], client.name)
+                (total[column] - before.get(client, _NOTHING)[column], client.key)
                 for client, total in totals.items()
             ]
             top = nlargest(d.TOP_CLIENTS, added)
-            yield metric, [((name,), count / seconds) for count, name in top if count]
+            yield metric, [(key, count / seconds) for count, key in top if count]

@@ -34,10 +34,16 @@ class MemberActivity(Struct):
 
 
 class PartitionActivity(Struct):
-    """For how long the committed offset has been the same."""
+    """For how long the committed offset has been the same.
+
+    ``lost_records`` were deleted before the group had committed them. The coordinator has counted
+    them up to the offset ``counted_to``, which is -1 if it does not watch this partition.
+    """
 
     partition_index: int = int32("0+")
     unchanged_ms: int = int64("0+")
+    lost_records: int = int64("0+", tag=0)
+    counted_to: int = int64("0+", -1, tag=1)
 
 
 class TopicActivity(Struct):

@@ -39,6 +39,19 @@ class LaterClock(LoopClock):
         return WALL_MS + int(LATER * 1000)
 
 
+def _table(offsets: Mapping[int, int], at_ms: int = 0) -> OffsetTable:
+    table = OffsetTable()
+    for number, offset in offsets.items():
+        table.put(TOPIC, number, CommittedOffset(offset, -1, "", at_ms, -1, TOPIC_ID))
+    return table
+
+
+def _add_finished(lag: GroupLag, name: str, offsets: Mapping[int, int], at_ms: int = 0) -> None:
+    lag._coordinators.groups.shard(0).machine.groups[name] = SimpleNamespace(
+        group_id=name, protocol_type=None, members={}, offsets=_table(offsets, at_ms)
+    )
+
+
 @asynccontextmanager
 async def _coordinator(
     member: Member,
@@ -55,7 +68,7 @@ async def _coordinator(
             group_id=name,
             protocol_type=None,
             members={"only": None},
-            offsets=[(TOPIC, n, SimpleNamespace(offset=at)) for n, at in offsets.items()],
+            offsets=_table(offsets),
         )
         for name, offsets in committed.items()
     }
@@ -216,6 +229,8 @@ async def test_deleted_records_are_not_lag() -> None:
                     found = lag.lags["behind", TOPIC]
                     assert found.records == left
                     assert found.unread_since == (WRITTEN if left else 0.0)
+                    await lag.look()
+                    assert lag.lost.get(("behind", TOPIC), 0) == 7 - left
 
 
 async def test_with_log_append_time_the_age_of_a_record_starts_at_its_append() -> None:
@@ -240,14 +255,10 @@ async def test_offsets_of_groups_that_are_not_shown_are_not_read(
 
     async def calls(replicas: Replicas, offsets: int) -> int:
         async with _coordinator(replicas.members[1], {"b": {0: 0}, "a": {0: 0}}) as lag:
-            table = OffsetTable()
-            for number in range(offsets):
-                table.put(TOPIC, number, CommittedOffset(0, -1, "", 0, -1, TOPIC_ID))
-            groups = lag._coordinators.groups.shard(0).machine.groups
-            groups["c"] = SimpleNamespace(group_id="c", offsets=table)
+            _add_finished(lag, "c", dict.fromkeys(range(offsets), 0))
             with counting_calls() as counted:
-                committed = await lag._committed()
-            assert (list(committed), lag._dropping) == ([("a", TOPIC), ("b", TOPIC)], 1)
+                await lag.look()
+            assert (list(lag.members), lag.dropped) == (["a", "b"], 1)
             return counted.calls
 
     async with Replicas(1) as replicas:
@@ -262,3 +273,37 @@ async def test_the_lag_of_groups_with_many_offsets_is_computed_less_often() -> N
             async with _coordinator(replicas.members[1], many) as lag:
                 await lag.look()
                 assert lag.pause() == pytest.approx(pause)
+
+
+async def test_finished_groups_displace_no_running_or_recent_one(monkeypatch) -> None:
+    monkeypatch.setattr(group_lag, "MAX_SERIES", 3)
+    async with Replicas(1) as replicas:
+        _create_one_on_each(replicas)
+        shared = {0: StateSummary(ErrorCode.NONE, start=0)}
+        async with _coordinator(replicas.members[1], {"running": {0: 0}}, shared) as lag:
+            for number in range(5):
+                _add_finished(lag, f"job-{number}", {0: 0}, at_ms=number)
+            await lag.look()
+            assert {group for group, _ in lag.lags} == {"running", "workers", "job-4"}
+            assert lag.dropped == 4
+
+
+async def test_finished_groups_do_not_delay_the_lag_of_others(monkeypatch) -> None:
+    monkeypatch.setattr(group_lag, "_IDLE_PARTITIONS", 1)
+    monkeypatch.setattr(group_lag, "_OFFSET_COST", 0.02)  # as for 2,000 partitions
+    async with Replicas(1) as replicas:
+        _create_one_on_each(replicas)
+        async with _coordinator(replicas.members[1], {"running": {0: 0}}) as lag:
+            for number in range(200):
+                _add_finished(lag, f"job-{number}", {0: 0}, at_ms=number)
+            await lag.look()
+            await replicas.produce(1, b"x")
+            await lag.look()
+            assert (lag.pause(), len(lag.lags)) == (INTERVAL, 201)
+            assert {key[0] for key, one in lag.lags.items() if one.records} == {
+                "running",
+                "job-199",
+            }
+            lag._old.due = 0
+            await lag.look()
+            assert all(one.records for one in lag.lags.values())

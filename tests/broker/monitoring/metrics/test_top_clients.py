@@ -9,6 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from dev.support.node import produce_request, records, running_node
+from pegel import AsyncClient, Plain
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.api_versions import ApiVersionsResponse
@@ -23,7 +24,7 @@ from pegel_broker.network.error_codes import count_errors, is_failure
 
 def ranking(table, metric, now=1.0, top=None):
     readings = dict((top or TopClients(lambda: None)).readings(table.all(), now))
-    return {name: rate for (name,), rate in readings[metric]}
+    return {" ".join(filter(None, labels)): rate for labels, rate in readings[metric]}
 
 
 def test_the_ranking_has_the_clients_that_are_busiest_now():
@@ -44,6 +45,30 @@ def test_clients_with_ever_new_ids_neither_fill_the_table_nor_displace_connected
     assert len(table.all()) == MAX_DISCONNECTED + 1
     assert staying in table.all()
     assert len(staying.name) == MAX_NAME_LENGTH
+
+
+def test_users_and_addresses_tell_clients_with_a_default_id_apart():
+    table = ClientTable()
+    for client_id in "rdkafka", "shop":
+        for user, peer in ("ann", "a:1"), ("ann", "a:2"), ("ann", "b:1"), ("bob", "b:2"):
+            table.attach(client_id, f"User:{user}", peer).requests += 1
+    assert ranking(table, d.client_requests) == {
+        "rdkafka ann a": 2,
+        "rdkafka ann b": 1,
+        "rdkafka bob b": 1,
+        "shop ann": 3,
+        "shop bob": 1,
+    }
+
+
+async def test_requests_count_for_the_user_once_it_has_logged_in():
+    async with running_node(users="ann:secret") as node:
+        host, port = node.node.addresses.client
+        async with AsyncClient(f"{host}:{port}", credentials=Plain("ann", "secret")) as client:
+            await client.admin.list_topics()
+        assert f"pegel ann {host}" in ranking(
+            node.node.listener.accounting.clients, d.client_requests
+        )
 
 
 def test_brokers_are_not_ranked():

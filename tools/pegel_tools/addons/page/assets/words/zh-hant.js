@@ -140,6 +140,7 @@ export const zh = {
   "problem.corrected": ({ broker, n }) => `日誌遺失了最後的紀錄，因此 broker ${broker} 修正了 ${n3(n)} 個 offset 或交易`,
   "problem.hanging transactions": ({ topic, n }) => `${topic} 有 ${n3(n)} 個沒有人會結束的交易：只讀已提交紀錄的人在等`,
   "problem.group behind": ({ group, topics, minutes, members }) => `群組 ${group} 跟不上 ${topics[0]}：最舊的未讀紀錄已有 ${n3(minutes)} 分鐘（${members ? `${members} 個成員，卡住或太慢` : "沒有消費者在執行"}）`,
+  "problem.group lost records": ({ group, records }) => `群組 ${group} 最多遺失了 ${n3(records)} 筆紀錄：它們在讀取之前就被刪除`,
   "problem.group rebalancing": ({ group }) => `群組 ${group} 卡在重新平衡：消費者在等一個沒有重新加入的成員`,
   "problem.page outdated": "這個頁面的節點連不到現任 controller，頁面內容可能已過時",
   "problem.one voter": ({ node }) => `節點 ${node} 是唯一的投票者：失去它，controller 就無法做決定`,
