@@ -53,6 +53,10 @@ TOOLS = {
     "uneventful-day": Tool(
         "dev.campaigns.uneventful_day", "compare what clients see of harmless events, by release"
     ),
+    "ordinary-life": Tool(
+        "dev.campaigns.ordinary_life",
+        "restart nodes and consumers for 30 minutes; no alert may fire",
+    ),
     "bit-flips": Tool(
         "dev.campaigns.bit_flips", "flip a bit on each broker under load; nobody intervenes"
     ),

@@ -1,20 +1,15 @@
-"""Generates the dashboards, the alerts and the Compose file: ``python -m grafana.generate``."""
+"""Generates the dashboards and the Compose file: ``python -m grafana.generate``."""
 
 from __future__ import annotations
 
 import json
 from pathlib import Path
 
-from grafana.alerts.critical import CRITICAL
-from grafana.alerts.mirror import MIRROR
-from grafana.alerts.rule import rules_yml
-from grafana.alerts.warning import WARNING
 from grafana.boards import BOARDS
 from grafana.panels import dashboard_json
 from pegel_deploy.monitor import configuration
 
 HERE = Path(__file__).resolve().parent
-ALERTS = {"pegel-critical": CRITICAL, "pegel-warning": WARNING, "pegel-mirror": MIRROR}
 _DEFAULT_PORTS = configuration.Targets(["localhost:9098", "localhost:9099", "localhost:9100"])
 
 
@@ -31,8 +26,7 @@ def files() -> dict[Path, str]:
     """What each committed file has to hold."""
     compose = configuration.compose_files(_DEFAULT_PORTS, desktop=False)
     names = "compose.yml", configuration.PROMETHEUS_FILE, configuration.ALERTMANAGER_FILE
-    alerts = {HERE / "prometheus" / "rules" / "alerts.yml": rules_yml(ALERTS)}
-    return dashboards() | alerts | {HERE / name: compose[name] for name in names}
+    return dashboards() | {HERE / name: compose[name] for name in names}
 
 
 def main() -> None:

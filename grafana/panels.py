@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from grafana.queries import Query
+from grafana.queries import RATE, Query
 
 Json = dict[str, Any]
 DATASOURCE: Json = {"type": "prometheus", "uid": "${datasource}"}
@@ -16,7 +16,8 @@ UNKNOWN_COLOUR = "#6e7079"
 Limits = tuple[tuple[float, str], ...]
 # Labels with so many values that a legend has to put the largest series first.
 _MANY = re.compile(r"\{\{(topic|group|consumergroup|api|client|error)\}\}")
-_COLUMN_PIXELS = {"alertname": 270, "instance": 170, "roles": 140}  # at least
+_COLUMN_PIXELS = {"alertname": 270, "where": 440, "instance": 170, "roles": 140}  # at least
+_COLUMN_PIXELS |= dict.fromkeys(("topic", "group", "consumergroup"), 240)
 _HEADINGS = {"node_id": "node", "alertname": "alert", "consumergroup": "group"}
 
 
@@ -40,7 +41,7 @@ class Panel:
     act: str
     kind: str = "timeseries"
     width: int = 8
-    height: int = 7
+    height: int = 9
     limits: Limits = ()
     minimum: float | None = 0
     maximum: float | None = None
@@ -135,10 +136,13 @@ def _custom(panel: Panel) -> Json:
 
 
 def _legend(panel: Panel) -> Json:
-    """No legend has a last value, which Grafana would show for a series that has ended too."""
+    """No legend has a last value, which Grafana would show for a series that has ended too.
+
+    Legends are below their graphs, where long names take no room from them.
+    """
     if any(_MANY.search(query.legend) for query in panel.queries):
         order = {"calcs": ["max"], "sortBy": "Max", "sortDesc": True}
-        return {"showLegend": True, "displayMode": "table", "placement": "right", **order}
+        return {"showLegend": True, "displayMode": "table", "placement": "bottom", **order}
     return {"showLegend": True, "displayMode": "list", "placement": "bottom", "calcs": []}
 
 
@@ -158,6 +162,13 @@ def _options(panel: Panel) -> Json:
     raise ValueError(panel.kind)
 
 
+def _text_if_empty(panel: Panel) -> str:
+    if any(not query.silent or query.expr.startswith("0 * ") for query in panel.queries):
+        return "unknown"
+    # A rate is also empty if the scrapes are too far apart.
+    return "no data" if any(RATE in query.expr for query in panel.queries) else "none reported"
+
+
 def _field_config(panel: Panel) -> Json:
     words = {str(value): {"text": text} for value, text in enumerate(panel.words)}
     of_values: Json = {
@@ -168,12 +179,11 @@ def _field_config(panel: Panel) -> Json:
         "decimals": panel.decimals,
     }
     of_values = {name: value for name, value in of_values.items() if value is not None}
-    may_be_empty = all(query.silent for query in panel.queries)
     defaults: Json = {
         "thresholds": _thresholds(panel.limits),
         "color": {"mode": "palette-classic" if panel.kind == "timeseries" else "thresholds"},
         "custom": _custom(panel),
-        "noValue": "none reported" if may_be_empty else "unknown",
+        "noValue": _text_if_empty(panel),
     }
     if panel.kind != "table":
         return {"defaults": defaults | of_values, "overrides": []}

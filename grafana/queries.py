@@ -77,9 +77,15 @@ ALL_LEADERS_REPORT = (
 )
 
 
-def or_none(expr: str, legend: str, nothing: str) -> tuple[Query, Query]:
-    """Add a line at 0, called ``nothing``, for the times in which the nodes report no series."""
-    return (
-        Query(expr, legend, nothing),
-        Query(f"0 * ({ALL_LEADERS_REPORT}) unless on () ({expr})", nothing, "there are series"),
-    )
+def or_none(expr: str, legend: str, nothing: str, unless: str = "") -> tuple[Query, Query]:
+    """Add a line at 0, called ``nothing``, for the times in which the nodes report no series.
+
+    The line is left out while ``unless`` returns something, or a node's scrapes are too far apart
+    for a rate.
+    """
+    doubts = [expr, unless] if unless else [expr]
+    if RATE in expr:
+        counter = f"pegel_event_loop_busy_seconds_total{{{NODES}}}"
+        doubts.append(f"{counter} unless rate({counter}{RATE})")
+    zero = f"0 * ({ALL_LEADERS_REPORT})" + "".join(f" unless on () ({one})" for one in doubts)
+    return Query(expr, legend, nothing), Query(zero, nothing, "there are series")

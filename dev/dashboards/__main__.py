@@ -26,7 +26,7 @@ OUTPUT = ROOT / "pictures" / "dashboards"
 _DATA = OUTPUT / "prometheus"
 _PLAYED = _DATA / "played.json"
 _README_PICTURE = ROOT / "docs" / "images" / "dashboard.webp"
-_FIRST_SCREEN_ROWS = 24
+_FIRST_SCREEN_ROWS = 28
 
 
 def main() -> None:

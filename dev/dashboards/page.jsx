@@ -103,7 +103,7 @@ function valuesOf(panel) {
   if (panel.type === "table") {
     const fields = panel.data[0]?.fields ?? [];
     const name = (row) => fields.slice(0, -1).map((field) => Data.formattedValueToString(field.display(field.values[row])));
-    return fields.at(-1)?.values.map((value, row) => [name(row).join(" "), value]) ?? [];
+    return fields.at(-1)?.values.map((value, row) => [name(row).join(" ").replace(/\s+/g, " ").trim(), value]) ?? [];
   }
   if (panel.type === "timeseries") {
     return panel.data.map((frame) => [Data.getFieldDisplayName(frame.fields[1], frame), frame.fields[1].values.at(-1)]);

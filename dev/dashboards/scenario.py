@@ -25,7 +25,7 @@ from pegel.testing import LocalCluster
 # The times of the rules are divided by this. Scrapes and dashboards are as with `pegel monitor`.
 SPEED = 10
 # Seconds for each phase: until its rates have settled, and its slowest alert has begun or ended.
-PHASES = {"idle": 40, "steady": 65, "stuck": 115, "one-dead": 80, "all-dead": 75, "recovered": 90}
+PHASES = {"idle": 40, "steady": 65, "stuck": 115, "one-dead": 80, "all-dead": 75, "recovered": 110}
 OFFSETS_PARTITIONS = 3
 _PEGEL = (sys.executable, "-m", "pegel")
 
@@ -36,12 +36,14 @@ class Played:
 
     Attributes:
         ends: when each phase ended, in Unix seconds.
+        targets: the address of each node in Prometheus.
         victim: the node that was killed first, which coordinated the group.
         controllers: the active controller at the end of each phase that has one.
         bench: the rows that `pegel bench --json` printed before the first phase.
     """
 
     ends: dict[str, int] = field(default_factory=dict)
+    targets: dict[int, str] = field(default_factory=dict)
     victim: int = 0
     controllers: dict[str, int] = field(default_factory=dict)
     bench: list[dict[str, Any]] = field(default_factory=list)
@@ -92,6 +94,7 @@ def _go_through_phases(cluster: LocalCluster, played: Played) -> None:
         if phase != "all-dead":
             played.controllers[phase] = cluster.active_controller()
 
+    played.targets = {node.node_id: node.http for node in cluster.nodes.values()}
     stay("idle")
     shop = Shop(cluster.bootstrap)
     with shop.running():

@@ -1,4 +1,7 @@
-"""A known load: a producer, a consumer that can get stuck, and a client that is refused."""
+"""A known load: a producer, a consumer that can get stuck, and a client that is refused.
+
+Names are as long as at real sites, and client ids are the defaults of librdkafka and Java.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,7 @@ from threading import Event
 
 import pegel
 
-TOPIC, GROUP, PARTITIONS = "orders", "billing", 3
+TOPIC, GROUP, PARTITIONS = "warehouse.orders.created", "invoice-service-consumer", 3
 BATCHES_PER_SECOND, BATCH_RECORDS, RECORD_BYTES = 10, 20, 100
 REFUSED_PER_SECOND = 0.25
 _LARGEST_BATCH = 100_000
@@ -27,7 +30,7 @@ class Shop:
     @contextmanager
     def running(self) -> Iterator[None]:
         config = {"min.insync.replicas": 2, "max.message.bytes": _LARGEST_BATCH}
-        with self._client("shop") as client:
+        with pegel.Client(self._bootstrap) as client:
             client.create_topic(TOPIC, partitions=PARTITIONS, replication=3, config=config)
         with ThreadPoolExecutor() as pool:
             tasks = [pool.submit(work) for work in (self._write, self._write_too_much, self._read)]
@@ -50,18 +53,18 @@ class Shop:
 
     def _write(self) -> None:
         values, turns = [b"x" * RECORD_BYTES] * BATCH_RECORDS, itertools.cycle(range(PARTITIONS))
-        with self._client("shop") as client:
+        with self._client("rdkafka") as client:
             self._repeat(
                 BATCHES_PER_SECOND, lambda: client.send_many(TOPIC, values, partition=next(turns))
             )
 
     def _write_too_much(self) -> None:
-        with self._client("till-seven") as client:
+        with self._client("producer-1") as client:
             self._repeat(REFUSED_PER_SECOND, lambda: client.send(TOPIC, bytes(_LARGEST_BATCH)))
 
     def _read(self) -> None:
         with (
-            self._client(GROUP) as client,
+            self._client(f"consumer-{GROUP}-1") as client,
             client.consumer(
                 TOPIC, group=GROUP, offset_reset="earliest", max_poll_interval=3600
             ) as consumer,

@@ -62,10 +62,10 @@ def _number(text: str) -> float | None:
 
 
 def _line(target: Json, labels: dict[str, str], samples: dict[int, str], times: range) -> Json:
-    """A missing sample becomes a gap, as in Grafana."""
+    """A missing sample becomes a gap, as in Grafana. Spaces collapse, as in a browser."""
     name = re.sub(r"\{\{(\w+)\}\}", lambda found: labels.get(found[1], ""), target["legendFormat"])
     values = [_number(samples.get(time, "NaN")) for time in times]
-    named = {"labels": labels, "config": {"displayNameFromDS": name}}
+    named = {"labels": labels, "config": {"displayNameFromDS": " ".join(name.split())}}
     return {
         "fields": [
             {"name": "Time", "type": "time", "values": [1000 * time for time in times]},

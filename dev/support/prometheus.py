@@ -19,6 +19,7 @@ from types import TracebackType
 from typing import Any
 
 import pytest
+import yaml
 
 from dev.support.node import free_port
 from dev.support.waiting import wait_until
@@ -40,6 +41,11 @@ def tool(name: str) -> str:
     return found
 
 
+def alert_rules() -> list[dict[str, Any]]:
+    groups = yaml.safe_load((RULES / "alerts.yml").read_text())["groups"]
+    return [rule for group in groups for rule in group["rules"]]
+
+
 def quicker(rules: str, speed: float, scrape_seconds: float = SCRAPE_SECONDS) -> str:
     """The rules with every range, ``offset`` and ``for`` divided by ``speed``."""
 
@@ -56,7 +62,7 @@ def quicker(rules: str, speed: float, scrape_seconds: float = SCRAPE_SECONDS) ->
         text,
     )
     text = re.sub(r"for: (\d+)([smh])", lambda m: f"for: {math.ceil(seconds(m[1], m[2]))}s", text)
-    return re.sub(r"interval: \d+s", "interval: 1s", text)
+    return text if speed == 1 else re.sub(r"interval: \d+s", "interval: 1s", text)
 
 
 class Stack:

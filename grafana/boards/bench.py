@@ -88,7 +88,6 @@ BENCH = Dashboard(
             "the terminal has the notes of the run.",
             kind="table",
             width=24,
-            height=9,
             sort_by="figure",
             columns=("workload", "target", "case", "figure"),
         ),

@@ -27,6 +27,10 @@ from grafana.queries import CLUSTER as C
 from grafana.queries import NODES as N
 
 _FIRING = f'ALERTS{{{C},alertstate="firing"}}'
+_NODE = f'label_replace(label_join({_FIRING}, "id", "", "follower", "slow_broker"), "id", "node $1", "id", "(.+)")'
+_WHERE = f'label_join({_NODE}, "where", " ", "id", "instance", "group", "topic")'
+# A client that cannot connect gets no response with an error code.
+_CLOSED = f'sum(rate(pegel_protocol_errors_total{{{N},listener="client"}}{RATE}) + rate(pegel_connections_refused_total{{{N}}}{RATE})) > 0'
 # Tools get that code while they find out the type of a group.
 _ERRORS = f'pegel_request_errors_total{{{N},error!="GROUP_ID_NOT_FOUND"}}'
 
@@ -37,7 +41,9 @@ def _by_topic(metric: str) -> tuple[Query, ...]:
 
 
 def _by_client(metric: str) -> tuple[Query, ...]:
-    return or_none(f"sum by (client) ({metric}{{{N}}})", "{{client}}", "none")
+    return or_none(
+        f"sum by (client, user, host) ({metric}{{{N}}})", "{{client}} {{user}} {{host}}", "none"
+    )
 
 
 CLUSTER = Dashboard(
@@ -84,26 +90,21 @@ CLUSTER = Dashboard(
             kind="table",
             columns=("node_id", "instance", "roles"),
             sort_by="node",
+            height=7,
             words=("down", "up"),
             limits=((0, "red"), (1, "green")),
         ),
         Panel(
             "Alerts",
-            (q(f"count by (alertname, severity) ({_FIRING})", "firing", "no alert fires"),),
+            (q(f"count by (alertname, severity, where) ({_WHERE})", "firing", "no alert fires"),),
             "short",
             "none.",
             "the runbook has a section for each alert.",
             kind="table",
-            columns=("alertname", "severity"),
+            columns=("alertname", "severity", "where"),
+            width=16,
+            height=7,
             sort_by="severity",
-        ),
-        Panel(
-            "Leaders, by broker",
-            (by_node(f"pegel_leader_partitions{{{N}}}"),),
-            "short",
-            "about the same on each broker.",
-            "runbook: PegelPreferredLeaderImbalance.",
-            stack=True,
         ),
         Panel(
             "Records in, by topic",
@@ -132,6 +133,7 @@ CLUSTER = Dashboard(
                 f"max by (group, topic) (pegel_group_lag_seconds{{{N}}})",
                 "{{group}} {{topic}}",
                 "none reported",
+                unless=f"pegel_group_lag_records{{{N}}}",
             ),
             "s",
             "below what your consumers need.",
@@ -139,14 +141,18 @@ CLUSTER = Dashboard(
         ),
         Panel(
             "Errors, by API and code",
-            or_none(
-                f"sum by (api, error) {rate_from_zero(_ERRORS)} > 0",
-                "{{api}} {{error}}",
-                "no errors",
+            (
+                *or_none(
+                    f"sum by (api, error) {rate_from_zero(_ERRORS)} > 0",
+                    "{{api}} {{error}}",
+                    "no errors",
+                    unless=_CLOSED,
+                ),
+                q(_CLOSED, "connections refused or closed", "all clients can connect"),
             ),
             PER_SECOND,
             "none, or a burst of NOT_LEADER_OR_FOLLOWER while a leader moves.",
-            "the code says what is wrong; runbook: PegelRequestErrors.",
+            "the code says what is wrong; runbook: PegelRequestErrors, PegelClientsLockedOut.",
             width=12,
         ),
         Panel(
@@ -163,7 +169,7 @@ CLUSTER = Dashboard(
                 f"Busiest clients: {what}",
                 _by_client(metric),
                 unit,
-                "the applications that you expect. Each broker reports its first ten client ids.",
+                "the applications that you expect. Each broker reports its first ten clients, with their users, and with their addresses if they have a default id.",
                 "ask the client's owner, or limit it with `pegel quotas`.",
             )
             for what, metric, unit in (
@@ -195,7 +201,16 @@ CLUSTER = Dashboard(
             "reqps",
             "Produce, Fetch and FetchFollower make up nearly all.",
             "many Metadata or ApiVersions: clients reconnect in a loop.",
-            width=24,
+            width=12,
+        ),
+        Panel(
+            "Leaders, by broker",
+            (by_node(f"pegel_leader_partitions{{{N}}}"),),
+            "short",
+            "about the same on each broker.",
+            "runbook: PegelPreferredLeaderImbalance.",
+            stack=True,
+            width=12,
         ),
         Row("Every node"),
         *side_by_side(
@@ -213,7 +228,7 @@ CLUSTER = Dashboard(
                 (by_node(f"process_resident_memory_bytes{{{N}}}"),),
                 "bytes",
                 "40 to 150 MB, stable over hours.",
-                "steady growth without more connections or partitions: report it.",
+                "steady growth without more connections or partitions: report it. Runbook: PegelMemoryNearLimit.",
             ),
             Panel(
                 "Free disk",

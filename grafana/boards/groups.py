@@ -121,6 +121,17 @@ GROUPS = Dashboard(
             columns=("group",),
             width=12,
         ),
+        Panel(
+            "Records that were deleted unread",
+            (q(_by_group("pegel_group_lost_records"), "records", "no group has lost records"),),
+            "short",
+            "none.",
+            "runbook: PegelGroupLostRecords.",
+            kind="table",
+            columns=("group", "topic"),
+            width=24,
+            height=5,
+        ),
         Row("Coordinators"),
         Panel(
             "Offset commits",

@@ -8,7 +8,7 @@ from grafana.queries import CLUSTER as C
 
 ACTIVE_CONTROLLERS = tile(
     "Active controllers",
-    f"sum(pegel_controller_active{{{C}}})",
+    f"sum(pegel_controller_active{{{C}}}) or 0 * (min(pegel_metadata_outdated{{{C}}}) == 1)",
     "exactly 1.",
     "0: no majority of controllers (PegelNoActiveController). 2 for more than a scrape: "
     "PegelSeveralActiveControllers.",
@@ -50,17 +50,18 @@ LAG_LIMITS = ((0, "green"), (60, "orange"))
 def consumer_lag(matchers: str) -> Panel:
     # Brokers of earlier releases have only the second metric.
     waiting = f"pegel_group_waiting_seconds{{{matchers}}} or pegel_group_lag_seconds{{{matchers}}}"
-    lately = f"last_over_time(pegel_group_lag_records{{{matchers}}}[30s])"
+    lately = f"last_over_time(pegel_group_lag_records{{{matchers}}}[2m])"
     doubts = (
         f"{lately} unless on (group, topic) ({waiting})",  # a coordinator is moving
         f"time() - pegel_start_time_seconds{{{C}}} < 15",  # or has not looked yet
         f"pegel_group_lag_seconds{{{matchers}}} >= {LAG_LIMITS[1][0]}",  # perhaps read without a commit
+        f"pegel_group_lost_records{{{matchers}}}",  # deleted records are not lag
     )
     return tile(
         "Consumer lag",
         f"max({waiting}) or vector(0)",
         "a few seconds: the longest time that a record has been waiting for a group.",
-        "runbook: PegelLagGrowing, PegelStalledConsumer. It is unknown while a group has old records in a partition for which it has committed nothing.",
+        "runbook: PegelLagGrowing, PegelStalledConsumer. It is unknown while a group has old records in a partition for which it has committed nothing, or has lost records.",
         LAG_LIMITS,
         unit="s",
         green_needs=f"{ALL_LEADERS_REPORT} unless on () ({' or '.join(doubts)})",

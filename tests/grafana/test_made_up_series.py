@@ -37,7 +37,7 @@ def node(values):
 
 
 @pytest.mark.parametrize("up", ["1x20 0x19 1x20", outage(1)], ids=["down", "vanished"])
-def test_an_outage_ends_no_alert_and_leaves_no_tile_green(tmp_path, up):
+def test_an_outage_is_reported_before_other_alerts_end_and_leaves_no_tile_green(tmp_path, up):
     causes = {
         "DiskFull": series("pegel_log_dir_full"),
         "OfflinePartitions": series("pegel_controller_offline_partitions"),
@@ -57,8 +57,12 @@ def test_an_outage_ends_no_alert_and_leaves_no_tile_green(tmp_path, up):
     check(
         tmp_path,
         given,
-        *((minute, firing(name), 1) for name in causes for minute in (20, 40)),
-        (43, "ALERTS", None),
+        *((minute, firing(name), 1) for name in causes for minute in (20, 25)),
+        *(
+            (minute, f"{firing('BrokerDown')} or {firing('ClusterMissing')}", 1)
+            for minute in (24, 40)
+        ),
+        (47, "ALERTS", None),
         *((minute, tile, None) for tile in green for minute in (22, 40)),
     )
 
@@ -69,49 +73,63 @@ def test_a_lag_alert_outlasts_its_coordinator_but_not_its_group(tmp_path):
         series("pegel_group_waiting_seconds", "b", group="g", topic="t"): "_x21 1320+60x9 stale",
     }
     alert = firing("StalledConsumer")
-    check(tmp_path, given, *((minute, alert, 1) for minute in range(19, 30)), (35, alert, None))
+    check(tmp_path, given, *((minute, alert, 1) for minute in range(19, 30)), (39, alert, None))
 
 
-def test_a_busy_group_recovers_although_another_topic_is_offline(tmp_path):
-    given = node("1x16") | {series("pegel_controller_partitions"): "2x16"}
-    for group in "recovered", "partly-known":
-        given[series("pegel_group_waiting_seconds", group=group, topic="t")] = "60+60x10 2x5"
-    given[series("pegel_group_catch_up_seconds", group="recovered", topic="t")] = "_x12 5 stale"
-    alert = firing("StalledConsumer")
-    check(tmp_path, given, (10, alert, 2), (15, alert, 1), (15, 'ALERTS{group="recovered"}', None))
-
-
-@pytest.mark.parametrize(("offline", "held"), [(0, None), (1, 1)])
-def test_a_healthy_broker_that_is_no_target_holds_no_alert(tmp_path, offline, held):
-    given = node("1x15") | {
-        series("pegel_controller_partitions"): "2x15",
-        series("pegel_controller_offline_partitions"): f"{offline}x15",
-        series("pegel_under_replicated_partitions"): "1x10 0x4",
-        series("pegel_group_waiting_seconds", group="deleted", topic="t"): "60+60x10 stale",
-    }
-    alerts = firing("UnderReplicated"), firing("StalledConsumer")
-    check(tmp_path, given, *((at, one, n) for one in alerts for at, n in ((10, 1), (15, held))))
-
-
-def test_the_alerts_of_a_dead_pod_last_until_its_broker_is_back_or_removed(tmp_path):
-    given = node("1x10") | {
-        series("up", "b"): "1x2 0 stale",
-        series("pegel_log_dir_full", "b"): "1x2 stale",
-        series("pegel_controller_brokers", state="fenced"): "0x2 1x4 0x2",
-    }
-    check(tmp_path, given, (7, firing("DiskFull"), 1), (9, "ALERTS", None))
-
-
-def test_records_that_a_group_may_have_passed_keep_an_alert_but_raise_none(tmp_path):
+def test_records_that_a_group_may_have_passed_raise_no_alert(tmp_path):
     given = node("1x30")
-    for group, waiting in ("passed", "0x30"), ("stuck", "60+60x15 0x14"):
-        for name, values in (
-            ("lag_records", "9x30"),
-            ("lag_seconds", "60+60x30"),
-            ("waiting_seconds", waiting),
-        ):
-            given[series(f"pegel_group_{name}", group=group, topic="t")] = values
-    check(tmp_path, given, (30, firing("StalledConsumer"), 1), (30, 'ALERTS{group="passed"}', None))
+    for name, values in ("lag_seconds", "60+60x30"), ("waiting_seconds", "0x30"):
+        given[series(f"pegel_group_{name}", group="passed", topic="t")] = values
+    check(tmp_path, given, (30, "ALERTS", None))
+
+
+@pytest.mark.parametrize(
+    ("started", "fires"), [(0, None), (1860, 1)], ids=["missed scrape", "restart"]
+)
+def test_the_same_count_after_a_gap_is_news_only_after_a_restart(tmp_path, started, fires):
+    given = {
+        series("pegel_controller_leader_elections_total", type="unclean"): "3x30 stale 3x20",
+        series("pegel_start_time_seconds"): f"0x30 stale {started}x20",
+    }
+    check(tmp_path, given, (50, f"max_over_time({firing('UncleanElection')}[30m])", fires))
+
+
+def test_brokers_report_that_the_only_controller_is_dead(tmp_path):
+    """At first, one broker is merely cut off."""
+    given = {
+        series("pegel_controller_active"): "1x5 stale",
+        series("pegel_metadata_outdated"): "0x5 stale",
+        series("pegel_metadata_outdated", "broker"): "1x9",
+    }
+    alert, tile = firing("NoActiveController"), panel("Active controllers of overview")
+    check(tmp_path, given, (5, alert, None), (5, tile, 1), (8, alert, 1), (8, tile, 0))
+
+
+@pytest.mark.parametrize(
+    ("alert", "counter"),
+    [
+        ("RebalanceStorm", series("pegel_group_rebalances_total")),
+        ("ClientsLockedOut", series("pegel_authentications_total", outcome="failed")),
+    ],
+)
+def test_a_burst_raises_no_alert_but_a_lasting_problem_does(tmp_path, alert, counter):
+    given = {counter: "0x5 20+20x3 80x20 85+5x20"}
+    check(
+        tmp_path, given, (30, f"max_over_time({firing(alert)}[1h])", None), (50, firing(alert), 1)
+    )
+
+
+@pytest.mark.parametrize(
+    ("window", "closed", "drawn"), [("4m", "0x9", 0), ("59s", "0x9", None), ("4m", "0+9x9", None)]
+)
+def test_no_errors_is_drawn_only_with_evidence(tmp_path, window, closed, drawn):
+    given = node("1x9") | {
+        series("pegel_event_loop_busy_seconds_total"): "0+1x9",
+        series("pegel_protocol_errors_total", listener="client"): closed,
+        series("pegel_connections_refused_total", listener="client"): "0x9",
+    }
+    line = panel_queries("panel Errors, by API and code of overview")[1]
+    check(tmp_path, given, (9, filled_in(line.replace("$__rate_interval", window)), drawn))
 
 
 @pytest.mark.parametrize(("failing", "busy"), [("Produce", "Fetch"), ("Metadata", "FetchFollower")])

@@ -116,19 +116,18 @@ def test_alerts_use_existing_series(stack: Stack) -> None:
         for name in re.findall(r"\b(?:pegel|process|kafka)_\w+|\b\w+:pegel_[\w:]+", rule["expr"])
     }
     assert len(names) > 25
-    # This cluster has no certificates, backups, damage, failed jobs, slow broker or mirror.
+    # This cluster has no certificates, backups, damage, losses, failed jobs, slow broker or mirror.
     absent = {
         "pegel_certificate_expiry_timestamp_seconds",
+        "pegel_group_lost_records",
         "pegel_last_backup_timestamp_seconds",
         "pegel_log_damaged_replica",
         "pegel_share_group_failed_records_total",
         "pegel_slow_broker_held_up_seconds",
     }
     absent |= names & {metric.name for metric in MIRROR}
-    # This series is absent while a group's lag does not shrink.
-    catch_up = "pegel_group_catch_up_seconds"
-    assert stack.query(f"last_over_time({catch_up}[1h])")
-    assert {name for name in names - {catch_up} if not stack.query(name)} == absent
+    names.remove("pegel_memory_limit_bytes")  # That depends on the machine.
+    assert {name for name in names if not stack.query(name)} == absent
 
 
 def test_variables_of_the_dashboards_have_values(stack: Stack) -> None:

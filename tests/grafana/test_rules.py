@@ -4,22 +4,16 @@ from __future__ import annotations
 
 import re
 import subprocess
-from typing import Any
 
 import click
 import pytest
 import yaml
 
-from dev.support.prometheus import RULES, quicker, tool
+from dev.support.prometheus import RULES, alert_rules, quicker, tool
 from grafana.programs import ROOT
 from pegel_tools.cli.main import pegel
 
 PROMETHEUS = ROOT / "grafana" / "prometheus"
-
-
-def _alerts() -> list[dict[str, Any]]:
-    groups = yaml.safe_load((RULES / "alerts.yml").read_text())["groups"]
-    return [rule for group in groups for rule in group["rules"]]
 
 
 def _promtool(*arguments: str) -> str:
@@ -40,13 +34,13 @@ def test_promtool_accepts_rules_and_configuration() -> None:
 def test_every_alert_fires_and_clears_in_promtools_tests() -> None:
     path = PROMETHEUS / "tests" / "alerts.yml"
     tested = [test["name"] for test in yaml.safe_load(path.read_text())["tests"]]
-    assert tested == [alert["alert"] for alert in _alerts()]
+    assert tested == [alert["alert"] for alert in alert_rules()]
     _promtool("test", "rules", str(path))
 
 
 def test_every_alert_has_a_severity_and_a_runbook_link() -> None:
-    alerts = _alerts()
-    assert len({alert["alert"] for alert in alerts}) == len(alerts) == 44
+    alerts = alert_rules()
+    assert len({alert["alert"] for alert in alerts}) == len(alerts) == 48
     for alert in alerts:
         assert alert["labels"]["severity"] in {"critical", "warning"}
         assert set(alert["annotations"]) == {"summary", "description", "runbook"}
@@ -56,12 +50,12 @@ def test_every_alert_has_a_section_in_the_runbook_and_every_section_an_alert() -
     text = (ROOT / "docs" / "runbook.md").read_text()
     sections = re.split(r"^## (Pegel\w+)$", text, flags=re.MULTILINE)[1:]
     found = dict(zip(sections[::2], sections[1::2], strict=True))
-    names = [alert["alert"] for alert in _alerts()]
+    names = [alert["alert"] for alert in alert_rules()]
     assert list(found) == names
     for name, body in found.items():
         for part in ("**Means.**", "**Look.**", "**Do.**"):
             assert part in body, f"{name} lacks {part}"
-    for alert in _alerts():
+    for alert in alert_rules():
         assert alert["annotations"]["runbook"] == f"docs/runbook.md#{alert['alert'].lower()}"
 
 
@@ -75,7 +69,7 @@ def test_alerts_metrics_and_settings_named_in_the_runbook_exist() -> None:
     known = {metric.name for catalogue in (BROKER, EXPORTER, CLIENTS) for metric in catalogue}
     assert set(re.findall(r"(?<!:)\bpegel_\w+", text)) <= known
     mentioned = set(re.findall(r"\bPegel[A-Z]\w+", text))
-    assert mentioned <= {alert["alert"] for alert in _alerts()}
+    assert mentioned <= {alert["alert"] for alert in alert_rules()}
 
 
 def test_commands_in_the_runbook_exist_with_their_options() -> None:
@@ -102,5 +96,15 @@ def test_accelerated_rules_keep_their_expressions() -> None:
 
 
 def test_only_alerts_about_past_events_or_missing_series_end_when_their_series_do() -> None:
-    for alert in _alerts():
-        assert re.search(r"ALERTS|increase\(|changes\(| offset |absent\(", alert["expr"]), alert
+    for alert in alert_rules():
+        is_about_the_past = re.search(
+            r"increase\(|changes\(| offset |absent\(|1h]\) ==", alert["expr"]
+        )
+        assert "keep_firing_for" in alert or is_about_the_past, alert
+
+
+def test_no_rule_reads_alerts_or_matches_series_across_clusters() -> None:
+    for path in RULES.glob("*.yml"):
+        assert "ALERTS" not in path.read_text()
+        for labels in re.findall(r"\b(?:on|by) \(([^)]+)\)", path.read_text()):
+            assert labels.startswith("cluster, job")

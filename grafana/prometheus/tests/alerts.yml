@@ -25,6 +25,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PegelBrokerDown",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelNodeRestarting
+    interval: 15s
+    input_series:
+      - series: 'pegel_start_time_seconds{cluster="c",job="pegel",instance="a"}'
+        values: '0x19 300x19 600x39 1200+15x119 3000x200'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelNodeRestarting",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
   - name: PegelClusterMissing
     interval: 15s
     input_series:
@@ -110,6 +128,8 @@ tests:
     input_series:
       - series: 'pegel_under_min_isr_partitions{cluster="c",job="pegel",instance="a"}'
         values: '0x79 2x119 0x200'
+      - series: 'pegel_metadata_outdated{cluster="c",job="pegel",instance="a"}'
+        values: '0x400'
       # Cut off: other brokers lead its partitions by now.
       - series: 'pegel_under_min_isr_partitions{cluster="c",job="pegel",instance="b"}'
         values: '1x400'
@@ -263,6 +283,24 @@ tests:
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelDiskFull",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelGroupLostRecords
+    interval: 15s
+    input_series:
+      - series: 'pegel_group_lost_records{cluster="c",job="pegel",instance="a",group="g",topic="t"}'
+        values: '_x80 500x119 stale _x200'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelGroupLostRecords",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
   - name: PegelDiskFillsIn4Hours
@@ -488,6 +526,26 @@ tests:
       - expr: 'count(ALERTS{alertname="PegelRequestErrors",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelClientsLockedOut
+    interval: 15s
+    input_series:
+      - series: 'pegel_protocol_errors_total{cluster="c",job="pegel",instance="a",listener="client"}'
+        values: '0x79 1+1x119 120x200'
+      - series: 'pegel_connections_refused_total{cluster="c",job="pegel",instance="a",listener="client"}'
+        values: '0x400'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelClientsLockedOut",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
   - name: PegelEventLoopSaturated
     interval: 15s
     input_series:
@@ -657,6 +715,26 @@ tests:
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelFileDescriptors",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelMemoryNearLimit
+    interval: 15s
+    input_series:
+      - series: 'process_resident_memory_bytes{cluster="c",job="pegel",instance="a"}'
+        values: '100x79 230x119 100x200'
+      - series: 'pegel_memory_limit_bytes{cluster="c",job="pegel",instance="a"}'
+        values: '256x400'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelMemoryNearLimit",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
   - name: PegelDroppedSeries

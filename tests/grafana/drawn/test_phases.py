@@ -54,9 +54,13 @@ class TestScenario:
             ]
         assert not wrong, "\n".join([f"pictures are in {tmp_path}", *wrong])
 
-    def test_no_alert_is_interrupted_before_the_recovery(self, recording):
+    def test_no_alert_ends_before_the_failure_that_hides_it_is_reported(self, recording):
         played, stack, _ = recording
-        end = played.ends["all-dead"]
+        end = played.ends["one-dead"] + 25  # a little less than keep_firing_for
+        assert (
+            len(stack.query(f'ALERTS{{alertname="PegelBrokerDown",alertstate="firing"}} @ {end}'))
+            == 3
+        )
         for phase in "stuck", "one-dead":
             seconds = end - played.ends[phase]
             for name in Truth(phase, played, set()).alerts:

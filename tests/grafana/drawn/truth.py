@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dev.dashboards import shop
 from dev.dashboards.scenario import OFFSETS_PARTITIONS, Played
-from grafana.generate import ALERTS
+from dev.support.prometheus import alert_rules
 from pegel_bench.report.table import COLUMNS
 from tests.grafana.drawn.expectations import (
     ANY,
@@ -29,8 +29,9 @@ RECORDS = shop.BATCHES_PER_SECOND * shop.BATCH_RECORDS
 BYTES = RECORDS * (shop.RECORD_BYTES + 12)  # with the headers of records and batches
 REFUSED = about(shop.REFUSED_PER_SECOND, 0.6)
 SECONDS, SHARE, MEMORY = (0, 30), (0, 1), (20e6, 500e6)
-BILLING, ROUTE = "billing orders", "edge → centre"
-_SEVERITY = {alert.name: alert.severity for group in ALERTS.values() for alert in group}
+BILLING, ROUTE = f"{shop.GROUP} {shop.TOPIC}", "edge → centre"
+WRITER, REFUSED_CLIENT = "rdkafka 127.0.0.1", "producer-1 127.0.0.1"
+_SEVERITY = {rule["alert"]: rule["labels"]["severity"] for rule in alert_rules()}
 _STUCK = {"PegelLagGrowing", "PegelStalledConsumer"}
 _ONE_DEAD = _STUCK | {
     "PegelBrokerDown",
@@ -39,7 +40,11 @@ _ONE_DEAD = _STUCK | {
     "PegelPreferredLeaderImbalance",
     "PegelUnderReplicated",
 }
-_ALERTS = {"stuck": _STUCK, "one-dead": _ONE_DEAD, "all-dead": _ONE_DEAD | {"PegelMirrorDown"}}
+_ALERTS = {
+    "stuck": _STUCK,
+    "one-dead": _ONE_DEAD,
+    "all-dead": {"PegelBrokerDown", "PegelMirrorDown"},
+}
 
 
 class Truth:
@@ -102,6 +107,19 @@ class Truth:
             "Under-replicated": self.warning(self.lacking),
         }
 
+    def alert_rows(self, alerts: set[str]) -> Series:
+        where = {name: [BILLING] for name in _STUCK} | {
+            "PegelBrokerDown": [self.played.targets[node] for node in self.dead],
+            "PegelControllerBehind": [f"node {self.played.victim}"],
+        }
+        rows = [
+            f"{name} {_SEVERITY[name]} {place}".strip()
+            for name in alerts - HOST
+            for place in where.get(name, [""])
+        ]
+        # An alert about the host's disk can fire for both directories of a node.
+        return Series(dict.fromkeys(rows, 1), others=(1, 2) if alerts & HOST else None)
+
     def cluster(self) -> Board:
         alerts = self.alerts - {"PegelMirrorDown"}
         return self.partition_tiles() | {
@@ -111,12 +129,9 @@ class Truth:
             "Consumer lag": self.lag_tile(),
             "Alerts firing": Tile(len(alerts), "red") if alerts else FINE,
             "Nodes": Series({}, others=(0, 1), total=len(self.alive)),
-            # An alert about the host's disk can fire for both directories of each node.
-            "Alerts": Series(
-                {f"{name} {_SEVERITY[name]}": (1, 6 if name in HOST else 3) for name in alerts}
-            ),
+            "Alerts": self.alert_rows(alerts),
             "Leaders, by broker": self.nodes(ANY, total=self.partitions),
-            "Records in, by topic": self.loaded({"orders": about(RECORDS)}, "no topics"),
+            "Records in, by topic": self.loaded({shop.TOPIC: about(RECORDS)}, "no topics"),
             "Produce: time until acknowledged": self.loaded(
                 dict.fromkeys(("p50", "p99", "p99.9"), SECONDS)
             ),
@@ -126,18 +141,18 @@ class Truth:
             "Errors, by API and code": self.loaded(
                 {"Produce MESSAGE_TOO_LARGE": REFUSED}, "no errors"
             ),
-            "Most refused clients": self.loaded({"till-seven": REFUSED}, "none"),
+            "Most refused clients": self.loaded({REFUSED_CLIENT: REFUSED}, "none"),
             "Busiest clients: requests": self.loaded(
-                {"shop": about(shop.BATCHES_PER_SECOND)}, others=(0, 50)
+                {WRITER: about(shop.BATCHES_PER_SECOND)}, others=(0, 50)
             ),
             "Busiest clients: bytes in": self.loaded(
-                {"shop": about(BYTES), "till-seven": POSITIVE}, others=(0, BYTES / 4)
+                {WRITER: about(BYTES), REFUSED_CLIENT: POSITIVE}, others=(0, BYTES / 4)
             ),
             "Busiest clients: bytes out": self.loaded(
                 {"pegel-mirror": about(BYTES, 0.3)}, others=(0, 2 * BYTES)
             ),
-            "Bytes in, by topic": self.loaded({"orders": about(BYTES)}, "no topics"),
-            "Bytes out to consumers, by topic": self.loaded({"orders": self.sent}, "no topics"),
+            "Bytes in, by topic": self.loaded({shop.TOPIC: about(BYTES)}, "no topics"),
+            "Bytes out to consumers, by topic": self.loaded({shop.TOPIC: self.sent}, "no topics"),
             "Requests, by API": self.loaded(
                 {"Produce": about(shop.BATCHES_PER_SECOND)}, "Produce", ANY
             ),
@@ -198,15 +213,17 @@ class Truth:
         copied = 2 * (len(self.alive) - 1) * BYTES * self.is_loaded  # sent, and received
         return self.partition_tiles() | {
             "One failure from refusing writes": self.warning(self.lacking),
-            "Bytes in": self.loaded({"orders": about(BYTES)}),
-            "Bytes out": self.loaded({"orders": self.sent}),
+            "Bytes in": self.loaded({shop.TOPIC: about(BYTES)}),
+            "Bytes out": self.loaded({shop.TOPIC: self.sent}),
             "Size on disk, all replicas": self.loaded(
-                {"orders": (100 * BYTES, 1500 * BYTES), "__consumer_offsets": POSITIVE}
+                {shop.TOPIC: (100 * BYTES, 1500 * BYTES), "__consumer_offsets": POSITIVE}
             ),
-            "Partitions with a replica out of sync": self.each_partition("orders ", 1)
+            "Partitions with a replica out of sync": self.each_partition(f"{shop.TOPIC} ", 1)
             if self.dead
             else NOTHING,
-            "Failed batches and reads": self.loaded({"orders produce": REFUSED, "orders fetch": 0}),
+            "Failed batches and reads": self.loaded(
+                {f"{shop.TOPIC} produce": REFUSED, f"{shop.TOPIC} fetch": 0}
+            ),
             "Batches, by acknowledgement": self.loaded(
                 {"acks=0": 0, "acks=1": 0, "acks=all": about(shop.BATCHES_PER_SECOND)}
             ),
@@ -221,9 +238,11 @@ class Truth:
             "Committed data lost": Series({"truncations": 0}),
             "Oldest open transaction": self.nodes(0),
             "Duplicates of idempotent producers": self.zeros("batches"),
-            "Largest partitions": self.each_partition("orders ", (10 * BYTES, 150 * BYTES)),
-            "Log end, by partition": self.each_partition("orders-", (10 * RECORDS, 150 * RECORDS)),
-            "Followers behind, by partition": self.each_partition("orders-", behind),
+            "Largest partitions": self.each_partition(f"{shop.TOPIC} ", (10 * BYTES, 150 * BYTES)),
+            "Log end, by partition": self.each_partition(
+                f"{shop.TOPIC}-", (10 * RECORDS, 150 * RECORDS)
+            ),
+            "Followers behind, by partition": self.each_partition(f"{shop.TOPIC}-", behind),
         }
 
     def controller(self) -> Board:
@@ -285,8 +304,8 @@ class Truth:
             "Lag in records, by group and topic": self.loaded({BILLING: self.lag}),
             "Time to catch up": NOTHING if self.is_stuck else self.live({}, ANY),
             "Records read": self.loaded({BILLING: self.read}),
-            "Records written": self.loaded({"orders": about(RECORDS)}),
-            "Members": self.loaded({"billing": 1}),
+            "Records written": self.loaded({shop.TOPIC: about(RECORDS)}),
+            "Members": self.loaded({shop.GROUP: 1}),
             "Groups without members": NOTHING,
         }
 
@@ -295,6 +314,7 @@ class Truth:
         return self.lag_panels() | {
             "Groups": self.tile(int(self.is_loaded), "blue"),
             "Largest lag of one partition": self.loaded({BILLING: self.partition_lag}),
+            "Records that were deleted unread": NOTHING,
             "Offset commits": self.live({"partitions": POSITIVE if is_reading else 0}),
             "Rebalances": self.zeros("rebalances", "members lost"),
             "Groups, by state": self.live({"Stable": int(self.is_loaded)}, 0),
@@ -316,7 +336,7 @@ class Truth:
         }
 
     def mirror(self) -> Board:
-        topic = f"{ROUTE} orders"
+        topic = f"{ROUTE} {shop.TOPIC}"
         return {
             "Routes down": FINE if self.alive else Tile(1, "red"),
             "The copy is behind by": Tile(SECONDS, "green") if self.is_loaded else UNKNOWN,

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import resource
 import socket
+import ssl
 import subprocess
 import sys
 import threading
@@ -15,6 +16,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pegel
+from pegel.runtime.parsing.addresses import parse_address
 from pegel.testing import LocalCluster
 from tests.grafana.load import TOPIC
 from tests.grafana.runbook.trial import Trial, tries
@@ -316,6 +318,7 @@ def test_members_join_and_leave_repeatedly(trial: Trial, stage: Scene, tmp_path:
             trial.fires(120)
             trial.names(1)
             trial.look()
+        trial.run("pegel groups delete restless")
         trial.clears()
 
 
@@ -370,4 +373,52 @@ def test_a_broker_hosts_very_many_replicas(trial: Trial, tmp_path: Path) -> None
         trial.fires()
         trial.look()
         trial.do("pegel topics delete")
+        trial.clears()
+
+
+@tries(
+    "PegelGroupLostRecords",
+    look={DESCRIBE: "lost up to 90 records of brief-0", EXPLAIN: "no members"},
+    do={
+        "pegel topics alter TOPIC --set retention.ms=-1": "^altered",
+        "pegel groups delete GROUP": "deleted",
+    },
+)
+def test_retention_deletes_unread_records(trial: Trial, tmp_path: Path) -> None:
+    settings = SETTINGS | {"log.retention.check.interval.ms": "1000"}
+    with LocalCluster(brokers=1, settings=settings) as cluster, watched(tmp_path, cluster) as stack:
+        trial.on(Scene(cluster, stack))
+        trial.names(1, TOPIC="brief", GROUP=GROUP)
+        with pegel.Client(cluster.bootstrap) as client:
+            client.create_topic("brief", partitions=1, config={"retention.ms": 2000})
+            client.send_many("brief", [b"x"] * 100)
+            client.admin.alter_group_offsets(GROUP, {("brief", 0): 10})
+        trial.fires()
+        trial.look()
+        trial.sees("pegel cluster health", "lost up to 90")
+        trial.do("pegel topics")
+        trial.do("pegel groups")
+        trial.clears()
+
+
+@tries(
+    "PegelClientsLockedOut",
+    look={
+        "journalctl -u pegel -p warning": "refusing 127.0.0.1",
+        "panel Most refused clients of Cluster overview": 'TLS handshake.*host="127.0.0.1"',
+    },
+)
+def test_a_client_trusts_another_authority(trial: Trial, tmp_path: Path) -> None:
+    def connect() -> None:
+        address = parse_address(cluster.nodes[1].client)
+        with socket.create_connection(address) as plain, contextlib.suppress(ssl.SSLError):
+            ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_socket(plain, server_hostname="localhost")
+        time.sleep(0.3)
+
+    with LocalCluster(brokers=1, tls=True) as cluster, watched(tmp_path, cluster) as stack:
+        trial.on(Scene(cluster, stack))
+        trial.names(1)
+        with again_and_again(connect):
+            trial.fires()
+            trial.look()
         trial.clears()
