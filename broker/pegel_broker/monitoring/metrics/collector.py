@@ -161,8 +161,8 @@ def _process(node: NodeComponents) -> Iterator[Reading]:
     yield one(d.start_time, process_stats.started_at)
     yield one(d.loop_lag, process_stats.lag)
     yield one(d.loop_busy, process_stats.busy_seconds())
-    if (limit := memory_limit()) is not None and limit < _UNLIMITED_BYTES:
-        yield one(d.memory_limit, limit)
+    limit = memory_limit()
+    yield d.memory_limit, [(_EMPTY, limit)] if limit and limit < _UNLIMITED_BYTES else []
     dropped = 0 if node.replicas is None else partitions.series_dropped(node.replicas)
     if node.group_lag is not None:
         dropped += _SERIES_PER_LAG * node.group_lag.dropped
