@@ -181,7 +181,10 @@ def test_a_controller_is_down(trial: Trial, stage: Scene) -> None:
     trial.do(HEALTH, seconds=60)
 
 
-@tries("PegelCutLink", look={HEALTH: "cannot reach each other(.*\n)*.*can lose (any one of|only) "})
+@tries(
+    "PegelCutLink",
+    look={HEALTH: "cannot reach each other(.*\n)*.*can lose (any one of|only|no node) "},
+)
 def test_two_nodes_cannot_reach_each_other(trial: Trial, cuttable: Scene) -> None:
     trial.on(cuttable)
     active = cuttable.cluster.active_controller()

@@ -13,7 +13,7 @@ from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from tests.grafana.load import TOPIC
 from tests.grafana.runbook.trial import SERVE, Trial, tries
-from tests.grafana.theatre import MARKS, SETTINGS, Scene, disk_of, scene, small_disk
+from tests.grafana.theatre import MARKS, SETTINGS, Scene, disk_of, scene, small_disk, watched
 
 pytestmark = MARKS
 # Like a disk a thousand times as large, on which five minutes are enough as well.
@@ -72,9 +72,10 @@ def test_a_log_directory_fails(trial: Trial, stage: Scene) -> None:
 def test_a_topic_fills_the_disk(trial: Trial, tmp_path: Path) -> None:
     with small_disk(tmp_path / "disk", 256) as disk:
         cluster = LocalCluster(brokers=3, settings=SMALL, data_dir=disk.directory / "data")
-        with scene(tmp_path / "prometheus", cluster=cluster, alertmanager=False) as staged:
+        with cluster, watched(tmp_path / "prometheus", cluster) as stack:
+            staged = Scene(cluster, stack)  # without a load, which would go on filling the disk
             trial.on(staged)
-            trial.names(1, TOPIC="big", BYTE=1 << 20)
+            trial.names(1, TOPIC="big", BYTE=1 << 16)  # less than the newest segment
             trial.run("pegel topics create big --partitions 3 --replication 3")
             staged.ask(lambda client: _write(client, "big", 8 << 20))
             # Other programs use most of the rest.
@@ -121,8 +122,9 @@ def test_a_full_disk_rejects_records(trial: Trial, tmp_path: Path) -> None:
 def test_a_topic_grows_quickly(trial: Trial, tmp_path: Path) -> None:
     with small_disk(tmp_path / "disk", 256) as disk:
         cluster = LocalCluster(brokers=3, settings=SMALL, data_dir=disk.directory / "data")
-        with scene(tmp_path / "prometheus", cluster=cluster, alertmanager=False) as staged:
-            disk.fill(110 << 20)
+        with cluster, watched(tmp_path / "prometheus", cluster) as stack:
+            staged = Scene(cluster, stack)  # without a load, which would go on filling the disk
+            disk.fill(130 << 20)
             trial.on(staged, already=True)
             trial.names(1, TOPIC="growing", BYTE=1 << 20)
             trial.run("pegel topics create growing --partitions 3 --replication 3")
