@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping, Sequence
 from dataclasses import InitVar, dataclass, field
-from typing import NamedTuple, Protocol, TypeVar, cast
+from typing import Any, NamedTuple, Protocol, TypeVar, cast
 
 from pegel.protocol.schema import Message
 from pegel.runtime import World
@@ -202,6 +202,8 @@ class Request(NamedTuple):
     close: Callable[[Exception], None] | None = None
     # Whether responses to other requests of the connection are ready, and wait for their turn.
     holds_up_responses: Callable[[], bool] = bool
+    # Runs the rest of a produce request, and handles no later request of the connection meanwhile.
+    run_alone: Callable[[Coroutine[Any, Any, Answer]], asyncio.Future[Answer]] | None = None
 
     @property
     def address(self) -> str:

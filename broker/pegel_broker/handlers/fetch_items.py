@@ -24,11 +24,13 @@ PREFERRED_REPLICA: Final = 11
 FLEXIBLE: Final = 12
 TOPIC_ID: Final = 13
 
-# A partition from each of these versions on. The last byte is its number of tagged fields.
-_ROW_4: Final = Struct(">iqi")
-_ROW_5: Final = Struct(">iqqi")
-_ROW_9: Final = Struct(">iiqqi")
-_ROW_12: Final = Struct(">iiqiqix")
+# A partition, by version. In flexible versions, the last byte is its number of tagged fields.
+_ROWS: Final = (
+    [Struct(">iqi")] * LOG_START
+    + [Struct(">iqqi")] * (LEADER_EPOCH - LOG_START)
+    + [Struct(">iiqqi")] * (FLEXIBLE - LEADER_EPOCH)
+    + [Struct(">iiqiqix")]
+)
 
 
 class FetchItems:
@@ -48,7 +50,7 @@ class FetchItems:
         self, request: FetchRequest, version: int, frame: memoryview, at: int, elements_left: int
     ) -> tuple[list[FetchItem], int, int]:
         """Read ``request.topics``; see ``ReadArray``."""
-        is_flexible, layout = version >= FLEXIBLE, _layout(version)
+        is_flexible, layout = version >= FLEXIBLE, _ROWS[min(version, FLEXIBLE)]
         repeats = request.session_epoch == FINAL_EPOCH
         data, width = frame.tobytes(), layout.size
         items: list[FetchItem] = []
@@ -85,12 +87,6 @@ class FetchItems:
         if self._count > 2 * len(items):
             self._known, self._count = {}, 0
         return items, at, elements_left
-
-
-def _layout(version: int) -> Struct:
-    if version >= FLEXIBLE:
-        return _ROW_12
-    return _ROW_9 if version >= LEADER_EPOCH else _ROW_5 if version >= LOG_START else _ROW_4
 
 
 def _item(name: str, topic_id: UUID, version: int, fields: tuple[int, ...]) -> FetchItem:

@@ -10,6 +10,7 @@ Without an authorizer, any authenticated user may abort, but only brokers may co
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Coroutine
 
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -25,6 +26,13 @@ from pegel.protocol.schema import Message
 from pegel_broker.coordinator.lost_ends.receipts import Receipt, receipt_key
 from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.turns import (
+    ELEMENTS_PER_TURN,
+    WRITES_PER_TURN,
+    Steps,
+    answer_later,
+    in_turns,
+)
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.results import PartitionProduceResult
 
@@ -34,6 +42,11 @@ TIMEOUT_MS = 5_000
 
 @handles(ApiKey.WRITE_TXN_MARKERS)
 def write_txn_markers(request: Request) -> Answer:
+    answer = in_turns(_write_all(request))
+    return answer_later(answer) if isinstance(answer, Coroutine) else answer
+
+
+def _write_all(request: Request) -> Steps[Message | asyncio.Future[Message]]:
     message, broker = request.message, request.broker
     assert isinstance(message, WriteTxnMarkersRequest)
     # With an authorizer, the client has already been authorized for the cluster.
@@ -68,6 +81,7 @@ def write_txn_markers(request: Request) -> Answer:
                     else:
                         entry.error_code = written.error
                 partitions.append(entry)
+                yield ELEMENTS_PER_TURN // WRITES_PER_TURN
             answer.topics.append(
                 WritableTxnMarkerTopicResult(name=topic.name, partitions=partitions)
             )
@@ -117,7 +131,7 @@ def _when_committed(
             if not left and not done.done():
                 done.set_result(response)
 
-        if operation.done:  # completed by a later marker in this request
+        if operation.done:  # completed while later markers were written
             on_done(operation.result)
         else:
             operation.on_done = on_done

@@ -8,6 +8,7 @@ adds it to the transaction (KIP-890).
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Sequence
 from functools import partial
 
@@ -17,12 +18,14 @@ from pegel.protocol.messages.produce import (
     BatchIndexAndErrorMessage,
     LeaderIdAndEpoch,
     NodeEndpoint,
+    PartitionProduceData,
     PartitionProduceResponse,
     ProduceRequest,
     ProduceResponse,
     TopicProduceData,
     TopicProduceResponse,
 )
+from pegel.protocol.mypyc_support import Forwarded
 from pegel.protocol.record_batch.batch import (
     HEADER_SIZE,
     MAGIC,
@@ -38,6 +41,7 @@ from pegel_broker.handlers.find_coordinator import NO_TRANSACTIONS
 from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import leader_endpoints
+from pegel_broker.handlers.turns import answer_later
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.prompt_future import PromptFuture
 from pegel_broker.replication.results import PartitionProduceResult
@@ -56,12 +60,16 @@ _UNKNOWN_CODEC = PartitionProduceResult(
 
 # Kafka's own client id for clients that may write to internal topics.
 ADMIN_CLIENT_ID = "__admin_client"
+# Appending this many small batches takes about 20 ms.
+BATCHES_PER_TURN = 500
+
+_Batch = tuple[TopicProduceData, PartitionProduceData]
 _Result = PartitionProduceResult | DelayedProduce
 
 
 @handles(ApiKey.PRODUCE)
 def produce(request: Request) -> Answer:
-    message, broker = request.message, request.broker
+    message = request.message
     assert isinstance(message, ProduceRequest)
     if message.acks not in {-1, 0, 1}:
         return _respond(
@@ -74,49 +82,87 @@ def produce(request: Request) -> Answer:
         if message.acks == 0:
             raise _closing(refused)
         return _respond(request, message, [refused] * _size(message))
-    results: list[_Result] = []
-    pending: list[DelayedProduce] = []
-    acks, timeout_ms, replicas = message.acks, message.timeout_ms, broker.replicas
+    batches: list[_Batch] = []
     for topic in message.topic_data:
-        name = _topic_name(broker, topic, request.version)
         for partition in topic.partition_data:
-            result: _Result
-            if name is None:
-                result = PartitionProduceResult(ErrorCode.UNKNOWN_TOPIC_ID)
-            elif name in INTERNAL_TOPICS and request.client_id != ADMIN_CLIENT_ID:
-                result = PartitionProduceResult(
-                    ErrorCode.INVALID_TOPIC_EXCEPTION,
-                    message=f"only the brokers write to {name}: choose another topic",
-                )
+            batches.append((topic, partition))  # noqa: PERF401 (a comprehension is another call)
+    if len(batches) <= BATCHES_PER_TURN or request.run_alone is None:
+        return _answer(request, message, _append(request, message, batches))
+    # The connection's next request must not overtake these batches.
+    appended = request.run_alone(_append_in_turns(request, message, batches))
+    return None if message.acks == 0 else answer_later(appended)
+
+
+async def _append_in_turns(
+    request: Request, message: ProduceRequest, batches: list[_Batch]
+) -> Answer:
+    results: list[_Result] = []
+    for begin in range(0, len(batches), BATCHES_PER_TURN):
+        results += _append(request, message, batches[begin : begin + BATCHES_PER_TURN])
+        await Forwarded(asyncio.sleep(0))
+    return _answer(request, message, results)
+
+
+def _append(request: Request, message: ProduceRequest, batches: list[_Batch]) -> list[_Result]:
+    results: list[_Result] = []
+    acks, timeout_ms, broker = message.acks, message.timeout_ms, request.broker
+    named: TopicProduceData | None = None
+    name: str | None = None
+    for topic, partition in batches:
+        if topic is not named:
+            named, name = topic, _topic_name(broker, topic, request.version)
+        result: _Result
+        if name is None:
+            result = PartitionProduceResult(ErrorCode.UNKNOWN_TOPIC_ID)
+        elif name in INTERNAL_TOPICS and request.client_id != ADMIN_CLIENT_ID:
+            result = PartitionProduceResult(
+                ErrorCode.INVALID_TOPIC_EXCEPTION,
+                message=f"only the brokers write to {name}: choose another topic",
+            )
+        else:
+            records = partition.records
+            assert records is None or isinstance(records, memoryview)
+            if request.version < ZSTD_FROM and _is_zstd(records):
+                result = _UNKNOWN_CODEC
+            elif is_transactional(records):
+                assert records is not None
+                result = _in_transaction(request, message, name, partition.index, records)
             else:
-                records = partition.records
-                assert records is None or isinstance(records, memoryview)
-                if request.version < ZSTD_FROM and _is_zstd(records):
-                    result = _UNKNOWN_CODEC
-                elif is_transactional(records):
-                    assert records is not None
-                    result = _in_transaction(request, message, name, partition.index, records)
-                else:
-                    result = replicas.produce(
-                        name, partition.index, records, acks, timeout_ms, request.peer
-                    )
-            results.append(result)
-            if isinstance(result, DelayedProduce):
-                pending.append(result)
-                if acks == 0 and not result.done:
-                    result.on_done = partial(_close_if_refused, request, topic)
-                elif acks == 0:
-                    _close_if_refused(request, topic, result.result)
-            elif acks == 0 and result.error:
-                _count_failed(request, topic)
-    if acks == 0:
+                result = broker.replicas.produce(
+                    name, partition.index, records, acks, timeout_ms, request.peer
+                )
+        results.append(result)
+        if isinstance(result, DelayedProduce):
+            if acks == 0 and not result.done:
+                result.on_done = partial(_close_if_refused, request, topic)
+            elif acks == 0:
+                _close_if_refused(request, topic, result.result)
+        elif acks == 0 and result.error:
+            _count_failed(request, topic)
+    return results
+
+
+def _answer(request: Request, message: ProduceRequest, results: list[_Result]) -> Answer:
+    """The response, when the last partition is acknowledged; one future for all of them."""
+    if message.acks == 0:
         for result in results:
             if isinstance(result, PartitionProduceResult) and result.error:
                 raise _closing(result)
         return None
-    if pending:
-        return _wait(request, message, results, pending)
-    return _respond(request, message, results)
+    response = PromptFuture(loop=request.broker.replicas.purgatory.loop)
+    left = 0
+
+    def done(_: PartitionProduceResult) -> None:
+        nonlocal left
+        left -= 1
+        if not left:
+            response.set_from(partial(_respond, request, message), results)
+
+    for result in results:
+        if isinstance(result, DelayedProduce) and not result.done:
+            result.on_done = done
+            left += 1
+    return response if left else _respond(request, message, results)
 
 
 def _closing(refused: PartitionProduceResult) -> CloseConnectionError:
@@ -214,29 +260,6 @@ def _topic_name(broker: Broker, topic: TopicProduceData, version: int) -> str | 
         return topic.name
     state = broker.image.topics_by_id.get(topic.topic_id)
     return None if state is None else state.name
-
-
-def _wait(
-    request: Request,
-    message: ProduceRequest,
-    results: Sequence[_Result],
-    pending: Sequence[DelayedProduce],
-) -> Answer:
-    """The response, when the last partition is acknowledged; one future for all of them."""
-    response = PromptFuture(loop=request.broker.replicas.purgatory.loop)
-    left = 0
-
-    def done(_: PartitionProduceResult) -> None:
-        nonlocal left
-        left -= 1
-        if not left:
-            response.set_from(partial(_respond, request, message), results)
-
-    for operation in pending:
-        if not operation.done:
-            operation.on_done = done
-            left += 1
-    return response if left else _respond(request, message, results)
 
 
 def _count_failed(request: Request, topic: TopicProduceData) -> None:

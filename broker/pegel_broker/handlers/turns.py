@@ -9,11 +9,11 @@ without a task.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine, Generator
+from collections.abc import Awaitable, Callable, Coroutine, Generator
 from typing import Any, TypeVar
 
 from pegel.protocol.schema import Message
-from pegel_broker.handlers.context import Handler, Request
+from pegel_broker.handlers.context import Answer, Handler, Request
 
 T = TypeVar("T")
 Steps = Generator[int, None, T]
@@ -48,6 +48,13 @@ async def completed(steps: Steps[T]) -> T:
             result: T = end.value
             return result
         await asyncio.sleep(0)
+
+
+async def answer_later(work: Awaitable[Answer]) -> Message:
+    """Return the response of work that takes several turns, and may then have to wait."""
+    answer = await work
+    assert answer is not None
+    return answer if isinstance(answer, Message) else await answer
 
 
 async def _after_pause(steps: Steps[T]) -> T:

@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import Protocol, TypeGuard
+from typing import Any, Protocol, TypeGuard
 
 from pegel.metrics.listener import ListenerCounters
 from pegel.protocol.api_keys import APIS, ApiKey
@@ -32,7 +32,7 @@ from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.handlers.api_versions import refused
 from pegel_broker.handlers.authorization.gate import answer as answer_within
 from pegel_broker.handlers.confirmed import UnconfirmedError
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.fetch_items import FetchItems
 from pegel_broker.handlers.registry import advertised, handlers
 from pegel_broker.network.accounting import Accounting, ResponseSlot, Sender
@@ -136,6 +136,7 @@ class ClientConnection(FrameProtocol):
         self._queued_bytes = 0  # of the request that waits for the disk, or for its check
         self._receiving = shared.receiving
         self._received = 0  # bytes of the incomplete frame, as reported to ``_receiving``
+        self._alone: asyncio.Task[Answer] | None = None  # see ``Request.run_alone``
         self._starved = False
         self._retired = False
         self._throttle = Throttle(shared.now)
@@ -297,6 +298,7 @@ class ClientConnection(FrameProtocol):
             listener=self.listener,
             close=self._close_for,
             holds_up_responses=self._has_ready_response,
+            run_alone=self._run_alone,
         )
         accounting = self._accounting
         stats, allowed_wait = accounting.of(header.api_key, message)
@@ -343,8 +345,28 @@ class ClientConnection(FrameProtocol):
     def _has_ready_response(self) -> bool:
         return any(slot.message is not None for slot in self._slots)
 
+    def _run_alone(self, work: Coroutine[Any, Any, Answer]) -> asyncio.Future[Answer]:
+        self._alone = self._loop.create_task(work)
+        self._hold()
+        return self._alone
+
+    def _after_alone(self, message: ProduceRequest, size: int, work: asyncio.Task[Answer]) -> None:
+        self._alone = None
+        self._receiving.on_queued(-size)
+        if work.cancelled():
+            return
+        if isinstance(error := work.exception(), Exception):
+            self._close_for(error)
+            return
+        self._await_room(message, size)
+        self._release()
+
     def _await_room(self, message: ProduceRequest, size: int) -> None:
         """Stop reading from a producer if the disk or the checks of batches cannot keep up."""
+        if self._alone is not None:
+            self._receiving.on_queued(size)
+            self._alone.add_done_callback(partial(self._after_alone, message, size))
+            return
         if self._queued_bytes:
             return
         replicas = self._broker.replicas
@@ -547,6 +569,7 @@ class ClientConnection(FrameProtocol):
         waits = (
             self.paused
             or self._queued_bytes
+            or self._alone is not None
             or self._starved
             or self._large is not None
             or self._encoding is not None

@@ -135,18 +135,19 @@ def decode_request(
         ProtocolError: unknown API or version, or bytes that are not a valid request.
     """
     api_key, version, _, _, position = header
-    cls = _request_type(api_key, version)
-    return _decode(cls, version, frame, position, max_request_elements(api_key), read)
+    cls, max_elements = _request_type(api_key, version)
+    return _decode(cls, version, frame, position, max_elements, read)
 
 
 @cache
-def _request_type(api_key: int, version: int) -> type[Message]:
+def _request_type(api_key: int, version: int) -> tuple[type[Message], int]:
+    """The class of a request, and the array elements that it may have."""
     info = APIS.get(api_key)
     if info is None:
         raise ProtocolError(f"unknown API key {api_key}")
     if not info.min_version <= version <= info.max_version:
         raise ProtocolError(f"{info.name} has no version {version}")
-    return REQUESTS[api_key]
+    return REQUESTS[api_key], max_request_elements(api_key)
 
 
 def max_request_elements(api_key: int) -> int:

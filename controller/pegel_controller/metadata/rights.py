@@ -6,6 +6,7 @@ resource has an empty name: older releases take unknown names for broker ids.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from functools import cache, lru_cache
 from urllib.parse import quote, unquote
@@ -25,6 +26,7 @@ PLACE = (RESOURCE_RIGHTS, "")
 _NOTHING: Mapping[str, str] = {}
 # Characters that need no quoting in a name, besides letters and digits.
 _PLAIN = ":*/=,@+#"
+_is_plain = re.compile(rf"[-.\w{_PLAIN}]*", re.ASCII).fullmatch
 
 
 def record_of(key: str, *, removed: bool = False) -> ConfigRecord:
@@ -34,7 +36,11 @@ def record_of(key: str, *, removed: bool = False) -> ConfigRecord:
 def key_of(rule: Rule) -> str:
     """Readable, since events show it: ``allow User:alice read topic literal orders *``."""
     form = _key_form(rule.permission, rule.operation, rule.resource, rule.pattern)
-    return form.format(*[quote(word, _PLAIN) for word in (rule.principal, rule.name, rule.host)])
+    return form.format(*[_quoted(word) for word in (rule.principal, rule.name, rule.host)])
+
+
+def _quoted(word: str) -> str:
+    return word if _is_plain(word) else quote(word, _PLAIN)  # quoting is slow
 
 
 @cache

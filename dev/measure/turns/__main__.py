@@ -19,7 +19,7 @@ from dev.support.node import RawClient
 LIMIT_MS = 100
 
 
-async def _run(node: ProbedNode, chosen: list[Cases], scale: float, *, is_wide: bool) -> int:
+async def _run(node: ProbedNode, chosen: list[Cases], scale: float) -> int:
     """Print a line for each case, and return how many took too long or failed."""
     problems = 0
 
@@ -36,7 +36,7 @@ async def _run(node: ProbedNode, chosen: list[Cases], scale: float, *, is_wide: 
             print(textwrap.indent(textwrap.fill(", ".join(causes), 68), " " * 12))
 
     with closing(RawClient(*await asyncio.open_connection(*node.client))) as client:
-        site = Site(client, node.http, scale, measuring, is_wide=is_wide)
+        site = Site(client, node.http, scale, measuring)
         for cases in chosen:
             try:
                 await cases(site)
@@ -59,16 +59,13 @@ def main() -> int:
         metavar="PART",
         help=f"{', '.join(PARTS)}; the last two need groups",
     )
-    parser.add_argument(
-        "--wide", action="store_true", help="let one producer or group use all partitions"
-    )
     options = parser.parse_args()
     chosen = [cases for name, part in PARTS.items() if name in options.only for cases in part]
     with (
         TemporaryDirectory(prefix="pegel-turns-") as folder,
         closing(ProbedNode(Path(folder))) as node,
     ):
-        problems = asyncio.run(_run(node, FIRST + chosen, options.scale, is_wide=options.wide))
+        problems = asyncio.run(_run(node, FIRST + chosen, options.scale))
     print(f"Cases that failed or held the loop for more than {LIMIT_MS} ms: {problems}")
     return 1 if problems else 0
 

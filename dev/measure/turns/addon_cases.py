@@ -20,7 +20,9 @@ async def queues(site: Site) -> None:
         "max_records": site.count(500),
         "batch_size": 500,
     }
-    fetched = await site.measure("ShareFetch", topics=site.own_partitions(), **member, **limits)
+    fetched = await site.measure(
+        "ShareFetch", topics=site.partitions(site.some_topics), **member, **limits
+    )
     accepted = [
         {
             "topic_id": topic.topic_id,

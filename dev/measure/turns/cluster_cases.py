@@ -53,14 +53,13 @@ async def create(site: Site) -> None:
     created = await site.measure("CreateTopics", topics=wanted)
     site.topic_ids = {topic.name: topic.topic_id for topic in created.topics}
     data = site.partitions(records=_batch(5))
-    await site.ask("Produce", acks=-1, timeout_ms=WAIT_MS, topic_data=data)
-    data = site.own_partitions(records=_batch(5))
+    await site.measure("Produce", "first", acks=-1, timeout_ms=WAIT_MS, topic_data=data)
     await site.measure("Produce", acks=-1, timeout_ms=WAIT_MS, topic_data=data)
 
 
 async def records(site: Site) -> None:
     for case, offset, epoch in (("", 0, -1), ("at the end", 10, -1), ("new session", 0, 0)):
-        wanted = site.own_partitions(fetch_offset=offset, partition_max_bytes=1 << 20)
+        wanted = site.partitions(fetch_offset=offset, partition_max_bytes=1 << 20)
         await site.measure(
             "Fetch", case, topics=wanted, session_epoch=epoch, min_bytes=1, max_wait_ms=100
         )

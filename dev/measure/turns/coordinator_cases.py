@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from dev.measure.turns.site import PARTITIONS, WAIT_MS, Site
-from pegel_broker.coordinator.transaction.marker_queue import MAX_MARKERS
+from dev.measure.turns.site import WAIT_MS, Site
 
 
 async def find(site: Site) -> None:
@@ -18,9 +17,7 @@ async def offsets(site: Site) -> None:
     groups, few = site.names("group", 100), site.partitions(site.topics[:10], committed_offset=1)
     for group in groups:
         await site.ask("OffsetCommit", group_id=group, topics=few)
-    await site.measure(
-        "OffsetCommit", group_id="wide", topics=site.own_partitions(committed_offset=1)
-    )
+    await site.measure("OffsetCommit", group_id="wide", topics=site.partitions(committed_offset=1))
     await site.measure(
         "OffsetFetch", "all groups", groups=[{"group_id": g, "topics": None} for g in groups]
     )
@@ -106,7 +103,7 @@ async def transactions(site: Site) -> None:
     await site.measure("AddPartitionsToTxn", transactions=[{"topics": site.partitions(), **own}])
     await site.measure("AddOffsetsToTxn", group_id="wide", **own)
     await site.measure(
-        "TxnOffsetCommit", group_id="wide", topics=site.own_partitions(committed_offset=2), **own
+        "TxnOffsetCommit", group_id="wide", topics=site.partitions(committed_offset=2), **own
     )
     await site.measure("ListTransactions", transactional_id_pattern="trans.*")
     await site.measure("DescribeTransactions", transactional_ids=names)
@@ -114,7 +111,7 @@ async def transactions(site: Site) -> None:
     marker = {
         "producer_id": began.producer_id + 1,
         "transaction_result": True,
-        "topics": site.partitions()[: MAX_MARKERS // PARTITIONS],
+        "topics": site.partitions(),
     }
     await site.measure("WriteTxnMarkers", markers=[marker])
 

@@ -51,8 +51,6 @@ class Site:
         http: tuple[str, int],
         scale: float,
         measuring: Measuring,
-        *,
-        is_wide: bool = False,
     ) -> None:
         self._client = client
         self._http = http
@@ -61,8 +59,6 @@ class Site:
         # At ten times the size, a request for all partitions just fits into 10,000 elements.
         self.topics = self.names("topic", 90)
         self.some_topics = self.names("topic", 10)
-        # The topics of one producer, consumer or group. Tools ask about all topics.
-        self.own_topics = self.topics if is_wide else self.some_topics
         self.topic_ids: dict[str, UUID] = {}
 
     def count(self, usual: int) -> int:
@@ -74,9 +70,6 @@ class Site:
     def partitions(self, topics: Iterable[str] | None = None, **fields: Any) -> list[Any]:
         """All partitions of these topics or of all, in the form of whichever request gets them."""
         return [_Topic(name, self.topic_ids[name], fields) for name in topics or self.topics]
-
-    def own_partitions(self, **fields: Any) -> list[Any]:
-        return self.partitions(self.own_topics, **fields)
 
     async def ask(self, api: str, *, expect: int = 0, **fields: Any) -> Any:
         """Send a request without measuring it. ``expect``: an error that is part of the case."""

@@ -7,6 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from dev.support.calls import counting_turns
+from dev.support.node import produce, produce_request, records, unhurried_node
 from pegel.protocol.codec import decode_response
 from pegel.protocol.messages import describe_producers as dp
 from pegel.protocol.messages import list_offsets as lo
@@ -19,7 +20,9 @@ from pegel.protocol.messages.offset_fetch import (
     OffsetFetchRequestTopics,
     OffsetFetchResponse,
 )
+from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.schema import Message
+from pegel_broker.handlers.produce import BATCHES_PER_TURN
 from tests.broker.handlers.classic_group_requests import commit, node_with_coordinator
 
 
@@ -79,3 +82,34 @@ async def test_no_turn_does_most_of_the_work_for_a_large_request(kind: str) -> N
         with counting_turns() as turns:
             await client.frame()
     assert turns.most < turns.total / 3
+
+
+def _many_batches(count, acks):
+    request = produce_request("t", records(b"x"), acks=acks)
+    request.topic_data[0].partition_data *= count
+    return request
+
+
+@pytest.mark.interpreted
+@pytest.mark.parametrize("acks", [0, 1, -1])
+async def test_a_wide_write_takes_turns_and_is_not_overtaken(acks):
+    count = 6 * BATCHES_PER_TURN
+    async with unhurried_node() as node:
+        await node.create("t")
+        client = await node.connect()
+        await produce(client, "t", records(b"first"))
+        await client.send(_many_batches(count, acks), 9)
+        await client.send(produce_request("t", records(b"next")), 9)
+        with counting_turns() as turns:
+            frames = [await client.frame() for _ in range(2 if acks else 1)]
+    topics = [decode_response(ProduceResponse, 9, frame).responses[0] for frame in frames]
+    offsets = [p.base_offset for topic in topics for p in topic.partition_responses]
+    assert offsets == list(range(1 if acks else count + 1, count + 2))
+    assert turns.most < turns.total / 2
+
+
+async def test_a_wide_write_without_acks_closes_its_connection_if_refused():
+    async with unhurried_node() as node:
+        client = await node.connect()
+        await client.send(_many_batches(BATCHES_PER_TURN + 1, 0), 9)
+        assert await client.is_closed()

@@ -19,7 +19,7 @@ from pegel.protocol.partitioning import partition_for
 # Of all three brokers, and for "send" of the client: plain, and with TLS and ACLs.
 CALLS = {
     "write": (609, 695),
-    "fetch": (65, 90),
+    "fetch": (82, 107),
     "commit": (660, 746),
     "write-read-commit": (1366, 1563),
     "classic-heartbeat": (72, 91),
