@@ -131,6 +131,7 @@ def _append(request: Request, message: ProduceRequest, batches: list[_Batch]) ->
                 result = broker.replicas.produce(
                     name, partition.index, records, acks, timeout_ms, request.peer
                 )
+        partition.records = None  # or a request that waits for followers would keep its frame
         results.append(result)
         if isinstance(result, DelayedProduce):
             if acks == 0 and not result.done:

@@ -62,7 +62,7 @@ _PINNED_FACTOR = 4
 _BYTES_WITHOUT_FILE = 16 << 10
 # Records up to this size are read into memory at once, even if the caller would accept a slice of
 # the file instead.
-_AT_ONCE_BYTES = 64 << 10
+AT_ONCE_BYTES = 64 << 10
 
 
 class PartitionLog:
@@ -659,12 +659,12 @@ class PartitionLog:
             min_one=min_one,
             memory_bytes=memory_bytes,
         )
-        to_send = memory_bytes is not None and max_bytes > min(memory_bytes, _AT_ONCE_BYTES)
+        to_send = memory_bytes is not None and max_bytes > min(memory_bytes, AT_ONCE_BYTES)
         if to_send and not self._directory.handles.can_send_more_files:
             max_bytes, to_send = min(max_bytes, _BYTES_WITHOUT_FILE), False
         elif to_send and state.damage is not None:
             # Damage in a slice is found too late for an error code, and closes the connection.
-            max_bytes, to_send = min(max_bytes, _AT_ONCE_BYTES), False
+            max_bytes, to_send = min(max_bytes, AT_ONCE_BYTES), False
         return self._files.read(
             offset, max_bytes, limit, min_one, to_send=to_send, read_from=read_from
         )

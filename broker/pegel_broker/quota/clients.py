@@ -26,6 +26,8 @@ KINDS = (PRODUCER_BYTE_RATE, CONSUMER_BYTE_RATE, REQUEST_PERCENTAGE, CONTROLLER_
 # Clients that are measured at a time. Beyond that, the least recently active one is dropped, so
 # that a client which changes its id with each request cannot use up the broker's memory.
 MAX_METERS = 20_000
+# Cached results of looking up a quota. Unlike meters, they outlast their clients.
+MAX_LOOKUPS = 5_000
 # Maximum throttle time for one request, however small the quota is.
 MAX_WAIT = 3_600.0
 # Clients that exceed their quota by this factor are logged, ...
@@ -121,7 +123,7 @@ class ClientQuotas:
         try:
             return self._found[asked]
         except KeyError:
-            if len(self._found) >= MAX_METERS:
+            if len(self._found) >= MAX_LOOKUPS:
                 self._found.clear()
             found = self._found[asked] = limit_of(self._limits, kind, user, client_id)
             return found

@@ -18,7 +18,7 @@ from pegel_broker.config.principal import BROKER
 from pegel_controller.config import Value
 from pegel_controller.config.principals import principals
 from pegel_controller.metadata.image import MetadataImage
-from pegel_controller.metadata.rights import kept, rule_of
+from pegel_controller.metadata.rights import forget_removed_rules, kept, rule_of
 
 _log = logging.getLogger("pegel.authorizer")
 
@@ -55,6 +55,7 @@ class BrokerAuthorizer:
         for key in sorted(rules.keys() - self._kept.keys()):
             self.rules.add(rule_of(key))
         self._kept = rules
+        forget_removed_rules(len(rules))
 
     def acts_for_cluster(self, principal: str, address: str) -> bool:
         """Whether a client may send inter-broker requests."""

@@ -381,6 +381,7 @@ class _Connection(asyncio.Protocol):
             self._stream.on_gone()
         if self._task is not None:
             self._task.cancel()
+        self._stream = self._task = None  # both refer to this connection
 
     def pause_writing(self) -> None:
         self._unread = True

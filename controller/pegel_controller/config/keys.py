@@ -126,7 +126,6 @@ def default_value(key: ConfigKey) -> Value:
     return [] if key.type is ConfigType.LIST else ""
 
 
-@lru_cache(maxsize=4096)
 def recover(key: ConfigKey, text: str) -> Value | None:
     """Parse a stored value, which may predate today's rules; None if it has no meaning.
 
@@ -136,6 +135,10 @@ def recover(key: ConfigKey, text: str) -> Value | None:
 
     Results are cached, so callers must not modify a returned list.
     """
+    return (_recover_short if len(text) <= 100 else _recover_long)(key, text)
+
+
+def _recover(key: ConfigKey, text: str) -> Value | None:
     try:
         return parse(key, text)
     except InvalidConfigError:
@@ -148,6 +151,11 @@ def recover(key: ConfigKey, text: str) -> Value | None:
         return read(key.type, text) if key.type is ConfigType.LIST and not key.choices else None
     except ValueError:
         return None
+
+
+_recover_short = lru_cache(maxsize=4096)(_recover)
+# Tools set new lists of throttled replicas for each move, and one list can take 300 KB.
+_recover_long = lru_cache(maxsize=8)(_recover)
 
 
 _REPLICAS = re.compile(r"[0-9]+:[0-9]+")

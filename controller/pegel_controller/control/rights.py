@@ -14,7 +14,7 @@ from pegel.security.acl.rules import (
 )
 from pegel_controller.control.proposed_state import ProposedState
 from pegel_controller.metadata.records import Record
-from pegel_controller.metadata.rights import kept, key_of, record_of, rule_of
+from pegel_controller.metadata.rights import forget_removed_rules, kept, key_of, record_of, rule_of
 from pegel_controller.rpc.rights_messages import (
     AlterRightsRequest,
     AlterRightsResponse,
@@ -65,6 +65,7 @@ def plan_rights(
     Adding a rule that already exists is not an error, and writes no record.
     """
     keys = dict.fromkeys(kept(proposed.image))
+    forget_removed_rules(len(keys))
     gone: dict[str, None] = {}
     removed, search = [], _RuleSearch(keys)
     for fields in request.remove:

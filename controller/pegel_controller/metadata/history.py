@@ -35,6 +35,8 @@ from pegel_controller.metadata.rights import RESOURCE_RIGHTS
 from pegel_controller.metadata.wire import Wire
 
 EVENTS_MAX = 10_000
+# An event shows so many characters of a setting. A list of throttled replicas can have thousands.
+VALUE_LENGTH_MAX = 200
 # Entries whose events are derived later, or when somebody asks for them: one entry about a failed
 # broker can mean thousands of events, and the whole cluster is waiting for that entry to be
 # applied.
@@ -251,6 +253,8 @@ class History:
         value = "unset" if record.value is None else record.value
         if record.value is not None and record.resource_type == RESOURCE_BROKER:
             value = "[hidden]" if is_secret(record.key) else value
+        if len(value) > VALUE_LENGTH_MAX:
+            value = f"{value[:VALUE_LENGTH_MAX]}..."
         detail = f"{record.key}={value}"
         if record.resource_type == RESOURCE_RIGHTS:  # an ACL exists or not; it has no value
             detail = f"{'removed' if record.value is None else 'added'}: {record.key}"

@@ -65,6 +65,12 @@ def rule_of(key: str) -> Rule:
     )
 
 
+def forget_removed_rules(existing: int) -> None:
+    """Empty the cache of ``rule_of`` if most of its rules no longer exist."""
+    if rule_of.cache_info().currsize > 2 * existing + 1_000:
+        rule_of.cache_clear()
+
+
 def kept(image: MetadataImage) -> Mapping[str, str]:
     """All rules by key; the same object until one of them changes."""
     return image.configs.get(PLACE, _NOTHING)

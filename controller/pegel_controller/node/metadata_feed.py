@@ -11,6 +11,8 @@ from pegel_controller.rpc.messages import MetadataEntry
 
 # Brokers that need older entries get a snapshot of the image instead.
 MAX_TAIL_BYTES = 8 * 1024 * 1024
+# What an entry takes in memory beside its data, which is often less than this.
+ENTRY_BYTES = 150
 # Entries in one response. A broker applies them in one go, which takes 20 to 300 microseconds each.
 MAX_FETCHED = 250
 # A broker that starts gets a snapshot too, unless the cluster has no more entries than this.
@@ -30,11 +32,11 @@ class MetadataFeed:
     def append(self, entry: MetadataEntry) -> None:
         """Add a newly committed entry and wake the fetches that wait for it."""
         self._entries.append(entry)
-        self._bytes += len(entry.data)
+        self._bytes += ENTRY_BYTES + len(entry.data)
         self.index = entry.index
         while self._bytes > MAX_TAIL_BYTES and len(self._entries) > 1:
             dropped = self._entries.popleft()
-            self._bytes -= len(dropped.data)
+            self._bytes -= ENTRY_BYTES + len(dropped.data)
             self.base = dropped.index
         self._wakeup.notify_all()
 

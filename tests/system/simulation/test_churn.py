@@ -68,6 +68,12 @@ async def workers(client, name):
     await client.admin.delete_group(name)
 
 
+async def waiting_workers(client, name):
+    async with client.queue("t", group=name) as worker:
+        with suppress(TimeoutError):
+            await asyncio.wait_for(anext(worker), 8)
+
+
 async def locks(client, name):
     async with client.lock(name):
         await client.admin.events(after=10**6, max_wait=0.1)
@@ -81,6 +87,7 @@ KINDS = {
     "producers": producers,
     "moved replicas": moved_replicas,
     "workers": workers,
+    "waiting workers": waiting_workers,
     "locks": locks,
 }
 

@@ -27,5 +27,7 @@ class LockOwners:
         found = owner(state, LOCKS, lock)
         if found is None:
             return None
+        if len(self._known) >= len(state.entries):  # some of these locks no longer exist
+            self._known.clear()
         self._known[lock] = found
         return found.create_revision

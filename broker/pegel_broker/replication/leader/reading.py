@@ -10,7 +10,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.mypyc_support import Forwarded
 from pegel.runtime import Clock
 from pegel_broker.log.errors import LogError
-from pegel_broker.log.partition_log import PartitionLog
+from pegel_broker.log.partition_log import AT_ONCE_BYTES, PartitionLog
 from pegel_broker.log.results import ReadResult
 from pegel_broker.log.state import LogState
 from pegel_broker.replication.leader.authority import Authority
@@ -182,6 +182,8 @@ class FetchReader:
             # Reserve space in the response for the maximum number of bytes that this read may
             # return.
             self.size += max(room, 1)
+            if room <= AT_ONCE_BYTES:  # larger reads stay in their files
+                self._in_memory += room
             return
         result.take(read)
         self.size += read.size

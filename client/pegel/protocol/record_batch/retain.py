@@ -174,6 +174,12 @@ class BatchSlicer:
         self._offsets: list[int] = []
         self._ends: list[int] = []
 
+    @property
+    def size(self) -> int:
+        """About how many bytes this takes in memory, beside the batch itself."""
+        is_copy = self._header.attributes & _CODEC_MASK
+        return (len(self._section) if is_copy else 0) + 80 * len(self._offsets)
+
     def part(self, first: int, last: int) -> bytearray:
         """A batch with only the records from ``first`` to ``last``, not compressed."""
         offsets, ends, header = self._offsets, self._ends, self._header

@@ -24,8 +24,8 @@ from pegel.security.acl.rules import (
 )
 
 # How many decisions to cache, and the longest name in them: topic names cannot be longer, but
-# clients may ask for any name.
-MAX_REMEMBERED = 100_000
+# clients may ask for any name. A decision then takes at most about 500 bytes.
+MAX_REMEMBERED = 10_000
 MAX_REMEMBERED_NAME = 249
 SUPER_USER = "super user"
 BY_RULE = "rule"

@@ -35,6 +35,7 @@ class JsonStream:
     def on_gone(self) -> None:
         if self._task is not None:
             self._task.cancel()
+            self._task = None  # Its traceback leads here, which would form a reference cycle.
 
     async def _run(self, reader: Reader) -> None:
         try:

@@ -6,6 +6,7 @@ They take records from the same place in the log, so one read serves many of the
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections import OrderedDict
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
@@ -17,6 +18,10 @@ from pegel.protocol.record_batch.retain import BatchSlicer
 # are larger than this without compression: they would stay in memory.
 _DIVIDED_FROM = 1_024
 _DIVIDED_MAX = 16 << 20
+# The memory for all caches of a broker, and what a batch takes beside its data.
+CACHED_BYTES_MAX, _BATCH_BYTES = 32 << 20, 600
+# How much is read from a log at a time: usually, and once half of that memory is in use.
+_READ_BYTES, _LEAST_READ_BYTES = 256 << 10, 16 << 10
 
 
 class CachedBatch(NamedTuple):
@@ -50,17 +55,27 @@ class AbortedBatches:
 class BatchCache:
     """What the log has from ``start`` up to ``end`` (exclusive); offsets in no batch are empty."""
 
-    __slots__ = ("_divided", "_lasts", "_parts", "batches", "end", "start")
+    __slots__ = ("_divided", "_lasts", "_parts", "_size", "batches", "end", "start")
 
     def __init__(self, start: int, end: int, batches: Sequence[CachedBatch] = ()) -> None:
         self.start = start
         self.end = end
         self.batches = batches
         self._lasts = [batch.last for batch in batches]
+        self._size = sum([batch.header.size + _BATCH_BYTES for batch in batches])
         # The batch that members share at present, by its first offset; without compression it may
         # be large. None: it cannot be divided.
         self._divided = -1
         self._parts: BatchSlicer | None = None
+
+    @property
+    def size(self) -> int:
+        """About how many bytes this takes in memory."""
+        return self._size + (0 if self._parts is None else self._parts.size)
+
+    def clear(self) -> None:
+        self.end, self.batches, self._lasts = self.start, (), []
+        self._size, self._parts = 0, None
 
     def covers(self, offset: int) -> bool:
         return self.start <= offset < self.end
@@ -93,6 +108,32 @@ class BatchCache:
         except CorruptBatchError:  # the member will say so
             self._parts = None
             return batch.data
+
+
+class CacheMemory:
+    """Limits all ``BatchCache`` objects of a broker, by clearing the least recently used ones."""
+
+    def __init__(self) -> None:
+        self._sizes: OrderedDict[BatchCache, int] = OrderedDict()
+        self._bytes = 0
+
+    def read_bytes(self) -> int:
+        """How much to read next. With small reads, many partitions do not evict each other."""
+        return _READ_BYTES if self._bytes < CACHED_BYTES_MAX // 2 else _LEAST_READ_BYTES
+
+    def keep(self, cache: BatchCache) -> None:
+        """Count a cache that was just used. That cache stays, however large it is."""
+        self.forget(cache)
+        size = cache.size
+        while self._sizes and self._bytes + size > CACHED_BYTES_MAX:
+            oldest = next(iter(self._sizes))
+            self.forget(oldest)
+            oldest.clear()
+        self._sizes[cache] = size
+        self._bytes += size
+
+    def forget(self, cache: BatchCache) -> None:
+        self._bytes -= self._sizes.pop(cache, 0)
 
 
 def cache_of(

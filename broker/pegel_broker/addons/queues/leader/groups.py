@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.addons.queues.feature import dead_letters_offered
+from pegel_broker.addons.queues.leader.batch_cache import CacheMemory
 from pegel_broker.addons.queues.leader.dead_letters import DeadLetterWriter
 from pegel_broker.addons.queues.leader.fetch import Delivery, ShareFetch
 from pegel_broker.addons.queues.leader.leader import ShareLeader
@@ -88,6 +89,7 @@ class ShareGroups:
         self._dead_letters = dead_letters
         self._configs = configs
         self._corrections = corrections
+        self._memory = CacheMemory()
         # By group: the values of its configs, whether there are dead letters, and what follows.
         self._options: dict[str, tuple[Mapping[str, Value], bool, ShareOptions]] = {}
         self._leaders: dict[SharePartitionKey, ShareLeader] = {}
@@ -269,6 +271,7 @@ class ShareGroups:
             options=partial(self.options, key.group_id),
             counters=self.counters,
             corrections=self._corrections,
+            memory=self._memory,
             on_gone=lambda: self._forget(key),
         )
         return leader

@@ -15,7 +15,7 @@ from typing import Protocol
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.callbacks import ignore
 from pegel_broker.addons.queues.leader.archiver import Archiver
-from pegel_broker.addons.queues.leader.batch_cache import BatchCache, cache_of
+from pegel_broker.addons.queues.leader.batch_cache import BatchCache, CacheMemory, cache_of
 from pegel_broker.addons.queues.leader.dead_letters import DeadLetterWriter
 from pegel_broker.addons.queues.leader.fetch import Delivery, ShareFetch
 from pegel_broker.addons.queues.leader.letters import JobOrigin
@@ -43,8 +43,6 @@ from pegel_broker.replication.results import OffsetResult
 
 _log = logging.getLogger("pegel.broker")
 
-# How much is read from the log at a time.
-STOCK_BYTES = 256 << 10
 # Seconds between attempts to reach the persister, and until members are told that it fails.
 RETRY = 0.1
 GIVE_UP = 10.0
@@ -98,6 +96,7 @@ class ShareLeader:
         options: Callable[[], ShareOptions],
         counters: ShareCounters,
         corrections: Corrections,
+        memory: CacheMemory,
         on_gone: Callable[[], None],
     ) -> None:
         state = replica.core.state
@@ -118,6 +117,7 @@ class ShareLeader:
         self._counters = counters
         self._corrections = corrections
         self._counted_failed = 0  # of the core's records, how many are in ``counters.failed``
+        self._memory = memory
         self._on_gone = on_gone
         self._loop = asyncio.get_running_loop()
         self._stock = _EMPTY
@@ -257,6 +257,7 @@ class ShareLeader:
         if self._is_gone:
             return
         self._is_gone = True
+        self._memory.forget(self._stock)
         self._count_failed()
         self._replica.watchers.pop(self._watcher, None)
         self._watcher.on_change = ignore
@@ -316,7 +317,10 @@ class ShareLeader:
             self._deliver(core, fetch, offset)
             if is_alone and fetch.has_records:
                 fetch.max_records = 0
-        if core.end >= self._stock.end:
+        if core.end < self._stock.end:
+            self._memory.keep(self._stock)
+        elif self._stock is not _EMPTY:
+            self._memory.forget(self._stock)
             self._stock = _EMPTY
         self._arm(core)
         self._write_soon()
@@ -361,7 +365,7 @@ class ShareLeader:
             return False
         aborted = log.aborted_from(offset) if options.read_committed else None
         try:
-            read = log.read(offset, STOCK_BYTES, limit_offset=limit)
+            read = log.read(offset, self._memory.read_bytes(), limit_offset=limit)
         except LogError as error:
             self._on_read_error(error)
             return False
@@ -384,6 +388,7 @@ class ShareLeader:
     def _put(self, offset: int, read: ReadResult, aborted: FindAborted | None) -> None:
         pieces = [memoryview(piece) for piece in read.records]
         end = read.next_offset
+        self._memory.forget(self._stock)
         self._stock = cache_of(offset, end, pieces, aborted(end) if aborted else ())
 
     def _on_read_error(self, error: LogError) -> None:

@@ -12,8 +12,9 @@ from pegel_broker.coordinator.regex import Pattern, PatternError
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 from pegel_controller.metadata.image import TopicState
 
-# The cache of matching topics holds at most this many patterns.
-_PATTERNS_MAX = 1_000
+# The cache of matching topics holds at most this many patterns. Each takes tens of kilobytes, and
+# is matched against every new topic, even if no group uses the pattern any more.
+_PATTERNS_MAX = 100
 
 
 class _Hash(NamedTuple):
@@ -86,13 +87,13 @@ class TopicIndex:
         Raises:
             PatternError: the pattern is invalid or too complex.
         """
-        found = self._matches.get(pattern)
+        found = self._matches.pop(pattern, None)
         if found is None:
             compiled = Pattern(pattern, self._thread_time)
             found = compiled, set(filter(compiled.matches, self._image.topics_by_name))
             if len(self._matches) >= _PATTERNS_MAX:
-                self._matches.clear()
-            self._matches[pattern] = found
+                del self._matches[next(iter(self._matches))]  # the least recently used
+        self._matches[pattern] = found
         return frozenset(filter(may_describe, found[1]))
 
     # -- changes
