@@ -84,14 +84,25 @@ def test_records_that_a_group_may_have_passed_raise_no_alert(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("started", "fires"), [(0, None), (1860, 1)], ids=["missed scrape", "restart"]
+    ("started", "fires"), [(0, None), (4260, 1)], ids=["missed scrape", "restart"]
 )
-def test_the_same_count_after_a_gap_is_news_only_after_a_restart(tmp_path, started, fires):
+@pytest.mark.parametrize(
+    ("alert", "counter"),
+    [
+        ("UncleanElection", series("pegel_controller_leader_elections_total", type="unclean")),
+        ("HighWatermarkWentBack", series("pegel_high_watermark_backwards_total")),
+        ("MetadataErrors", series("pegel_metadata_errors_total")),
+        ("JobsGivenUp", series("pegel_share_group_failed_records_total", group="g")),
+    ],
+)
+def test_the_same_count_after_a_gap_is_news_only_after_a_restart(
+    tmp_path, alert, counter, started, fires
+):
     given = {
-        series("pegel_controller_leader_elections_total", type="unclean"): "3x30 stale 3x20",
-        series("pegel_start_time_seconds"): f"0x30 stale {started}x20",
+        counter: "3x70 stale 3x70",
+        series("pegel_start_time_seconds"): f"0x70 stale {started}x70",
     }
-    check(tmp_path, given, (50, f"max_over_time({firing('UncleanElection')}[30m])", fires))
+    check(tmp_path, given, (140, f"max_over_time({firing(alert)}[70m])", fires))
 
 
 def test_brokers_report_that_the_only_controller_is_dead(tmp_path):

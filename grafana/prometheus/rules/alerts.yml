@@ -4,6 +4,7 @@
 #   PegelBrokerDown and PegelClusterMissing report a longer silence.
 # `unless … offset` adds a counter's first value, which `increase` cannot see. Its range keeps
 #   a missed scrape from making an old value look new.
+# `and changes(pegel_start_time_seconds…)` adds a counter that is back at its old value after a restart.
 # `unless pegel_metadata_outdated == 1` leaves out a node that is cut off, and believes that it leads.
 groups:
   - name: pegel-critical
@@ -88,7 +89,6 @@ groups:
           description: 'Their ISR is smaller than min.insync.replicas.'
           runbook: docs/runbook.md#pegelunderminisr
 
-      # After a second power cut, the counter may begin with the value that it had before.
       - alert: PegelUncleanElection
         expr: |
           sum by (cluster, job) (increase(pegel_controller_leader_elections_total{type="unclean"}[10m])) > 0
@@ -137,6 +137,7 @@ groups:
         expr: |
           sum by (cluster, job, instance) (increase(pegel_high_watermark_backwards_total[1h])) > 0
           or sum by (cluster, job, instance) (pegel_high_watermark_backwards_total unless last_over_time(pegel_high_watermark_backwards_total[5m] offset 1h) > 0) > 0
+          or sum by (cluster, job, instance) (pegel_high_watermark_backwards_total and changes(pegel_start_time_seconds[1h]) > 0) > 0
         labels:
           severity: critical
         annotations:
@@ -329,6 +330,7 @@ groups:
         expr: |
           sum by (cluster, job, instance) (increase(pegel_metadata_errors_total[10m])) > 0
           or sum by (cluster, job, instance) (pegel_metadata_errors_total unless last_over_time(pegel_metadata_errors_total[5m] offset 10m) > 0) > 0
+          or sum by (cluster, job, instance) (pegel_metadata_errors_total and changes(pegel_start_time_seconds[10m]) > 0) > 0
         labels:
           severity: warning
         annotations:
@@ -367,6 +369,7 @@ groups:
         expr: |
           sum by (cluster, job, group) (increase(pegel_share_group_failed_records_total[10m])) > 0
           or sum by (cluster, job, group) (pegel_share_group_failed_records_total unless last_over_time(pegel_share_group_failed_records_total[5m] offset 10m) > 0) > 0
+          or sum by (cluster, job, group) (pegel_share_group_failed_records_total and ignoring (group) changes(pegel_start_time_seconds[10m]) > 0) > 0
         labels:
           severity: warning
         annotations:

@@ -61,7 +61,7 @@ def _strand(scene: Scene, topic: str) -> tuple[int, int]:
     "PegelOfflinePartitions",
     look={
         DESCRIBE: r"^ +0 +none .*{N}",
-        "pegel explain TOPIC PARTITION": r"[Nn]obody leads {TOPIC}-0.*{N}",
+        "pegel explain TOPIC PARTITION": r"{TOPIC}-0 has no leader.*{N}",
     },
     do={SERVE: "ready"},
 )
@@ -87,6 +87,7 @@ def test_the_last_in_sync_replicas_are_lost(trial: Trial, stage: Scene) -> None:
         trial.sees(DESCRIBE, r"^ +0 +{N} ", seconds=10)
         trial.clears()
         stage.cluster.restart(lost)
+        trial.run(f"pegel topics delete {topic}")  # the next round could strand it again
 
 
 @tries("PegelUncleanElection", look=UNCLEAN | CUT, do=FORBID)
