@@ -128,7 +128,7 @@ MOVED = {
     "pegel.testing.suite.lane": "pegel.testing.suite.frame_pipe",
     "pegel.testing.suite.patience": "pegel.testing.suite.group_timeout",
     "pegel.testing.suite.stable.batches": "pegel.testing.suite.stable.namespace",
-    "pegel.testing.suite.stable.connection": "pegel.testing.suite.proxy",
+    "pegel.testing.suite.stable.connection": "pegel.testing.suite.connection",
     "pegel.testing.suite.stable.epochs": "pegel.testing.suite.stable.topics",
     "pegel.testing.suite.stable.lookups": "pegel.testing.suite.origins",
     "pegel.testing.suite.stable.members": "pegel.testing.suite.stable.groups",

@@ -16,6 +16,9 @@ from pegel.testing.suite.events import Place
 
 _NEW_HEARTBEATS = (ApiKey.CONSUMER_GROUP_HEARTBEAT, ApiKey.SHARE_GROUP_HEARTBEAT)
 
+# A client id, and the number of the set of stable ports that its clients were sent to, if any.
+Identity = tuple[str, int | None]
+
 
 @dataclass(eq=False, slots=True)
 class Peer:
@@ -25,10 +28,15 @@ class Peer:
     is_connected: bool = True
     is_kept: bool = False  # The connection is older than the current fixture.
     client_id: str = ""
+    port_set: int | None = None
     topics: set[str] = field(default_factory=set)
     groups: set[str] = field(default_factory=set)
     fetched: set[Place] = field(default_factory=set)
     looked_up: set[tuple[str, Place]] = field(default_factory=set)  # offsets of groups
+
+    @property
+    def identity(self) -> Identity:
+        return self.client_id, self.port_set
 
 
 @dataclass(eq=False, slots=True)
@@ -59,6 +67,8 @@ class Clients:
         self.peers: set[Peer] = set()
         self.members: list[Member] = []
         self.topic_names: dict[UUID, str] = {}
+        self.written: set[str] = set()  # topics, in this fixture
+        self.have_met_faults = False
 
     @property
     def lasting_members(self) -> list[Member]:
@@ -68,16 +78,33 @@ class Clients:
         """Forget the clients that end with their fixture; the others are kept from now on."""
         self.peers = {peer for peer in self.peers if peer.is_lasting}
         self.members = self.lasting_members
+        self.written, self.have_met_faults = set(), False
         for peer in self.peers:
             peer.is_kept = True
         for member in self.members:
             member.is_kept = True
 
-    def kept_readers(self) -> set[tuple[str, str]]:
-        """Return the client ids of kept consumers, with each topic that they read."""
-        fetched = {(p.client_id, topic) for p in self.peers if p.is_kept for topic, _ in p.fetched}
+    def kept_readers(self) -> set[tuple[Identity, str]]:
+        """Return the kept consumers, with each topic that they read."""
+        fetched = {(p.identity, topic) for p in self.peers if p.is_kept for topic, _ in p.fetched}
         kept = [member for member in self.members if member.is_kept]
-        return fetched | {(one.peer.client_id, topic) for one in kept for topic in one.topics}
+        return fetched | {(one.peer.identity, topic) for one in kept for topic in one.topics}
+
+    def expected_back(self) -> set[Identity]:
+        """Return the consumers that have a reason to use the bootstrap address again."""
+        peers = [peer for peer in self.peers if peer.is_lasting or peer.is_kept]
+        reads = {(peer.identity, place) for peer in peers for place in peer.fetched}
+        if not self.have_met_faults:
+            reads -= {(p.identity, place) for p in peers if p.is_connected for place in p.fetched}
+        cut_off = {one.peer.identity for one in self.lasting_members if not one.peer.is_connected}
+        return cut_off | {identity for identity, _ in reads}
+
+    def consumer_of(self, group: str) -> Peer | None:
+        """Return the group's latest member, or else a client that reads from its offsets."""
+        members = [one.peer for one in self.members if one.group == group and not one.has_left]
+        reading = {peer.identity for peer in self.peers if peer.fetched and peer.is_connected}
+        others = (p for p in self.peers if p.identity in reading and group in dict(p.looked_up))
+        return members[-1] if members else next(others, None)
 
     def used_by_kept(self) -> set[str]:
         """Return the topics that any kept client may have in its cache."""
@@ -86,19 +113,19 @@ class Clients:
 
     def read_for(self, group: str) -> set[Place]:
         """Return the partitions that a client fetches after asking for the group's offset."""
-        fetched = {(peer.client_id, place) for peer in self.peers for place in peer.fetched}
+        fetched = {(peer.identity, place) for peer in self.peers for place in peer.fetched}
         return {
             place
             for peer in self.peers
             for name, place in peer.looked_up
-            if name == group and (peer.client_id, place) in fetched
+            if name == group and (peer.identity, place) in fetched
         }
 
     def on_closed(self, peer: Peer, *, by_client: bool) -> None:
         """A client that was cut off is expected back, until it closes a later connection itself."""
         peer.is_connected = False
         if by_client and peer.is_lasting:
-            same = [one for one in self.peers if one.is_lasting and one.client_id == peer.client_id]
+            same = [one for one in self.peers if one.is_lasting and one.identity == peer.identity]
             for one in [peer] if any(one.is_connected for one in same) else same:
                 one.is_lasting = False
             for one in same:
@@ -115,6 +142,7 @@ class Clients:
                 peer.topics.update(map(self.name_of, request.topics or ()))
             case ApiKey.PRODUCE:
                 peer.topics.update(map(self.name_of, request.topic_data))
+                self.written.update(map(self.name_of, request.topic_data))
             case ApiKey.FETCH:
                 for topic in request.topics:
                     name = topic.topic or self.topic_names.get(topic.topic_id, "")

@@ -11,7 +11,7 @@ import asyncio
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 
-from pegel.admin.types import ConfigResourceType
+from pegel.admin.types import ConfigResourceType, ConfigSource
 from pegel.client import AsyncClient
 from pegel.config import IsolationLevel
 from pegel.errors import (
@@ -34,6 +34,12 @@ _WAIT_SECONDS = 0.2  # for a partition that ends with something other than a rec
 _ENDING_SECONDS, _ENDING_INTERVAL = 30.0, 0.01
 # What only the leader has acknowledged (acks=1) is committed once it is replicated, or is lost.
 _REPLICATION_SECONDS, _REPLICATION_INTERVAL = 5.0, 0.01
+
+
+async def own_config(client: AsyncClient, topic: str) -> dict[str, str]:
+    """Return the settings that were made for this topic. Raises PegelError."""
+    entries = await client.admin.describe_config("topic", topic)
+    return {e.name: e.value or "" for e in entries if e.source is ConfigSource.TOPIC}
 
 
 async def own_transactions(client: AsyncClient, names: Names, states: list[str]) -> list[str]:

@@ -23,11 +23,10 @@ from pegel.testing.suite import real_time
 from pegel.testing.suite.argument_checks import checked
 from pegel.testing.suite.control import Request
 from pegel.testing.suite.events import Occasion, OnNote
-from pegel.testing.suite.frame_pipe import Link
 from pegel.testing.suite.leaders import leader_of
 from pegel.testing.suite.members import coordinator_of, expel
 from pegel.testing.suite.names import Names
-from pegel.testing.suite.plan import Plan, RequestAction, RequestInTransit, Rule
+from pegel.testing.suite.plan import RequestAction, RequestInTransit, Rule
 from pegel.testing.suite.programs import Programs
 from pegel.testing.suite.proxy import Proxy
 from pegel.testing.suite.responses import api_named, error_named
@@ -138,19 +137,11 @@ class Broker:
 
     def cut(self) -> Fault:
         """Cut the connection between this test and the broker; neither side is notified."""
-        return self._on_link(
-            "cut off",
-            lambda link: setattr(link, "cut", True),
-            lambda link: setattr(link, "cut", False),
-        )
+        return self._on_link("cut off", "cut", True, False)
 
     def slow(self, seconds: float) -> Fault:
         """Delay everything between this test and the broker, each way."""
-        return self._on_link(
-            f"{span(seconds)} away",
-            lambda link: setattr(link, "delay", seconds),
-            lambda link: setattr(link, "delay", 0.0),
-        )
+        return self._on_link(f"{span(seconds)} away", "delay", seconds, 0.0)
 
     def _set_links(self, how: str, to: int | Broker | None, seconds: float | None) -> Fault:
         other = to.id if isinstance(to, Broker) else to
@@ -188,25 +179,23 @@ class Broker:
             about,
         )
 
-    def _on_link(
-        self, how: str, spoil: Callable[[Link], None], mend: Callable[[Link], None]
-    ) -> Fault:
+    def _on_link(self, how: str, setting: str, spoiled: float, mended: float) -> Fault:
         faults, node_id = self._faults, self._find()
 
-        async def change(do: Callable[[Link], None]) -> None:
+        async def change(value: float) -> None:
             cluster = await faults.session.client.admin.describe_cluster()
             found = {one.node_id: one for one in cluster.brokers}
             if node_id not in found:
                 raise PegelError(
                     f"there is no broker {node_id}; the brokers are {', '.join(map(str, found))}"
                 )
-            link = faults.view.link(found[node_id].host, found[node_id].port)
-            do(link)
+            link = faults.view.port_to((found[node_id].host, found[node_id].port)).link
+            setattr(link, setting, value)
             link.changed()
 
-        faults._run(change(spoil))
+        faults._run(change(spoiled))
         text = f"broker {node_id}{self._what} {how}"
-        return faults.begun(text, lambda: faults.session.run(change(mend)))
+        return faults.begun(text, lambda: faults.session.run(change(mended)))
 
 
 @checked
@@ -260,10 +249,9 @@ class Faults:
         except (PegelError, ValueError) as error:
             told = [str(one).replace(self.names.prefix, "") for one in error.args]
             # Advice about inspecting a cluster is of no use here.
-            if isinstance(error, TopicNotFoundError) and ";" in told[0]:
-                told[0] = f"{told[0].partition(';')[0]}; this test has {self._own(self._topics())}"
-            elif isinstance(error, GroupNotFoundError) and ";" in told[0]:
-                told[0] = f"{told[0].partition(';')[0]}; this test has {self._own(self._groups())}"
+            if isinstance(error, TopicNotFoundError | GroupNotFoundError) and ";" in told[0]:
+                own = self._topics() if isinstance(error, TopicNotFoundError) else self._groups()
+                told[0] = f"{told[0].partition(';')[0]}; this test has {self._own(own)}"
             error.args = tuple(told)
             raise error.with_traceback(None) from error.__cause__
 
@@ -462,14 +450,9 @@ class Faults:
         return self._rule(Rule(api_named(request), RequestAction.CONTROL, _ALWAYS, control=act))
 
     def _rule(self, rule: Rule) -> Fault:
-        plan: Plan = self.view.plan
-
-        async def change(do: Callable[[Rule], None]) -> None:
-            do(rule)
-
-        self._run(change(plan.add))
+        self.session.call(self.view.plan.add, rule)
         self.rules.append(rule)
-        return Fault(str(rule), lambda: self._run(change(plan.remove)))
+        return Fault(str(rule), lambda: self.session.call(self.view.plan.remove, rule))
 
     # -- groups and records
 

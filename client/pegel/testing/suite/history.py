@@ -14,16 +14,13 @@ from pegel.consumer.group_protocol import GroupProtocolError, decode_assignment
 from pegel.errors import to_error_code
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_share_group_offsets import AlterShareGroupOffsetsRequest
-from pegel.protocol.messages.consumer_group_heartbeat import (
-    ConsumerGroupHeartbeatRequest,
-    ConsumerGroupHeartbeatResponse,
-)
+from pegel.protocol.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest
 from pegel.protocol.messages.create_topics import CreateTopicsResponse
 from pegel.protocol.messages.delete_groups import DeleteGroupsRequest
 from pegel.protocol.messages.delete_records import DeleteRecordsResponse
 from pegel.protocol.messages.delete_share_group_offsets import DeleteShareGroupOffsetsRequest
 from pegel.protocol.messages.delete_topics import DeleteTopicsResponse
-from pegel.protocol.messages.end_txn import EndTxnRequest, EndTxnResponse
+from pegel.protocol.messages.end_txn import EndTxnRequest
 from pegel.protocol.messages.fetch import FetchRequest, FetchResponse
 from pegel.protocol.messages.find_coordinator import FindCoordinatorRequest
 from pegel.protocol.messages.heartbeat import HeartbeatRequest
@@ -35,10 +32,7 @@ from pegel.protocol.messages.offset_commit import OffsetCommitRequest, OffsetCom
 from pegel.protocol.messages.produce import ProduceRequest, ProduceResponse
 from pegel.protocol.messages.share_acknowledge import ShareAcknowledgeRequest
 from pegel.protocol.messages.share_fetch import ShareFetchRequest
-from pegel.protocol.messages.share_group_heartbeat import (
-    ShareGroupHeartbeatRequest,
-    ShareGroupHeartbeatResponse,
-)
+from pegel.protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
 from pegel.protocol.messages.sync_group import SyncGroupRequest, SyncGroupResponse
 from pegel.protocol.messages.txn_offset_commit import (
     TxnOffsetCommitRequest,
@@ -178,18 +172,10 @@ class History:
         elif isinstance(answer, DeleteTopicsResponse | DeleteRecordsResponse):
             self._add_deletions(one, answer)
         elif isinstance(request, EndTxnRequest):
-            silent = ErrorCode.NETWORK_EXCEPTION
-            code = answer.error_code if isinstance(answer, EndTxnResponse) else silent
+            code = getattr(answer, "error_code", ErrorCode.NETWORK_EXCEPTION)
             name = self._own(request.transactional_id)
-            self.events.append(
-                End(
-                    one.at,
-                    one.client,
-                    name,
-                    request.committed,
-                    to_error_code(code) if code else None,
-                )
-            )
+            error = to_error_code(code) if code else None
+            self.events.append(End(one.at, one.client, name, request.committed, error))
         elif isinstance(request, InitProducerIdRequest):
             if (
                 request.transactional_id
@@ -263,10 +249,8 @@ class History:
             self.events.append(Leave(one.at, group, one.client, one.connection, members - {""}))
         elif isinstance(request, HeartbeatRequest):
             self._add_group_error(one, request.group_id, getattr(answer, "error_code", 0))
-        elif isinstance(request, ConsumerGroupHeartbeatRequest):
+        elif isinstance(request, ConsumerGroupHeartbeatRequest | ShareGroupHeartbeatRequest):
             self._add_heartbeat(one, request, answer)
-        elif isinstance(request, ShareGroupHeartbeatRequest):
-            self._add_worker(one, request, answer)
 
     def _add_group_error(self, one: Exchange, group: str, code: int) -> None:
         """The response to a heartbeat, if it has an error."""
@@ -274,20 +258,20 @@ class History:
             told = f"{one.client} was told {to_error_code(code).name}"
             self.note(one.at, f"{self._own(group)}: {told}", about=to_error_code(code))
 
-    def _add_heartbeat(
-        self, one: Exchange, request: ConsumerGroupHeartbeatRequest, answer: Message | None
-    ) -> None:
-        """With these, members of the consumer protocol join, learn their partitions, and leave."""
+    def _add_heartbeat(self, one: Exchange, request: Any, answer: Any) -> None:
+        """With these, members of the newer protocols join, learn their partitions, and leave."""
         group = self._own(request.group_id)
+        if is_worker := isinstance(request, ShareGroupHeartbeatRequest):
+            self.queues.add(group)
         if request.member_epoch < 0:
             gone = frozenset([request.member_id])
             self.events.append(Leave(one.at, group, one.client, one.connection, gone))
             return
-        if not isinstance(answer, ConsumerGroupHeartbeatResponse) or answer.error_code:
+        if answer is None or answer.error_code:
             self._add_group_error(one, request.group_id, getattr(answer, "error_code", 0))
             return
         member = answer.member_id or request.member_id
-        if request.member_epoch == 0:
+        if request.member_epoch == 0 and not is_worker:
             interval = max(request.rebalance_timeout_ms, 0) / 1000
             # Members have epochs of their own: there is no generation that all of them begin.
             joined = Join(
@@ -300,28 +284,10 @@ class History:
                 poll_interval=interval,
             )
             self.events.append(joined)
-        self._add_assignment(one, group, member, answer.assignment)
-
-    def _add_worker(
-        self, one: Exchange, request: ShareGroupHeartbeatRequest, answer: Message | None
-    ) -> None:
-        """The members of a share group, which work on the same partitions."""
-        group = self._own(request.group_id)
-        self.queues.add(group)
-        if request.member_epoch < 0:
-            gone = frozenset([request.member_id or ""])
-            self.events.append(Leave(one.at, group, one.client, one.connection, gone))
-        elif not isinstance(answer, ShareGroupHeartbeatResponse) or answer.error_code:
-            self._add_group_error(one, request.group_id, getattr(answer, "error_code", 0))
-        else:
-            self._add_assignment(one, group, request.member_id or "", answer.assignment)
-
-    def _add_assignment(self, one: Exchange, group: str, member: str, assignment: Any) -> None:
-        """In either of the two newer protocols; None: it is the same as before."""
-        if assignment is not None:
+        if answer.assignment is not None:  # Otherwise it is the same as before.
             places = frozenset(
                 (self._topic("", topic.topic_id), partition)
-                for topic in assignment.topic_partitions
+                for topic in answer.assignment.topic_partitions
                 for partition in topic.partitions
             )
             self.events.append(Assign(one.at, group, member, places))

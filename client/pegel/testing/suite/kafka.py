@@ -48,6 +48,7 @@ _REBALANCES = (ErrorCode.REBALANCE_IN_PROGRESS, ErrorCode.FENCED_MEMBER_EPOCH)
 _DONE_INTERVAL = 0.05
 _STILL_SECONDS = 0.3  # without progress
 _FAULT_SECONDS = 5.0  # for a fault that comes with the next heartbeat, and its consequences
+_JOIN_SECONDS = 3.0  # for further members, like Kafka's group.initial.rebalance.delay.ms
 # Clients retry a write, and reconnect to a broker that was down, at least this often.
 _RETRY_SECONDS = 15.0
 # When a fixture ends, kept groups get this long for their next commit, and this long in all.
@@ -111,6 +112,7 @@ class Kafka(ClientSettings, Faults):
 
     def __init__(self, session: Session) -> None:
         self._made = 0
+        self._inputs: set[str] = set()  # the topics that the test itself has written to
         # Set for runs with ``kafka_faults``: a description of the run, the rules that must be met,
         # and how many requests they let pass.
         self._run_of = ""
@@ -185,11 +187,7 @@ class Kafka(ClientSettings, Faults):
             raise ValueError("a user has a name")
         who = UserLogin(name, password or secrets.token_hex(8))
         self._run(self.session.client.admin.set_user(self.names.prefix + name, who.password))
-
-        async def add() -> None:
-            self.view.users.add(*who)
-
-        self.session.run(add())
+        self.session.call(self.view.users.add, *who)
         return User(self.bootstrap, who)
 
     def run(self, program: Callable[..., T], *arguments: Any, restarts: int = 5) -> T:
@@ -262,18 +260,21 @@ class Kafka(ClientSettings, Faults):
             for service in self._services:
                 service.check()
             alive = not self._services or any(not service.is_over for service in self._services)
+            may_grow = alive and self.session.call(self._may_get_members, group)
             left = self._run(self._left_to(group))
             if left != before:
                 before, since = left, real_time.monotonic()
             elif left and real_time.monotonic() - since > _STILL_SECONDS:
                 left = self._run(self._left_to(group, look_inside=True))
-            if not left and (self._has_struck(group) or real_time.monotonic() > fault_comes):
+            now = real_time.monotonic()
+            is_complete = not may_grow or now - began > timeout
+            if not left and is_complete and (self._has_struck(group) or now > fault_comes):
                 return
             if left and not alive:
                 raise TimeoutError(f"the program has ended, and {group} is not done: {left}")
             known = set(self._history.groups)
             most = timeout if self.is_broken else group_timeout(group, known, timeout)
-            if real_time.monotonic() - began > most:
+            if now - began > most:
                 text = f"{group} is not done after {span(most)}: {left}"
                 # Otherwise ``deliveries`` would look for a reason in the other groups.
                 if group in known:
@@ -283,6 +284,16 @@ class Kafka(ClientSettings, Faults):
                 raise TimeoutError(text)
             time.sleep(_DONE_INTERVAL)
             yield True
+
+    def _may_get_members(self, group: str) -> bool:
+        """Whether the group is just starting, and nobody reads one of the test's inputs yet."""
+        read = {topic for peer in self.view.clients.peers for topic, _ in peer.fetched}
+        unread = self._inputs.difference(read, *(one.topics for one in self.view.clients.members))
+        return bool(unread) and real_time.monotonic() < self._assigned_at(group) + _JOIN_SECONDS
+
+    def _assigned_at(self, group: str) -> float:
+        times = [e.at for e in self._history.events if isinstance(e, Assign) and e.group == group]
+        return max(times, default=0.0)
 
     def _has_struck(self, group: str) -> bool:
         """Whether a fault that is under way has occurred, and the program has recovered from it."""
@@ -296,8 +307,7 @@ class Kafka(ClientSettings, Faults):
             for e in self._history.events
             if isinstance(e, Note) and e.is_fault and e.about in _REBALANCES
         ]
-        joined = [e.at for e in self._history.events if isinstance(e, Assign) and e.group == group]
-        return bool(told) and max(joined, default=0.0) > told[0]
+        return bool(told) and self._assigned_at(group) > told[0]
 
     async def _left_to(self, group: str, *, look_inside: bool = False) -> str:
         client = self.session.client
@@ -356,7 +366,6 @@ class Kafka(ClientSettings, Faults):
         self._ensure(topic, -1 if partition is None else partition + 1)
         name = self.names.prefix + topic
         keys = None if key is None else [key] * len(values)
-        self._history.is_filled = True
         self._run(self.session.client.send_many(name, values, keys=keys, partition=partition))
 
     def load(
@@ -380,7 +389,6 @@ class Kafka(ClientSettings, Faults):
             data = opened.read(FILE_MAX + 1)
         parts = by_partition(records(path.name, data, key, encoding))
         self._ensure(topic, max((p for p in parts if p is not None), default=-2) + 1)
-        self._history.is_filled = True
         for partition, columns in parts.items():
             now = time.time_ns() // 1_000_000
             times = [now if t is None else t for t in columns.timestamps or ()]
@@ -396,7 +404,9 @@ class Kafka(ClientSettings, Faults):
             )
 
     def _ensure(self, topic: str, partitions: int) -> None:
-        """Create the topic unless it exists."""
+        """Create the topic unless it exists, and note that the test writes to it."""
+        self._inputs.add(topic)
+        self._history.is_filled = True
         if topic not in self._history.wanted:
             self.topic(topic, partitions=partitions, exist_ok=True)
 
@@ -473,13 +483,13 @@ class Kafka(ClientSettings, Faults):
             return
         old, topics, names = Names(self.names.prefix), set(self._history.wanted), copy()
 
-        async def change() -> None:
+        def change() -> None:
             self.view.rename(names.prefix)
             if stable is not None:
                 stable.follow(self.view)
             self._on_anew(self.view, state)
 
-        self.session.run(change())
+        self.session.call(change)
         self.session.background.discard(old, topics)
 
     def _on_anew(self, view: Proxy, state: State) -> None:
@@ -554,6 +564,8 @@ class Kafka(ClientSettings, Faults):
         self._history.add(exchange)
 
     def _on_note(self, text: str, is_fault: bool, about: Subject = None) -> None:
+        if is_fault:
+            self.view.clients.have_met_faults = True
         self._history.note(real_time.monotonic(), text, is_fault=is_fault, about=about)
 
     def _on_warning(self, text: str) -> None:

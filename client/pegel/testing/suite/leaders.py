@@ -130,10 +130,8 @@ async def brokers_agree(client: AsyncClient, topic: str) -> None:
 
     ends = real_time.monotonic() + _AGREE_SECONDS
     while real_time.monotonic() < ends:
-        if (
-            len(set(await asyncio.gather(*map(describe, cluster.metadata.endpoints()))) - {None})
-            < 2
-        ):
+        answers = await asyncio.gather(*map(describe, cluster.metadata.endpoints()))
+        if len(set(answers) - {None}) < 2:
             break
         await asyncio.sleep(_AGREE_INTERVAL)
     cluster.metadata.view.forget(topic)

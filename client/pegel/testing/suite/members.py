@@ -8,22 +8,18 @@ from pegel.client import AsyncClient
 from pegel.cluster.coordinator import find_coordinators
 from pegel.cluster.network.pool import Endpoint
 from pegel.errors import GroupNotFoundError
-from pegel.protocol.messages.consumer_group_heartbeat import (
-    ConsumerGroupHeartbeatRequest,
-    ConsumerGroupHeartbeatResponse,
-)
+from pegel.protocol.messages import RESPONSES
+from pegel.protocol.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest
 from pegel.protocol.messages.leave_group import (
     LeaveGroupRequest,
     LeaveGroupResponse,
     MemberIdentity,
 )
-from pegel.protocol.messages.share_group_heartbeat import (
-    ShareGroupHeartbeatRequest,
-    ShareGroupHeartbeatResponse,
-)
+from pegel.protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
 
 _LEAVES = -1  # the member epoch that means leaving (KIP-848, KIP-932)
 _TIMEOUT = 30.0
+_HEARTBEATS = {"consumer": ConsumerGroupHeartbeatRequest, "share": ShareGroupHeartbeatRequest}
 
 
 async def coordinator_of(client: AsyncClient, group: str) -> Endpoint:
@@ -55,18 +51,7 @@ async def expel(client: AsyncClient, group: str, *, sparing: Collection[str] = (
             coordinator, request, LeaveGroupResponse, timeout=_TIMEOUT, min_version=3
         )
     for member in members:  # the newer protocols have heartbeats for that
-        if member.type == "consumer":
-            beat = ConsumerGroupHeartbeatRequest(
-                group_id=group, member_id=member.member_id, member_epoch=_LEAVES
-            )
-            await cluster.pool.ask(
-                coordinator, beat, ConsumerGroupHeartbeatResponse, timeout=_TIMEOUT
-            )
-        elif member.type == "share":
-            leaves = ShareGroupHeartbeatRequest(
-                group_id=group, member_id=member.member_id, member_epoch=_LEAVES
-            )
-            await cluster.pool.ask(
-                coordinator, leaves, ShareGroupHeartbeatResponse, timeout=_TIMEOUT
-            )
+        if kind := _HEARTBEATS.get(member.type):
+            beat = kind(group_id=group, member_id=member.member_id, member_epoch=_LEAVES)
+            await cluster.pool.ask(coordinator, beat, RESPONSES[beat.api_key], timeout=_TIMEOUT)
     return len(members)

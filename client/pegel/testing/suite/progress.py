@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Collection
 from contextlib import suppress
 from importlib import import_module
 
 from pegel.client import AsyncClient
 from pegel.cluster.list_offsets import EARLIEST, LATEST
-from pegel.errors import PegelError
-from pegel.testing.suite.contents import acknowledged_ends, committed_contents, replicated
-from pegel.testing.suite.events import Assign, Commit
+from pegel.errors import PegelError, UnsupportedVersionError
+from pegel.testing.suite.contents import acknowledged_ends, committed_contents, contents, replicated
+from pegel.testing.suite.events import Assign, Commit, Write
 from pegel.testing.suite.history import History
 from pegel.testing.suite.leaders import newest_epochs
+from pegel.testing.suite.names import Names
 from pegel.testing.suite.proxy import Proxy
 from pegel.testing.suite.queues import jobs_left
 from pegel.types import TopicPartition
@@ -50,7 +52,7 @@ async def left_to(
         if group in history.queues:
             left = await jobs_left(client, view.names, group, places)
         else:
-            left = await _uncommitted(client, view, group, places, look_inside=look_inside)
+            left = await _uncommitted(client, view, history, group, places, look_inside=look_inside)
         if not left and places != await _partitions(client, view, history, group):
             return "it has new partitions"
     except PegelError as error:  # while a fault is active
@@ -86,6 +88,7 @@ async def _partitions(
 async def _uncommitted(
     client: AsyncClient,
     view: Proxy,
+    history: History,
     group: str,
     places: Collection[TopicPartition],
     *,
@@ -95,15 +98,35 @@ async def _uncommitted(
     offsets = await client.admin.group_offsets(view.names.prefix + group)
     starts = await client.admin.list_offsets(dict.fromkeys(places, EARLIEST))
     ends = await client.admin.list_offsets(dict.fromkeys(places, LATEST))
-    topics = {place.topic for place in places}
-    records = await committed_contents(client, view.names, topics) if look_inside else {}
+    visible = await _visible_ends(client, history, places) if look_inside else {}
     for place in places:
         origin, end = view.origin(place), ends[place].offset
         done = max(origin, (offsets.get(place) or starts[place]).offset)
-        is_over = place in records and all(r.offset < done for r in records[place][1])
-        if done < end and not is_over:
+        if done < min(end, visible.get(place, end)):
             where = f"{view.names.stripped(place.topic)}-{place.partition}"
             return (
                 f"it has committed offset {done - origin} of {where}, which ends at {end - origin}"
             )
     return ""
+
+
+async def _visible_ends(
+    client: AsyncClient, history: History, places: Collection[TopicPartition]
+) -> dict[TopicPartition, int]:
+    """Return where the records end that are committed, or that wait behind an open transaction."""
+    names, topics, producers = Names(history.prefix), {place.topic for place in places}, {}
+    with suppress(UnsupportedVersionError):  # Kafka before 2.8
+        producers = await client.admin.describe_producers(places)
+    found = await committed_contents(client, names, topics)
+    ends = {place: part[-1].offset + 1 if part else 0 for place, (_, part) in found.items()}
+    for place, known in producers.items():
+        if began := {p.producer_id: at for p in known if (at := p.open_since_offset) is not None}:
+            _, records = (await contents(client, [place.topic], "read_uncommitted"))[place]
+            behind = {record.offset for record in records if record.offset > min(began.values())}
+            where = names.stripped(place.topic), place.partition
+            for write in (e for e in history.events if isinstance(e, Write) and e.place == where):
+                header, first = write.header, write.offset or 0
+                if header is not None and first >= began.get(header.producer_id, math.inf):
+                    behind -= set(range(first, first + header.record_count))
+            ends[place] = max(ends[place], max(behind, default=-1) + 1)
+    return ends

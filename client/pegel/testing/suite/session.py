@@ -15,6 +15,7 @@ from pegel.errors import PegelError
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.timeouts import end_tasks
 from pegel.testing.suite import real_time
+from pegel.testing.suite.connection import Connection
 from pegel.testing.suite.events import Exchange, OnNote
 from pegel.testing.suite.home import ClusterSpec, Membership, join
 from pegel.testing.suite.logins import delete_users
@@ -112,7 +113,7 @@ class Session:
 
         names = new_names()
         prepare = partial(begin_with_the_first, self.client, names, ignore)
-        outside = Proxy(names, ignore, ignore, prepare)
+        outside = Proxy(names, ignore, ignore, prepare, Connection)
         return StableAddress(entrance, self._addresses, self.client, outside, self.discard_soon)
 
     async def drain(self) -> None:
@@ -123,6 +124,14 @@ class Session:
     def run(self, work: Coroutine[Any, Any, T], timeout: float = CALL_TIMEOUT) -> T:
         """Run this in the session's thread, from any other thread."""
         return asyncio.run_coroutine_threadsafe(work, self._loop).result(timeout)
+
+    def call(self, function: Callable[..., T], *arguments: object) -> T:
+        """Like ``run``, for a plain function."""
+
+        async def work() -> T:
+            return function(*arguments)
+
+        return self.run(work())
 
     # -- individual tests
 
@@ -137,13 +146,13 @@ class Session:
         """Create a view for one test, and its bootstrap. Waits while another breaks the cluster."""
         self.take_turn()
 
-        async def open_view() -> tuple[Proxy, str]:
+        def open_view() -> tuple[Proxy, str]:
             prepare = partial(begin_with_the_first, self.client, names, on_warning)
-            view = Proxy(names, on_exchange, on_note, prepare)
+            view = Proxy(names, on_exchange, on_note, prepare, Connection)
             doors = [view.door(host, port) for host, port in self._addresses]
             return view, ",".join(write_address(*door) for door in doors)
 
-        view, bootstrap = self.run(open_view())
+        view, bootstrap = self.call(open_view)
         with self._turn:
             self._views.add(view)
         if self.stable is not None:
@@ -167,7 +176,6 @@ class Session:
 
     def end(self, view: Proxy, topics: Iterable[str]) -> None:
         """End a test: disconnect its clients, and delete its topics in the background."""
-
         try:
             if self.stable is not None:
                 if view in self._breakers and self.is_kept(view):
@@ -180,12 +188,8 @@ class Session:
 
     def is_kept(self, view: Proxy) -> bool:
         """Whether the proxy's topics and groups have to outlast its fixture."""
-
-        async def look() -> bool:
-            stable = self.stable
-            return stable is not None and stable.view is view and stable.namespace.is_needed
-
-        return self.run(look())
+        stable = self.stable
+        return stable is not None and stable.view is view and self.call(stable.namespace.is_needed)
 
     def _close_view(self, view: Proxy) -> None:
         async def close() -> None:
@@ -205,11 +209,7 @@ class Session:
 
     def heal(self, view: Proxy) -> None:
         """End all faults, and wait until each broker has caught up."""
-
-        async def mend() -> None:
-            view.mend()
-
-        self.run(mend())
+        self.call(view.mend)
         with self._turn:
             if self._breakers and self._membership is not None:
                 self._membership.ask(do="heal", node=0, more=())
@@ -220,11 +220,7 @@ class Session:
         Args:
             topics: known topics. Brokers may not list recently created ones yet.
         """
-
-        async def begin() -> None:
-            self.discard_soon(names, topics)
-
-        self.run(begin())
+        self.call(self.discard_soon, names, topics)
 
     def discard_soon(self, names: Names, topics: Iterable[str]) -> None:
         """Like ``discard``, in the session's thread."""

@@ -15,10 +15,9 @@ from dataclasses import dataclass, field
 
 from pegel.addons.queues.offsets import set_start_offsets
 from pegel.admin.describe_groups import SHARE
-from pegel.admin.types import ConfigResourceType, ConfigSource
 from pegel.client import AsyncClient
 from pegel.errors import PegelError
-from pegel.testing.suite.contents import committed_contents
+from pegel.testing.suite.contents import committed_contents, own_config
 from pegel.testing.suite.names import Names
 from pegel.testing.suite.state_names import FENCING_LOCK
 from pegel.testing.suite.values import put_values, values_of
@@ -143,18 +142,12 @@ async def take(client: AsyncClient, names: Names) -> State:
         )
     topics = {}
     for topic in described:
-        entries = await admin.describe_config(ConfigResourceType.TOPIC, topic.name)
+        config = await own_config(client, topic.name)
+        places = [TopicPartition(topic.name, part.partition) for part in topic.partitions]
         topics[names.stripped(topic.name)] = _Topic(
-            [
-                _by_column(found[TopicPartition(topic.name, p.partition)][1])
-                for p in topic.partitions
-            ],
+            [_by_column(found[place][1]) for place in places],
             topic.replication,
-            {
-                e.name: names.stripped(e.value)
-                for e in entries
-                if e.source is ConfigSource.TOPIC and e.value is not None
-            },
+            {key: names.stripped(value) for key, value in config.items()},
         )
     offsets, queues = {}, set[str]()
     for group in await admin.list_groups():
@@ -203,34 +196,23 @@ async def put_back(client: AsyncClient, names: Names, state: State) -> None:
         for partition, records in enumerate(topic.partitions)
         if records.values
     ]
-    commits = [
-        _put_back_offsets(
-            client,
-            names.prefix + group,
-            {
-                TopicPartition(names.prefix + t, number): offset
-                for (t, number), offset in at.items()
-            },
-            is_queue=group in state.queues,
-        )
-        for group, at in state.offsets.items()
-        if at
-    ]
+    commits = [_put_back_offsets(client, names, state, g) for g, at in state.offsets.items() if at]
     await asyncio.gather(*writes, *commits, put_values(client, names, state.values))
     for name, topic in state.topics.items():
         if lock := topic.config.get(FENCING_LOCK):  # only now, or it would reject the records
-            await client.admin.alter_config(
-                ConfigResourceType.TOPIC, names.prefix + name, {FENCING_LOCK: names.prefix + lock}
-            )
+            config = {FENCING_LOCK: names.prefix + lock}
+            await client.admin.alter_config("topic", names.prefix + name, config)
 
 
-async def _put_back_offsets(
-    client: AsyncClient, group: str, offsets: Mapping[TopicPartition, int], *, is_queue: bool
-) -> None:
-    if is_queue:
-        await set_start_offsets(client._cluster, group, offsets, _TIMEOUT)
+async def _put_back_offsets(client: AsyncClient, names: Names, state: State, group: str) -> None:
+    offsets = {
+        TopicPartition(names.prefix + topic, number): offset
+        for (topic, number), offset in state.offsets[group].items()
+    }
+    if group in state.queues:
+        await set_start_offsets(client._cluster, names.prefix + group, offsets, _TIMEOUT)
     else:
-        await client.admin.alter_group_offsets(group, offsets)
+        await client.admin.alter_group_offsets(names.prefix + group, offsets)
 
 
 def _by_column(records: Sequence[ConsumerRecord]) -> _Records:

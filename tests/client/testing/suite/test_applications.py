@@ -77,6 +77,23 @@ def test_kept_clients_see_one_continuous_cluster(folder: Path) -> None:
     assert "29 passed" in run_pytest(folder, "continuity.py", *STABLE)
 
 
+def test_a_late_commit_of_a_kept_member_stays_out_of_the_next_test(folder: Path) -> None:
+    chosen = "-p", "late_commits", "-k", "aiokafka and classic"
+    assert "5 passed" in run_pytest(folder, "kept_clients.py", *chosen, *STABLE)
+
+
+def test_new_clients_are_isolated_from_kept_ones_with_their_id(folder: Path) -> None:
+    assert "5 passed" in run_pytest(folder, "namesakes.py", "--kafka-brokers=1", *STABLE)
+
+
+def test_a_transaction_commits_the_continuous_offsets_of_its_consumer(folder: Path) -> None:
+    assert "4 passed" in run_pytest(folder, "exactly_once.py", *STABLE)
+
+
+def test_commits_of_a_kept_consumer_without_membership_are_stored(folder: Path) -> None:
+    assert "8 passed" in run_pytest(folder, "assigned_commits.py", *STABLE)
+
+
 def test_kept_members_learn_of_new_partitions(folder: Path) -> None:
     said = run_pytest(folder, "early_subscribers.py", "--timeout=120", *STABLE)
     assert "keeps its 3 partitions" in said

@@ -19,10 +19,10 @@ from pegel.errors import PegelError
 from pegel.protocol.api_keys import ApiKey
 from pegel.runtime.free_ports import HOST
 from pegel.testing.suite import real_time
+from pegel.testing.suite.connection import Connection
 from pegel.testing.suite.leaders import brokers_agree
 from pegel.testing.suite.names import Names
-from pegel.testing.suite.origins import Origins
-from pegel.testing.suite.proxy import Address, Connection, Proxy
+from pegel.testing.suite.proxy import Address, Proxy
 from pegel.testing.suite.snapshots import EMPTY, State, new_names, put_back, take
 from pegel.testing.suite.stable.entrance import Entrance
 from pegel.testing.suite.stable.namespace import Namespace
@@ -67,13 +67,10 @@ class StableAddress:
         self._client = client
         self._discard = discard
         self._fixtures: dict[Proxy, Fixture] = {}
-        self._ports: dict[Address, int] = {}
+        self._ports: dict[tuple[int | None, Address], int] = {}
         self._servers: list[asyncio.Task[asyncio.Server]] = []
         self.follow(outside)
-        self._listen(entrance.take(), brokers)
-
-    def origins_of(self, client_id: str) -> Origins:
-        return self.namespace.topics.readers_origins.get(client_id, self.view.origins)
+        self._listen(entrance.take(), brokers, None)
 
     async def enter(self, view: Proxy, fixture: Fixture) -> None:
         self._fixtures[view] = fixture
@@ -126,13 +123,13 @@ class StableAddress:
         await self._outside.close()
         self._discard(self.namespace.names, ())
 
-    def door(self, host: str, port: int) -> Address:
+    def door(self, port_set: int | None, host: str, port: int) -> Address:
         """Return the lasting address of a broker; opened on first use."""
-        if (host, port) not in self._ports:
+        if (key := (port_set, (host, port))) not in self._ports:
             listener = socket.create_server((HOST, 0))
-            self._ports[host, port] = listener.getsockname()[1]
-            self._listen(listener, [(host, port)])
-        return HOST, self._ports[host, port]
+            self._ports[key] = listener.getsockname()[1]
+            self._listen(listener, [(host, port)], port_set)
+        return HOST, self._ports[key]
 
     async def _lead_to(self, view: Proxy, state: State | None) -> None:
         """Switch to a proxy that has this state; None if its state has to be read."""
@@ -140,7 +137,7 @@ class StableAddress:
         if view is not self._outside:
             await self.finish()
             await self.namespace.adopt_topics()
-        if not self.namespace.is_needed:
+        if not self.namespace.is_needed():
             if previous is self._outside:
                 self._discard(self.namespace.names, ())
             self.follow(view)
@@ -207,12 +204,12 @@ class StableAddress:
                 if any(connection.peer is member.peer for member in members):
                     connection.end()
 
-    def _listen(self, listener: socket.socket, brokers: Sequence[Address]) -> None:
-        candidates = deque(brokers)
+    def _listen(self, listener: socket.socket, to: Sequence[Address], port_set: int | None) -> None:
+        candidates = deque(to)
 
         def connect() -> Connection:
             candidates.rotate()  # a client's next attempt avoids a broker that hangs
-            return Connection(self.view, list(candidates), self)
+            return Connection(self.view, list(candidates), self, port_set)
 
         loop = asyncio.get_running_loop()
         self._servers.append(loop.create_task(loop.create_server(connect, sock=listener)))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
 from collections.abc import Callable
 from typing import Any
 
@@ -16,6 +17,7 @@ from pegel.testing.suite.contents import own_transactions, replicated, transacti
 from pegel.testing.suite.leaders import newest_epochs
 from pegel.testing.suite.logins import delete_users
 from pegel.testing.suite.names import Names
+from pegel.testing.suite.origins import Origins
 from pegel.testing.suite.proxy import Proxy
 from pegel.testing.suite.snapshots import State, put_back, take
 from pegel.testing.suite.stable.groups import Groups
@@ -54,7 +56,6 @@ class Namespace:
         self._claims: dict[tuple[Peer, str], TopicDescription | PegelError] = {}
         self._written: dict[TopicPartition, int] = {}
 
-    @property
     def is_needed(self) -> bool:
         """Whether the next fixture has to continue here, instead of under a new prefix."""
         return bool(self.topics.of_application) or any(p.is_lasting for p in self.clients.peers)
@@ -117,6 +118,20 @@ class Namespace:
             self._counts[topic] = partitions
             self._on_partitions(topic)
 
+    def origins_of(self, peer: Peer) -> Origins:
+        return self.topics.readers_origins.get(peer.identity, self.topics.origins)
+
+    def port_set_for(self, client_id: str) -> int:
+        """Send a new client to other ports than the kept consumers that have the same id."""
+        back = {number or 0 for name, number in self.clients.expected_back() if name == client_id}
+        if len(back) > 1:
+            self._warn(
+                f"consumers from several tests have the client.id {client_id!r}, and may get each "
+                "other's offsets when they reconnect: close them, or give each its own client.id"
+            )
+        free = (n for n in itertools.count() if (client_id, n) not in self.topics.readers_origins)
+        return max(back, default=next(free))
+
     async def admit(self, peer: Peer, member: Member | None, request: Any) -> bool:
         if member is not None:
             return await self._groups.admit(member)
@@ -130,6 +145,8 @@ class Namespace:
                 for topic in response.responses:
                     self._on_written(self.clients.name_of(topic), topic.partition_responses)
             case ApiKey.METADATA:
+                hidden = () if request.topics else self.topics.hidden_from(peer)
+                response.topics = [one for one in response.topics if one.name not in hidden]
                 for topic in response.topics:
                     self.on_topic(topic.name, len(topic.partitions))
             case ApiKey.HEARTBEAT if member in self.to_rebalance:
@@ -160,9 +177,8 @@ class Namespace:
                 "sees them: let the test or fixture that writes them use kafka or module_kafka"
             )
         for one in results:
-            self._written[TopicPartition(self.names.prefix + topic, one.index)] = (
-                one.base_offset + 1
-            )
+            place = TopicPartition(self.names.prefix + topic, one.index)
+            self._written[place] = one.base_offset + 1
 
     def _on_deleted(self, topic: str) -> None:
         self.topics.on_deleted(topic)

@@ -7,13 +7,14 @@ from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from typing import NamedTuple
 
-from pegel.admin.types import ConfigSource, TopicDescription
+from pegel.admin.types import TopicDescription
 from pegel.client import AsyncClient
 from pegel.cluster.list_offsets import LATEST
 from pegel.errors import PegelError, TopicNotFoundError
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import counted
-from pegel.testing.suite.clients import Clients
+from pegel.testing.suite.clients import Clients, Identity, Peer
+from pegel.testing.suite.contents import own_config
 from pegel.testing.suite.leaders import brokers_agree
 from pegel.testing.suite.names import Names
 from pegel.testing.suite.origins import Origins
@@ -36,8 +37,8 @@ class Topics:
 
     Attributes:
         origins: where the current fixture's records begin.
-        readers_origins: those of kept consumers, by client id. They do not move in the topics that
-            the consumer reads, so that it never sees an offset twice.
+        readers_origins: those of kept consumers. They do not move in the topics that the consumer
+            reads, so that it never sees an offset twice.
         of_application: the topics that the application has created at its start.
         unclaimed: the topics that were carried over, and that the fixture has not created yet.
     """
@@ -51,7 +52,7 @@ class Topics:
         warn: Callable[[str], None],
     ) -> None:
         self.origins = origins
-        self.readers_origins: dict[str, Origins] = {}
+        self.readers_origins: dict[Identity, Origins] = {}
         self.of_application: dict[str, Shape] = {}
         self.unclaimed: set[str] = set()
         self._claimed: set[str] = set()
@@ -67,7 +68,7 @@ class Topics:
         with suppress(TopicNotFoundError):
             await brokers_agree(self._client, self._prefix + topic)
             found = await self._admin.describe_topic(self._prefix + topic)
-            config = await self._config(topic)
+            config = await own_config(self._client, self._prefix + topic)
             self.of_application[topic] = Shape(len(found.partitions), found.replication, config)
 
     async def clear(self, recent: Collection[str]) -> None:
@@ -101,6 +102,13 @@ class Topics:
         self._claimed.add(topic)
         return True
 
+    def hidden_from(self, peer: Peer) -> set[str]:
+        """Return the topics to leave out of a listing, because only earlier tests have had them."""
+        if peer.identity in self.readers_origins:
+            return set()
+        asked = (one.topics for one in self._clients.peers if one is peer or not one.is_kept)
+        return self.unclaimed.difference(self.of_application, self._clients.written, *asked)
+
     def on_deleted(self, topic: str) -> None:
         self.unclaimed.discard(topic)
         for origins in (self.origins, *self.readers_origins.values()):
@@ -110,9 +118,9 @@ class Topics:
     def _move_origins(self, ends: Origins) -> None:
         readers = self._clients.kept_readers()
         self.readers_origins = {
-            client_id: self.readers_origins.get(client_id, self.origins)
-            | {place: end for place, end in ends.items() if (client_id, place[0]) not in readers}
-            for client_id in {client_id for client_id, _ in readers}
+            reader: self.readers_origins.get(reader, self.origins)
+            | {place: end for place, end in ends.items() if (reader, place[0]) not in readers}
+            for reader in {reader for reader, _ in readers}
         }
         self.origins.update(ends)
 
@@ -176,15 +184,11 @@ class Topics:
             await self._configure(topic, {_POLICY: "compact,delete"})
             await self._admin.delete_records(before)
 
-    async def _config(self, topic: str) -> Config:
-        entries = await self._admin.describe_config("topic", self._prefix + topic)
-        return {entry.name: entry.value for entry in entries if entry.source is ConfigSource.TOPIC}
-
     async def _configure(self, topic: str, config: Config) -> None:
         """Set the application's settings and these, and reset all others."""
         if topic in self.of_application:
             config = {**self.of_application[topic].config, **config}
-        if (before := await self._config(topic)) != config:
+        if (before := await own_config(self._client, self._prefix + topic)) != config:
             changes = {**dict.fromkeys(before), **config}
             await self._admin.alter_config("topic", self._prefix + topic, changes)
             await brokers_agree(self._client, self._prefix + topic)

@@ -64,8 +64,8 @@ def test_a_forgotten_member_takes_nothing_from_a_new_one(kafka, value):
     assert consumer.poll(60).value() == value
 
 
-@pytest.mark.parametrize("count", [1, 3])
-def test_a_consumer_of_the_latest_records_misses_none(kafka, count):
+@pytest.mark.parametrize(("count", "offsets"), [(1, [0]), (3, [1, 2, 3])])
+def test_a_consumer_of_the_latest_records_misses_none(kafka, count, offsets):
     kafka.write("orders", *[b"%d" % number for number in range(count)])
     if "latest" not in left:
 
@@ -74,11 +74,9 @@ def test_a_consumer_of_the_latest_records_misses_none(kafka, count):
                 partitions[0].offset = 0
                 consumer.assign(partitions)
 
-        left.update(
-            is_new=True, latest=Consumer(SETTINGS | {"group.id": "latest", "client.id": "new"})
-        )
+        left.update(is_new=True, latest=Consumer(SETTINGS | {"group.id": "latest"}))
         left["latest"].subscribe(["orders"], on_assign=rewind_once)
-    assert [int(left["latest"].poll(60).value()) for _ in range(count)] == list(range(count))
+    assert [left["latest"].poll(60).offset() for _ in range(count)] == offsets
     left["latest"].commit(asynchronous=False)
     kafka.wait_until_done("latest")
 
