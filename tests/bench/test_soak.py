@@ -14,7 +14,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.testing import ClusterError
 from pegel_bench.soak import report
 from pegel_bench.soak.cli import soak
-from pegel_bench.soak.load import COPIES, JOBS, LOG, STATE, Load
+from pegel_bench.soak.load import COPIES, JOBS, LOG, STATE, Load, judged
 from pegel_bench.soak.run import GROWTH, NodeRun, Options, Soak, SoakResult
 from pegel_bench.soak.streams import (
     SHOWN_MAX,
@@ -192,7 +192,7 @@ async def test_a_topic_that_exists_after_a_lost_response_is_no_error(
 
     monkeypatch.setattr(pegel, "AsyncClient", Client)
     load = Load("", replication=3, rate=1000, log_mib=8)
-    await load._judged(load._pass_by())
+    await judged(load._pass_by(), load.counts.findings)
     assert (load.counts.passed, load.counts.findings.lines) == (1, [])
 
 
