@@ -34,6 +34,9 @@ _PORTION_BYTES = 32 * 1024
 HANDSHAKE_TIMEOUT = 10.0
 # Concurrent handshakes per listener; beyond that, the oldest is dropped for a new one.
 MAX_HANDSHAKES = 1_000
+# Handshakes in a row that a host may abandon before it is reported, and hosts that are remembered.
+HARMLESS_HANG_UPS = 2
+MAX_HANG_UP_HOSTS = 1_000
 
 _NOTHING = memoryview(b"")
 
@@ -466,6 +469,8 @@ class _Accepting:
         # The handshakes in progress with their timers, oldest first.
         self._under_way: dict[EncryptedTransport, asyncio.TimerHandle] = {}
         self._undecided: dict[_Undecided, None] = {}
+        # Abandoned handshakes of each host since its last complete one, least recent first.
+        self._hang_ups: dict[str, int] = {}
 
     def new_transport(self) -> EncryptedTransport:
         if len(self._under_way) >= MAX_HANDSHAKES:
@@ -477,11 +482,27 @@ class _Accepting:
 
     def _on_settled(self, transport: EncryptedTransport, error: HandshakeError | None) -> None:
         self._under_way.pop(transport).cancel()
-        if error is None or self._on_refused is None:
+        host = transport.peer.rpartition(":")[0]
+        if error is None:
+            self._hang_ups.pop(host, None)
             return
-        # A client that connects and leaves without sending anything only checked the port.
-        if transport.has_spoken or error.cause is not Cause.HUNG_UP:
+        if error.cause is Cause.HUNG_UP:
+            # A client that connects and leaves without sending anything only checked the port.
+            if not transport.has_spoken:
+                return
+            # librdkafka drops the connections that it no longer needs, even during a handshake.
+            # asyncio does the same if it distrusts the certificate, but then it never succeeds.
+            if self._count_hang_up(host) <= HARMLESS_HANG_UPS:
+                return
+        if self._on_refused is not None:
             self._on_refused(transport.peer, error)
+
+    def _count_hang_up(self, host: str) -> int:
+        """Return how many handshakes in a row this host has now abandoned."""
+        count = self._hang_ups[host] = self._hang_ups.pop(host, 0) + 1
+        if len(self._hang_ups) > MAX_HANG_UP_HOSTS:
+            del self._hang_ups[next(iter(self._hang_ups))]
+        return count
 
     def new_undecided(self) -> _Undecided:
         """For a client that may or may not use TLS."""

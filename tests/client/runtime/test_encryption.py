@@ -271,3 +271,26 @@ def test_a_file_without_a_certificate_is_reported() -> None:
         trust(context, "")
     with pytest.raises(PemError, match="invalid"):
         trust(context, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----")
+
+
+@pytest.mark.parametrize(
+    ("hosts", "reported"),
+    [("aaaa", "aa"), ("aaAaaAaa", ""), ("aaBa", "a"), ("aba", ""), ("aabca", "")],
+    ids=["never succeeds", "also succeeds", "another succeeds", "several hosts", "forgotten"],
+)
+async def test_only_a_host_that_keeps_abandoning_handshakes_is_reported(
+    monkeypatch: pytest.MonkeyPatch, hosts: str, reported: str
+) -> None:
+    """Each letter is a handshake of that host; a capital one is completed."""
+    monkeypatch.setattr(encryption, "MAX_HANG_UP_HOSTS", 2)
+    heard: list[str] = []
+    accepting = encryption._Accepting(_Echo, _accepting, lambda peer, _: heard.append(peer[0]))
+    for port, host in enumerate(hosts):
+        transport = accepting.new_transport()
+        transport.peer = f"{host.lower()}:{port}"
+        transport.data_received(b"\x16")
+        if host.isupper():
+            accepting._on_settled(transport, None)
+        else:
+            transport.connection_lost(None)
+    assert "".join(heard) == reported
