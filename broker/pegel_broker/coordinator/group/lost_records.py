@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Container
 from dataclasses import dataclass
+from uuid import UUID
 
 from pegel.monitoring.lag import Unread, deleted_unread
 
@@ -61,6 +62,7 @@ class LostRecords:
 
     def __init__(self) -> None:
         self._losses: dict[tuple[str, str], dict[int, Losses]] = {}
+        self._topic_ids: dict[tuple[str, str], UUID | None] = {}
 
     def of(self, key: tuple[str, str]) -> dict[int, Losses]:
         return self._losses.get(key, {})
@@ -73,6 +75,15 @@ class LostRecords:
             partitions[partition] = Losses(committed, 0, counted_to)
         return partitions[partition]
 
+    def keep_partitions(
+        self, key: tuple[str, str], topic_id: UUID | None, partitions: Container[int]
+    ) -> None:
+        """Forget a group's other partitions, and all those of an earlier topic with this name."""
+        known = self.of(key) if self._topic_ids.get(key) == topic_id else {}
+        self._losses[key] = {number: one for number, one in known.items() if number in partitions}
+        self._topic_ids[key] = topic_id
+
     def keep(self, keys: Container[tuple[str, str]]) -> None:
         """Forget all other groups and topics."""
         self._losses = {key: found for key, found in self._losses.items() if key in keys}
+        self._topic_ids = {key: found for key, found in self._topic_ids.items() if key in keys}

@@ -97,6 +97,25 @@ class OffsetProgress(NamedTuple):
     lag_max: int
 
 
+class _Retention(NamedTuple):
+    """A topic's limits for the age of its records and the size of each partition."""
+
+    seconds: float
+    size_bytes: int | None
+
+    def kept_for(self, replica: LocalReplica | None) -> float:
+        """Return the age in seconds at which retention may delete a partition's records.
+
+        The limit for the size leaves a log about that large. So a much smaller log was trimmed by
+        an application instead, which usually deletes what it has read.
+        """
+        if self.size_bytes is None:
+            return self.seconds
+        if replica is not None and replica.in_sync and replica.log.size_bytes < self.size_bytes / 2:
+            return self.seconds
+        return min(self.seconds, _BEHIND_SECONDS)
+
+
 @dataclass(slots=True)
 class _Lane:
     """Groups that are looked at together. Old groups have their own lane, and delay no others."""
@@ -301,23 +320,27 @@ class GroupLag:
         in_order: bool,
     ) -> dict[int, Unread]:
         """Return what is unread after each commit, with an age that deletions do not lower."""
-        now, kept_for, waiting = self._now(), self._kept_for(key[1]), {}
+        topic = self._replicas.image.topics_by_name.get(key[1])
+        with_commit = {number for number, offset in committed.items() if offset != NO_COMMIT}
+        self._losses.keep_partitions(key, topic.topic_id if topic else None, with_commit)
+        now, retention, waiting = self._now(), self._retention(key[1]), {}
         for number, unread in found.items():
-            offset, start = committed[number], readable[TopicPartition(key[1], number)].start
+            tp = TopicPartition(key[1], number)
+            offset, start = committed[number], readable[tp].start
             if offset != NO_COMMIT:
                 # A group of an add-on has the position 0 until it begins.
                 losses = self._losses.watch(key, number, offset if in_order else start, start)
+                kept_for = retention.kept_for(self._replicas.replica(*tp))
                 losses.note(offset, start, unread, now, kept_for)
                 waiting[number] = unread._replace(written_at=losses.unread_since)
         return waiting
 
-    def _kept_for(self, topic: str) -> float:
-        """Return the age in seconds at which retention may delete a topic's records."""
+    def _retention(self, topic: str) -> _Retention:
         ms = topic_value(self._replicas.image, topic, "retention.ms", self._static)
         size = topic_value(self._replicas.image, topic, "retention.bytes", self._static)
         assert isinstance(ms, int)
         assert isinstance(size, int)
-        return min(ms / 1000 if ms >= 0 else math.inf, _BEHIND_SECONDS if size >= 0 else math.inf)
+        return _Retention(ms / 1000 if ms >= 0 else math.inf, size if size >= 0 else None)
 
     # -- log start offsets and high watermarks
 
