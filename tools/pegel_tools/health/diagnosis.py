@@ -33,6 +33,7 @@ from pegel_tools.health.explain import (
     Obstacle,
     explain_held_back,
     explain_partition,
+    without_value,
 )
 from pegel_tools.health.explain_group import Finding, explain_group
 from pegel_tools.health.extensions import GroupDiagnosis
@@ -55,9 +56,14 @@ _OFFSETS = "__consumer_offsets"
 
 
 async def explain_partitions(
-    client: AsyncClient, topic: str, partition: int | None, timeout: float
+    client: AsyncClient,
+    topic: str,
+    partition: int | None,
+    timeout: float,
+    *,
+    with_values: bool = True,
 ) -> list[Explanation]:
-
+    """Explain one partition or all. ``with_values``: the timeline shows the values of settings."""
     admin = client.admin
     cluster, undecided = await fresh_cluster(client, timeout)
     described = await admin.describe_topic(topic, timeout=timeout)
@@ -69,6 +75,8 @@ async def explain_partitions(
         if undecided is None
         else _nothing(),
     )
+    if history and not with_values:
+        history = list(map(without_value, history))
     chosen = [p for p in described.partitions if partition in {None, p.partition}]
     if not chosen:
         raise PegelError(no_partition(topic, len(described.partitions), partition))

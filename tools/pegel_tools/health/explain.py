@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 
 from pegel.admin.events import (
     BROKER_FENCED,
@@ -474,6 +474,14 @@ def document(e: Explanation, obstacle: Obstacle | None) -> dict[str, object]:
         "held_back": None if obstacle is None else asdict(obstacle),
         "timeline": [{"at_ms": at_ms, "text": text} for at_ms, text in e.timeline],
     }
+
+
+def without_value(e: ClusterEvent) -> ClusterEvent:
+    """Keep only the name of a changed setting, for readers who may lack the right to see more."""
+    if e.kind != "config changed":
+        return e
+    is_acl = e.detail.startswith(("added: ", "removed: "))
+    return replace(e, detail="ACL" if is_acl else e.detail.partition("=")[0])
 
 
 def describe_event(e: ClusterEvent) -> str:

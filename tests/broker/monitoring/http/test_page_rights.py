@@ -67,3 +67,14 @@ def test_the_page_goes_by_the_names_of_its_own_node():
         1, "/data", controllers, advertise=("Broker-1", 9092), settings={"page.hosts": "proxy"}
     )
     assert _hosts(config) == {"broker-1", "inner-1", "proxy"}
+
+
+async def test_events_name_a_changed_setting_but_not_its_value():
+    async with secured() as (node, client), asyncio.timeout(120):
+        await client.create_topic("t", partitions=1, config={"retention.ms": 987_654_321})
+        reader, writer = await asyncio.open_connection(*node.node.addresses.http)
+        with closing(writer):
+            writer.write(f"GET /page/api/live HTTP/1.1\r\nhost: localhost\r\n{ALICE}\r\n".encode())
+            shown = await reader.readuntil(b"retention.ms") + await reader.readline()
+        assert "987654321" not in shown.decode()
+        assert "987654321" not in str(await get(node, "explain", ALICE, topic="t", partition=0))

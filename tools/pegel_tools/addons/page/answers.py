@@ -61,7 +61,7 @@ class Answer(NamedTuple):
 
 async def _explain(client: AsyncClient, given: Arguments) -> Told:
     topic, partition = given.text("topic"), given.partition()
-    (found,) = await explain_partitions(client, topic, partition, TIMEOUT)
+    (found,) = await explain_partitions(client, topic, partition, TIMEOUT, with_values=False)
     obstacles = await find_obstacles(client, [found], TIMEOUT)
     return explanation(found, obstacles.get(partition))
 

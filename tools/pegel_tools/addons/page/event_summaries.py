@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import TypedDict
 
 from pegel.admin.events import PARTITION_CHANGED, ClusterEvent
-from pegel_tools.health.explain import CAUSES, describe_event
+from pegel_tools.health.explain import CAUSES, describe_event, without_value
 
 # Partitions that change for the same reason within this many milliseconds are combined.
 _TOGETHER_MS = 1_000
@@ -50,7 +50,7 @@ def tell(events: Iterable[ClusterEvent], heard_ms: int = -1) -> list[EventSummar
     """Convert events to news, oldest first. ``heard_ms``: now, or -1 for events of the past."""
     found: list[EventSummary] = []
     open_groups: dict[tuple[object, ...], EventSummary] = {}
-    for e in events:
+    for e in map(without_value, events):  # all viewers get the same news
         left = tuple(r for r in e.old_isr if r not in e.isr)
         joined = tuple(r for r in e.isr if r not in e.old_isr)
         # Kept separate, because the dozens of partitions in internal topics would hide the user's
