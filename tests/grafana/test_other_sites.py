@@ -9,7 +9,8 @@ import pytest
 import yaml
 
 from dev.support.prometheus import RULES
-from tests.grafana.promtool import run_tests
+from grafana.programs import ROOT
+from tests.grafana.promtool import run_tests, series
 
 pytestmark = pytest.mark.prometheus
 
@@ -62,3 +63,29 @@ def test_every_alert_fires_and_clears(tmp_path, change):
         change(test, [rule for group in groups for rule in group["rules"]])
     (tmp_path / "rules.yml").write_text(json.dumps({"groups": groups}))
     run_tests(tmp_path, [tmp_path / "rules.yml"], tests)
+
+
+def test_batch_jobs_can_be_exempted_as_the_manual_says(tmp_path):
+    manual = (ROOT / "docs" / "operations" / "monitoring.md").read_text()
+    (exemption,) = re.findall(r"^unless on .*", manual, re.MULTILINE)
+    recording = yaml.safe_load((RULES / "recording.yml").read_text())
+    for rule in recording["groups"][0]["rules"]:
+        if rule["record"] == "group:pegel_waiting_seconds:max":
+            rule["expr"] += f" {exemption}"
+    (tmp_path / "recording.yml").write_text(json.dumps(recording))
+    alerts = {"billing": 3, "nightly-import": 1}  # the job has only the one for lost records
+    given = [
+        {"series": series(f"pegel_group_{name}", group=group, topic="t"), "values": "60+60x30"}
+        for group in alerts
+        for name in ("waiting_seconds", "lag_records", "lost_records")
+    ]
+    checks = [
+        {
+            "eval_time": "30m",
+            "expr": f'count(ALERTS{{group="{group}"}})',
+            "exp_samples": [{"labels": "{}", "value": count}],
+        }
+        for group, count in alerts.items()
+    ]
+    test = {"interval": "1m", "input_series": given, "promql_expr_test": checks}
+    run_tests(tmp_path, [tmp_path / "recording.yml", RULES / "alerts.yml"], [test])
