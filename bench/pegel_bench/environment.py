@@ -11,6 +11,7 @@ from pathlib import Path
 
 from pegel.protocol.record_batch.fields import IS_COMPILED
 from pegel.runtime.version import current_version
+from pegel_bench.interpreter import is_optimized
 
 _COPIED_BYTES = 64 << 20
 
@@ -27,6 +28,7 @@ def environment() -> dict[str, object]:
         "copy_gb_per_s": copy_gb_per_s(),
         "system": f"{platform.system()} {platform.release()}",
         "python": platform.python_version(),
+        "python_optimized": is_optimized(),
         "compiled": IS_COMPILED,
         "packages": {
             "pegel": current_version(),

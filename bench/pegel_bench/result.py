@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from pegel_bench import interpreter
 from pegel_bench.advice import with_advice
 from pegel_bench.costs import Costs
 from pegel_bench.goals import Goal
@@ -109,11 +110,10 @@ class Report:
 
     @property
     def notes(self) -> list[str]:
-        return list(
-            dict.fromkeys(
-                f"{row.target}, {row.label}: {note}" for row in self.rows for note in row.notes
-            )
-        )
+        notes = [f"{row.target}, {row.label}: {note}" for row in self.rows for note in row.notes]
+        if self.environment.get("python_optimized") is False:
+            notes.append(interpreter.NOTE)
+        return list(dict.fromkeys(notes))
 
 
 @dataclass(frozen=True, slots=True)

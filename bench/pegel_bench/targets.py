@@ -17,6 +17,7 @@ from pegel.errors import ConnectionFailedError, NoTokenError, PegelError, is_shu
 from pegel.protocol.record_batch.fields import BUILD
 from pegel.runtime.version import current_version
 from pegel.testing import ClusterError, LocalCluster
+from pegel_bench.interpreter import is_optimized
 from pegel_bench.kafka import VERSION as KAFKA_VERSION
 from pegel_bench.kafka import KafkaCluster
 from pegel_bench.load.access import access
@@ -173,10 +174,11 @@ def _first(plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
     cluster = _started(make, stack)
     if plan.tls:
         encrypt_all(cluster.authority)
+    python = platform.python_version() + ("" if is_optimized() else " (not optimized)")
     return Target(
         "pegel",
         cluster.bootstrap,
-        f"Pegel {current_version()} ({BUILD}), Python {platform.python_version()}",
+        f"Pegel {current_version()} ({BUILD}), Python {python}",
         cluster,
         dict(plan.settings),
         another=make,

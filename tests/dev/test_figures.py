@@ -2,6 +2,7 @@
 
 import json
 import random
+import re
 from dataclasses import replace
 from statistics import mean
 from xml.etree import ElementTree
@@ -12,7 +13,7 @@ from click.testing import CliRunner
 from dev.measure.figures import __main__ as command
 from dev.measure.figures import publish, tables
 from dev.measure.figures.applications import figures_in
-from dev.measure.figures.catalogue import FIGURES, TABLES
+from dev.measure.figures.catalogue import FIGURES, SECTIONS, TABLES
 from dev.measure.figures.kafka_tools import consumer_rate, producer_rate
 from dev.measure.figures.machine import OtherLoad
 from dev.measure.figures.measuring import PARTS
@@ -29,7 +30,7 @@ def result_with(**figures):
     """All other figures are equal."""
     values = {f.key: {system: [1.0] for system in f.systems} for f in FIGURES}
     for name, rounds in figures.items():
-        key = name.replace("_", "-")
+        key = name if name in values else name.replace("_", "-")
         values[key] = dict(zip(values[key], rounds, strict=True))
     machine = dict.fromkeys(("cpu", "cores", "system", "file_system"), "")
     return Result((Run("2026-01-01", "0123abcd", machine, {}, 1, 3.0, 0.0, 0.0, 0.0, "", values),))
@@ -65,9 +66,13 @@ def test_the_pages_include_every_table():
 
 def test_the_result_file_has_five_rounds_of_whole_tables_from_a_quiet_machine():
     result = Result.read()
-    assert result.figures.keys() == BY_KEY.keys()
+    (applications,) = (run for run in result.runs if "services-p50" in run.figures)
+    # The wide load has never been measured on a Python without optimizations.
+    expected = {key for key in BY_KEY if applications.python_optimized or "wide" not in key}
+    assert result.figures.keys() == expected
     for run in result.runs:
-        assert all(len({f.key in run.figures for f in table}) == 1 for table in TABLES.values())
+        for table in TABLES.values():
+            assert len({f.key in run.figures for f in table if f.key in expected}) == 1
         assert run.rounds >= 5
         lengths = {len(values) for rounds in run.figures.values() for values in rounds.values()}
         assert lengths == {run.rounds}
@@ -78,16 +83,36 @@ def test_each_table_is_measured_by_one_part():
     assert sorted(name for part in PARTS.values() for name in part.tables) == sorted(TABLES)
 
 
-def test_a_part_replaces_only_its_own_figures_and_names_its_own_commit(tmp_path):
+def test_a_part_replaces_only_its_own_figures(tmp_path):
     (old,) = result_with().runs
     values = {f.key: {"pegel": [2.0], "kafka": [4.0]} for f in TABLES["footprint"]}
     new = replace(old, commit="4567cdef", figures=values)
     Result((old,)).with_run(new).with_run(new).write(tmp_path / "result")
     result = Result.read(tmp_path / "result")
     assert result.figures == old.figures | values
-    page = tables.fill("<!-- figures: run -->\n<!-- end -->", result)
-    assert page.lower().count("footprint") == 1
-    assert "**Footprint:** measured on 2026-01-01 at commit `4567cdef`" in page
+    assert [run.commit for run in result.runs] == ["0123abcd", "4567cdef"]
+
+
+def test_the_method_states_each_fact_once_and_names_the_tables_that_differ():
+    (old,) = result_with().runs
+    values = {f.key: old.figures[f.key] for f in TABLES["footprint"]}
+    old = replace(old, systems={"pegel": "Pegel 1.0+g0123abcd"}, conditions="It was warm.")
+    new = replace(
+        old, systems={"pegel": "Pegel 1.0+g4567cdef"}, figures=values, python_optimized=True
+    )
+    page = tables.fill("<!-- figures: run -->\n<!-- end -->", Result((old,)).with_run(new))
+    assert [page.count(fact) for fact in ("Pegel 1.0", "cores", "It was warm.")] == [1, 1, 1]
+    assert "an optimized build (footprint)" in page
+    assert "without optimizations (batches, " in page
+
+
+def test_nothing_is_measured_for_publication_on_a_python_without_optimizations(monkeypatch):
+    monkeypatch.setattr(command, "is_optimized", lambda: False)
+    monkeypatch.setattr(command, "missing_tools", list)
+    monkeypatch.delattr(command, "measure")
+    done = CliRunner().invoke(command.figures, ["batches"])
+    assert done.exit_code == 1
+    assert "make figures PYTHON=" in done.output
 
 
 def test_each_table_names_the_runs_of_its_rows():
@@ -101,7 +126,7 @@ def test_each_table_names_the_runs_of_its_rows():
 
     assert commits("batches") == ["0123abcd"]
     assert commits("footprint") == ["4567cdef"]
-    assert commits("summary") == ["0123abcd", "4567cdef"]
+    assert commits("summary") == []
 
 
 def test_a_part_that_fails_does_not_keep_the_next_from_being_measured(monkeypatch):
@@ -125,10 +150,23 @@ def test_a_short_burst_before_a_part_is_waited_out(monkeypatch, busy_looks, is_r
     assert bool(command._wait_for_quiet()) is is_refused
 
 
-def test_the_summary_leads_with_the_ack_modes_and_the_applications():
-    keys = [figure.key for figure in tables.summary(result_with(read=([1.0], [2.0])))]
-    assert keys[:3] == [f"write-16kb-acks-{acks}" for acks in ("0", "1", "all")]
-    assert keys[3:7] == ["quiet-p50", "services-p50", "stream-p50", "fan-out-p50"]
+def test_the_summary_has_eight_rows_and_a_link_for_each_loss_even_if_pegel_loses_everything():
+    lost = {
+        f.key: ([0.5 if f.more_is_better else 2.0], *[[1.0]] * (len(f.systems) - 1))
+        for f in FIGURES
+    }
+    page = tables.fill("<!-- figures: summary -->\n<!-- end -->", result_with(**lost))
+    rows = [line for line in page.splitlines() if line.startswith("|")][2:]
+    assert len(rows) == 8
+    assert re.findall(r"acks=(\w+)", "".join(rows[:3])) == ["0", "1", "all"]
+    assert len(set(re.findall(r"\[(.+)\]\(.+#", page))) == len(FIGURES)
+
+
+def test_each_table_stands_in_the_section_that_its_losses_link_to():
+    page = publish.PAGES[1].read_text(encoding="utf-8")
+    for name in TABLES:
+        heading = re.findall(r"\n#+ (.+)", page.split(f"<!-- figures: {name} -->")[0])[-1]
+        assert heading.lower().replace("'", "").replace(" ", "-") == SECTIONS[name]
 
 
 @pytest.mark.parametrize(
@@ -147,7 +185,7 @@ def test_rounds_that_differ_widely_give_no_ratio(ours, verdict):
 
 def test_our_client_is_compared_with_the_better_of_the_others():
     result = result_with(client_send=([2.0], [1.0], [4.0]))
-    page = tables.fill("<!-- figures: summary -->\n<!-- end -->", result)
+    page = tables.fill("<!-- figures: clients -->\n<!-- end -->", result)
     assert "| Pegel's client | confluent-kafka | aiokafka |" in page
     assert "**2.0 × slower**" in page
 
@@ -180,16 +218,19 @@ def test_the_summary_has_every_figure_in_which_pegel_loses():
     result = result_with(
         read=([100.0], [150.0]), tools_write_cpu=([6.0], [3.0]), tools_read=([9.0], [3.0])
     )
-    shown = tables.summary(result)
-    assert [figure.key for figure in shown if not figure.is_headline] == ["read", "tools-write-cpu"]
-    text = tables.table(shown, result)
+    assert re.findall(r"\[(.+)\]\(.+#(.+)\)", tables.losses(result)) == [
+        (BY_KEY["read"].title, "batches"),
+        (BY_KEY["tools-write-cpu"].title, "with-kafkas-own-load-tools"),
+    ]
+    assert "loses" not in tables.losses(result_with())
+    text = tables.table([BY_KEY["read"], BY_KEY["tools-write-cpu"]], result)
     assert "**1.5 × slower**" in text
     assert "**2.0 × more**" in text
 
 
 def test_a_close_result_is_not_told_in_pegels_favour():
     result = result_with(read=([92.0, 93.0], [99.0, 101.0]), tools_read=([5.0, 20.0], [9.0, 11.0]))
-    assert BY_KEY["read"] in tables.summary(result)
+    assert BY_KEY["read"].title in tables.losses(result)
     assert "**1.1 × slower**" in tables.table([BY_KEY["read"]], result)
     assert "faster, but the ranges overlap" in tables.table([BY_KEY["tools-read"]], result)
 

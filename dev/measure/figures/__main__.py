@@ -24,6 +24,7 @@ from pegel.protocol.record_batch.fields import IS_COMPILED
 from pegel.testing import ClusterError
 from pegel_bench.bench import Watcher
 from pegel_bench.fleet import Interrupt
+from pegel_bench.interpreter import is_optimized
 from pegel_bench.kafka import missing_tools
 from pegel_bench.report import picture
 from pegel_bench.report.screen import Screen
@@ -95,6 +96,12 @@ def _measure_and_publish(part: Part, *, trial: bool) -> None:
 
 def _first_objection() -> str:
     """Why a run would not be published; empty if nothing speaks against it so far."""
+    if not is_optimized():
+        return (
+            "the published figures are those of an optimized Python, and this one was built "
+            "without --enable-optimizations: run `make clean`, and then `make figures "
+            "PYTHON=/usr/bin/python3`, or name a Python from uv or conda"
+        )
     if not IS_COMPILED:
         return "the published figures are those of compiled modules: install a C compiler"
     if _git("status", "--porcelain", "--", "*.py", "*.go"):
@@ -130,6 +137,7 @@ def _run(part: Part, report: Report, effort: Effort, commit: str, other_load: Ot
         stolen=other_load.stolen,
         conditions=part.conditions,
         figures=values_of(report.rows, effort.rounds, wanted),
+        python_optimized=environment["python_optimized"],
     )
 
 

@@ -55,6 +55,8 @@ def _warm(bench: Bench, target: Target, program: str) -> None:
     bench.watcher.say(f"{target.name}: warm-up with producers and groups")
     measure = partial(_measure, bench, target, program, _WARMING_LOAD, STEP_SECONDS)
     if isinstance(target.cluster, KafkaCluster):
+        for load in APPLICATIONS.values():  # each runs other code, which the JVMs have to compile
+            _measure(bench, target, program, load, _LONGER * STEP_SECONDS)
         target.is_steady &= warm_until_steady(lambda: _WARMING_LOAD.rate / measure()["cores"])
     else:
         measure()
@@ -75,6 +77,7 @@ def _measure(
             "rate": load.rate,
             "size": load.record_bytes,
             "linger": f"{load.linger_ms}ms",
+            "sessions": load.has_fetch_sessions,
         }
         command = [program, *(f"-{name}={value}" for name, value in options.items())]
         output, cpu_seconds = _run(command, target)

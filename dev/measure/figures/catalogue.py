@@ -21,8 +21,12 @@ DOINGS = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Application:
-    """Producers that write ``rate`` keyed records a second, and groups that read and commit."""
+    """Producers that write ``rate`` keyed records a second, and groups that read and commit.
 
+    ``trait`` tells this load from the others in a sentence.
+    """
+
+    trait: str
     rate: int
     partitions: int
     producers: int
@@ -30,10 +34,13 @@ class Application:
     members: int
     record_bytes: int = 300
     linger_ms: int = 5
+    has_fetch_sessions: bool = True
 
     @property
     def title(self) -> str:
         groups = "1 group" if self.groups == 1 else f"{self.groups} groups"
+        if not self.has_fetch_sessions:
+            groups += " without fetch sessions"
         return (
             f"{self.rate:,} records/s of {self.record_bytes:,} B, {self.producers} producers, "
             f"{self.partitions} partitions, {groups}"
@@ -41,9 +48,14 @@ class Application:
 
 
 APPLICATIONS = {
-    "quiet": Application(rate=200, partitions=12, producers=4, groups=2, members=2),
-    "services": Application(rate=2000, partitions=48, producers=20, groups=3, members=4),
+    "quiet": Application(
+        trait="under a light load", rate=200, partitions=12, producers=4, groups=2, members=2
+    ),
+    "services": Application(
+        trait="with many producers", rate=2000, partitions=48, producers=20, groups=3, members=4
+    ),
     "stream": Application(
+        trait="at a high rate",
         rate=10_000,
         partitions=100,
         producers=4,
@@ -52,7 +64,18 @@ APPLICATIONS = {
         record_bytes=1000,
         linger_ms=1,
     ),
-    "fan-out": Application(rate=500, partitions=6, producers=2, groups=30, members=1),
+    "fan-out": Application(
+        trait="with many groups", rate=500, partitions=6, producers=2, groups=30, members=1
+    ),
+    "wide": Application(
+        trait="without fetch sessions",
+        rate=200,
+        partitions=300,
+        producers=4,
+        groups=3,
+        members=1,
+        has_fetch_sessions=False,
+    ),
 }
 
 
@@ -66,7 +89,8 @@ class Figure:
         names: the first of these that a row has is the value.
         scale: converts that value to ``unit``.
         better, worse: the words for a system whose figure is better or worse.
-        is_headline: the README shows it even if Pegel does not lose.
+        is_headline: it is a row of the README's table.
+        phrase: its name in a sentence, if the title does not fit there.
     """
 
     key: str
@@ -80,6 +104,7 @@ class Figure:
     better: str = "faster"
     worse: str = "slower"
     is_headline: bool = False
+    phrase: str = ""
 
     @property
     def systems(self) -> Mapping[str, str]:
@@ -100,6 +125,7 @@ def _write(size: str, acks: str) -> Figure:
         "MB/s",
         more_is_better=True,
         is_headline=size == "16 KB",
+        phrase=f"writing batches of {size} with acks={acks}",
     )
 
 
@@ -112,6 +138,7 @@ def _single(acks: str, percentile: str, words: str) -> Figure:
         (f"{percentile}_ms",),
         "ms",
         is_headline=acks == "all" and percentile == "p50",
+        phrase=f"the {words} of single writes with acks={acks}",
     )
 
 
@@ -122,18 +149,28 @@ def _impaired(fault: str, statistic: str, title: str) -> Figure:
 
 
 def _application(name: str) -> tuple[Figure, ...]:
-    title = APPLICATIONS[name].title
+    title, trait = APPLICATIONS[name].title, APPLICATIONS[name].trait
     figure = partial(Figure, workload="application", case={"load": name}, unit="ms")
     return (
         figure(
-            f"{name}-p50", f"{title}: median delivery", names=("consumed_p50_ms",), is_headline=True
+            f"{name}-p50",
+            f"{title}: median delivery",
+            names=("consumed_p50_ms",),
+            is_headline=name == "services",
+            phrase=f"the median delivery {trait}",
         ),
-        figure(f"{name}-p99", f"{title}: 99th percentile", names=("consumed_p99_ms",)),
+        figure(
+            f"{name}-p99",
+            f"{title}: 99th percentile",
+            names=("consumed_p99_ms",),
+            phrase=f"the 99th percentile of delivery {trait}",
+        ),
         figure(
             f"{name}-cpu",
             f"{title}: the brokers' processor time",
             names=("cores",),
             unit="cores",
+            phrase=f"the brokers' processor time {trait}",
             better="less",
             worse="more",
         ),
@@ -150,6 +187,7 @@ def _client(doing: str) -> Figure:
         "thousand records/s",
         scale=0.001,
         more_is_better=True,
+        phrase=f"{DOINGS[doing]} with its Python client",
     )
 
 
@@ -183,7 +221,6 @@ TABLES: dict[str, tuple[Figure, ...]] = {
             "thousand records/s",
             scale=0.001,
             more_is_better=True,
-            is_headline=True,
         ),
         Figure(
             "tools-write-cpu",
@@ -245,5 +282,15 @@ TABLES: dict[str, tuple[Figure, ...]] = {
         ),
     ),
     "clients": tuple(map(_client, DOINGS)),
+}
+# The anchor of each table's section on the performance page.
+SECTIONS = {
+    "batches": "batches",
+    "applications": "applications",
+    "single": "single-records",
+    "kafka-tools": "with-kafkas-own-load-tools",
+    "failures": "failures",
+    "footprint": "start-and-memory",
+    "clients": "beside-other-python-clients",
 }
 FIGURES = tuple(figure for figures in TABLES.values() for figure in figures)

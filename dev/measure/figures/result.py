@@ -32,6 +32,7 @@ class Run:
             programs, and to other virtual machines.
         other_programs_peak: the share of other programs in their busiest period.
         conditions: how the systems were prepared, in sentences.
+        python_optimized: whether the interpreter was built with its optimizations.
     """
 
     date: str
@@ -45,6 +46,7 @@ class Run:
     stolen: float
     conditions: str
     figures: Values
+    python_optimized: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,7 +7,8 @@ import re
 from collections.abc import Sequence
 from statistics import median
 
-from dev.measure.figures.catalogue import BROKERS, FIGURES, TABLES, Figure
+from dev.measure.figures.catalogue import BROKERS, FIGURES, SECTIONS, TABLES, Figure
+from dev.measure.figures.method import method
 from dev.measure.figures.result import PEGEL, Result, Run
 from pegel_bench.result import summarize
 
@@ -15,16 +16,15 @@ from pegel_bench.result import summarize
 EQUAL_BELOW = 1.1
 # If the rounds of one system differ by this factor, a ratio would say nothing.
 UNSTEADY_FROM = 5.0
+_PAGE = "docs/reference/performance.md"  # as the README links to it
 _INCLUDED = re.compile(r"(<!-- figures: ([\w-]+) -->\n).*?(<!-- end -->)", re.S)
 
 
 def fill(page: str, result: Result) -> str:
     """Replace what stands between ``<!-- figures: NAME -->`` and ``<!-- end -->``."""
     parts = {name: _with_origin(figures, result) for name, figures in TABLES.items()}
-    overview = [_with_origin(summary(result), result)]
-    if _measured(TABLES["clients"], result):
-        overview.append(parts["clients"])
-    parts |= {"summary": "\n\n".join(overview), "run": _runs(result)}
+    headlines = table([figure for figure in FIGURES if figure.is_headline], result)
+    parts |= {"summary": f"{headlines}\n\n{losses(result)}", "run": method(result)}
     return _INCLUDED.sub(lambda found: f"{found[1]}\n{parts[found[2]]}\n\n{found[3]}", page)
 
 
@@ -42,11 +42,20 @@ def _origin(run: Run) -> str:
     return f"on {run.date} at commit `{run.commit}`"
 
 
-def summary(result: Result) -> list[Figure]:
-    """The brokers' headline figures, and then every other one in which Pegel loses."""
-    figures = [f for f in _measured(FIGURES, result) if f.systems is BROKERS]
-    losses = [f for f in figures if not f.is_headline and _loses(f, result)]
-    return [f for f in figures if f.is_headline] + losses
+def losses(result: Result) -> str:
+    """A sentence that names every figure in which Pegel loses, with a link to its table."""
+    links = [
+        f"[{figure.phrase or figure.title}]({_PAGE}#{SECTIONS[name]})"
+        for name, figures in TABLES.items()
+        for figure in _measured(figures, result)
+        if _loses(figure, result)
+    ]
+    compared = f"[{len(_measured(FIGURES, result))} published comparisons]({_PAGE})"
+    if not links:
+        return f"Pegel wins or draws all {compared}."
+    *others, last = links
+    named = ",\n".join(others) + f", and\n{last}" if others else last
+    return f"Pegel loses {len(links)} of the {compared}:\n{named}."
 
 
 def _measured(figures: Sequence[Figure], result: Result) -> list[Figure]:
@@ -117,20 +126,3 @@ def _number(value: float) -> str:
     rounded = float(f"{value:.2g}")
     decimals = max(0, 1 - math.floor(math.log10(rounded))) if rounded else 0
     return f"{value:,.{decimals}f}"
-
-
-def _runs(result: Result) -> str:
-    return "\n".join(map(_run, result.runs))
-
-
-def _run(run: Run) -> str:
-    machine = run.machine
-    tables = [name for name, figures in TABLES.items() if figures[0].key in run.figures]
-    return (
-        f"- **{', '.join(tables).capitalize()}:** measured {_origin(run)}, "
-        f"in {run.rounds} rounds. {'; '.join(run.systems.values())}. {run.conditions}\n"
-        f"  {machine['cpu']}, with {machine['cores']} cores that brokers and load share; "
-        f"{machine['system']}; data on {machine['file_system']}. "
-        f"Other programs took {run.other_programs:.1%} of the processor time, and other "
-        f"virtual machines {run.stolen:.1%}."
-    )

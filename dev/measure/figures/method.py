@@ -1,0 +1,63 @@
+"""Describes the machine, the software and the preparation of all runs, each fact once."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable
+
+from dev.measure.figures.catalogue import TABLES
+from dev.measure.figures.result import Result, Run
+
+# Each table names its own commit.
+_COMMIT_IN_VERSION = re.compile(r"\+g[0-9a-f]+")
+
+
+def method(result: Result) -> str:
+    """Return a Markdown list. A fact that holds only for some tables names them."""
+    programs = max(run.other_programs for run in result.runs)
+    stolen = max(run.stolen for run in result.runs)
+    items = {
+        "Machine": f"{_facts(result, _machine)} In each part, other programs took at most "
+        f"{programs:.1%} of the processor time, and other virtual machines at most {stolen:.1%}.",
+        "Software": f"{_versions(result)}. {_facts(result, _interpreter)}",
+        "Rounds": _facts(result, _rounds),
+    }
+    return "\n".join(f"- **{name}:** {text}" for name, text in items.items())
+
+
+def _facts(result: Result, sentences_of: Callable[[Run], Iterable[str]]) -> str:
+    runs_by_sentence: dict[str, list[Run]] = {}
+    for run in result.runs:
+        for sentence in sentences_of(run):
+            runs_by_sentence.setdefault(sentence, []).append(run)
+    return " ".join(
+        f"{sentence}." if len(runs) == len(result.runs) else f"{sentence} ({_tables(runs)})."
+        for sentence, runs in runs_by_sentence.items()
+    )
+
+
+def _tables(runs: Iterable[Run]) -> str:
+    keys = {key for run in runs for key in run.figures}
+    return ", ".join(name for name, figures in TABLES.items() if figures[0].key in keys)
+
+
+def _machine(run: Run) -> list[str]:
+    machine = run.machine
+    processor = f"{machine['cpu']}, with {machine['cores']} cores that brokers and load share"
+    return [f"{processor}; {machine['system']}; data on {machine['file_system']}"]
+
+
+def _versions(result: Result) -> str:
+    versions = (version for run in result.runs for version in run.systems.values())
+    return "; ".join(dict.fromkeys(_COMMIT_IN_VERSION.sub("", version) for version in versions))
+
+
+def _interpreter(run: Run) -> list[str]:
+    if run.python_optimized:
+        return ["Python was an optimized build"]
+    return ["Python was built without optimizations"]
+
+
+def _rounds(run: Run) -> list[str]:
+    conditions = run.conditions.removesuffix(".").split(". ")
+    return [f"Each figure was measured {run.rounds} times", *conditions]
