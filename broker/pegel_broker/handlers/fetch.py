@@ -143,13 +143,12 @@ def _response(
     replicas, follower = request.broker.replicas, plan.replica_id >= 0
     leaders: set[int] = set()
     topics = FetchedTopics(found, request.version, plan.read_committed)
+    if follower:
+        replicas.stats.sent_bytes += topics.size
+    elif topics.size:
+        replicas.count_sent(topics.notable)
     for item, result in topics.notable:
-        if result.size:
-            if follower:
-                replicas.stats.sent_bytes += result.size
-            else:
-                replicas.count_sent(item, result.size)
-        else:
+        if result.error:
             if not follower:
                 replicas.count_failed_fetch(item)
                 note_refused(request, result.error)

@@ -6,6 +6,7 @@ A struct for each partition would cost more than reading the partition. The layo
 
 from __future__ import annotations
 
+from functools import lru_cache
 from struct import Struct
 from typing import Final
 
@@ -29,6 +30,11 @@ _UNREAD: Final = {
     ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     ErrorCode.UNKNOWN_TOPIC_ID,
 }
+
+
+@lru_cache(maxsize=1024)
+def _compact_length(length: int) -> bytes:
+    return bytes(unsigned_varint(length + 1))
 
 
 class _Topic:
@@ -102,12 +108,10 @@ class FetchedTopics:
                 writer.buffer += topic_id.to_bytes(16)
             else:
                 text = name.encode()
-                writer.buffer += (
-                    unsigned_varint(len(text) + 1) if is_flexible else _int16(len(text))
-                )
+                writer.buffer += _compact_length(len(text)) if is_flexible else _int16(len(text))
                 writer.buffer += text
             count = len(topic.partitions)
-            writer.buffer += unsigned_varint(count + 1) if is_flexible else _int32(count)
+            writer.buffer += _compact_length(count) if is_flexible else _int32(count)
             begin = 0
             for number, result in topic.with_records:
                 writer.buffer += b"".join(topic.partitions[begin : number + 1])
@@ -132,7 +136,7 @@ class FetchedTopics:
             encoded = encoded[:-8]
         if result.size and result.aborted:
             count, end = len(result.aborted), b"\0" if is_flexible else b""
-            encoded += bytes(unsigned_varint(count + 1)) if is_flexible else _int32(count)
+            encoded += _compact_length(count) if is_flexible else _int32(count)
             encoded += b"".join([_aborted(*each) + end for each in result.aborted])
         elif self._read_committed or (result.error and result.error in _UNREAD):
             encoded += b"\1" if is_flexible else b"\0\0\0\0"  # an empty array

@@ -106,6 +106,7 @@ async def _append_in_turns(
 def _append(request: Request, message: ProduceRequest, batches: list[_Batch]) -> list[_Result]:
     results: list[_Result] = []
     acks, timeout_ms, broker = message.acks, message.timeout_ms, request.broker
+    broker.replicas.clients.on_records()
     named: TopicProduceData | None = None
     name: str | None = None
     for topic, partition in batches:

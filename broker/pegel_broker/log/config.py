@@ -126,8 +126,3 @@ class LogConfig:
             segment_jitter_ms=number("segment.jitter.ms"),
             fencing_lock=str(given.get("fencing.lock", _DEFAULTS["fencing.lock"])),
         )
-
-    @property
-    def flushes(self) -> bool:
-        """Whether ``flush.messages`` or ``flush.ms`` is set. For most topics neither is."""
-        return self.flush_messages != LONG_MAX or self.flush_ms != LONG_MAX

@@ -10,6 +10,8 @@ from typing import Any
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import (
+    CONTROL,
+    LENGTH_OVERHEAD,
     BatchHeader,
     check_batch,
     iter_batches,
@@ -181,7 +183,9 @@ class PartitionLog:
     def high_watermark(self, offset: int) -> None:
         if offset != self.state.high_watermark:
             self.state.high_watermark = offset
-            self.state.producers.unstable.on_committed(offset)
+            unstable = self.state.producers.unstable
+            if unstable.first_offset is not None:
+                unstable.on_committed(offset)
             self.checkpoints.mark(HIGH_WATERMARK_FILE)
 
     def last_stable_offset(self, high_watermark: int) -> int:
@@ -469,7 +473,8 @@ class PartitionLog:
                             f"a batch at offset {header.base_offset} overlaps the log of "
                             f"{self.topic}-{self.partition}, which ends at {next_offset}",
                         )
-                next_offset, size = header.next_offset, position + header.size
+                next_offset = header.base_offset + header.last_offset_delta + 1
+                size = position + header.batch_length + LENGTH_OVERHEAD
                 batches.append((header, position, size))
                 if len(batches) == most:
                     break
@@ -538,7 +543,7 @@ class PartitionLog:
         if epoch != state.epochs.latest:
             self._assign_epoch(epoch, base_offset)
         if header.producer_id >= 0:
-            if header.is_control:
+            if header.attributes & CONTROL:
                 self._end_transaction(header, batch, base_offset)
             else:
                 state.producers.update(header, base_offset)
@@ -852,7 +857,7 @@ def _own(records: Buffer, *, writable: bool = False) -> memoryview:
     view = records if isinstance(records, memoryview) else memoryview(records)
     owner = view.obj
     if (writable and view.readonly) or (
-        isinstance(owner, bytes | bytearray) and len(owner) > _PINNED_FACTOR * len(view)
+        isinstance(owner, (bytes, bytearray)) and len(owner) > _PINNED_FACTOR * len(view)
     ):
         return memoryview(bytearray(view))
     return view

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from uuid import UUID
 
 from pegel.protocol.api_keys import APIS, ApiKey
+from pegel.protocol.codec import RequestHeader
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchRequest, FetchResponse
 from pegel.protocol.messages.produce import ProduceResponse
@@ -137,36 +138,39 @@ class Accounting:
     def all(self) -> Iterable[ApiStats]:
         return (*self.by_api.values(), self.follower_fetch)
 
-    def of(self, api_key: int, message: Message) -> tuple[ApiStats, float]:
-        """The metrics for a request, and how long its client is willing to wait, in seconds."""
-        stats = self.by_api[api_key]
-        if api_key == _FETCH:
+    def slot_for(
+        self, header: RequestHeader, message: Message, arrived: float, started: float
+    ) -> ResponseSlot:
+        """Begin to time a request."""
+        stats = self.by_api[header.api_key]
+        slot = ResponseSlot(header.correlation_id, header.api_version, stats, arrived, started)
+        if header.api_key == _FETCH:
             assert isinstance(message, FetchRequest)
+            slot.allowed_wait = message.max_wait_ms / 1000
             if message.replica_id >= 0 or message.replica_state.replica_id >= 0:
-                return self.follower_fetch, message.max_wait_ms / 1000
-            return stats, message.max_wait_ms / 1000
-        if api_key == _SHARE_FETCH:
+                slot.stats = self.follower_fetch
+        elif header.api_key == _SHARE_FETCH:
             assert isinstance(message, ShareFetchRequest)
-            return stats, message.max_wait_ms / 1000
-        return stats, stats.allowed_wait
+            slot.allowed_wait = message.max_wait_ms / 1000
+        else:
+            slot.allowed_wait = stats.allowed_wait
+        return slot
 
     def on_added(self, in_flight: int) -> None:
         """A connection now has this many requests in flight, one more than before."""
         self.in_flight += 1
         self.ahead += in_flight > 1
 
-    def on_written(self, in_flight: int) -> None:
-        """A connection now has this many requests in flight, one less than before."""
-        self.in_flight -= 1
-        self.ahead -= in_flight > 0
-
     def on_gone(self, in_flight: int) -> None:
         """A connection was closed with this many requests in flight."""
         self.in_flight -= in_flight
         self.ahead -= max(0, in_flight - 1)
 
-    def finished(self, slot: ResponseSlot, sent: float, sender: Sender) -> None:
-        """The response has been written, or there is none."""
+    def finished(self, slot: ResponseSlot, sent: float, sender: Sender, in_flight: int) -> None:
+        """The response has been written, or there is none.
+
+        ``in_flight`` is the number of requests that the connection has left.
+        """
         stats = slot.stats
         arrived, ready = slot.arrived, slot.ready
         remote = ready - slot.returned
@@ -179,6 +183,8 @@ class Accounting:
         stats.duration.observe(taken)
         message = slot.message
         if message is not None:
+            self.in_flight -= 1
+            self.ahead -= in_flight > 0
             if stats.has_errors is None:
                 stats.has_errors = finder(type(message))
             if stats.has_errors(message) and (code := count_errors(message, stats.errors)):

@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Protocol, TypeGuard
+from typing import Any, Protocol
 
 from pegel.metrics.listener import ListenerCounters
 from pegel.protocol.api_keys import APIS, ApiKey
@@ -61,6 +61,7 @@ _RESUME_AT = MAX_IN_FLIGHT // 2
 # A larger response is watched until the kernel has its last byte. A smaller one is sent by the end
 # of this turn of the event loop, unless its client does not read.
 WATCHED_BYTES = 64 << 10
+_IN_MEMORY = frozenset({bytes, bytearray, memoryview})
 
 
 @dataclass(frozen=True, slots=True)
@@ -287,27 +288,24 @@ class ClientConnection(FrameProtocol):
         message = decode_request(header, frame, self._read_fetch_items)
         if session is None and header.api_key == ApiKey.SASL_HANDSHAKE:
             session = self.login.meet_broker(message, self.peer)
-        request = Request(
-            broker=self._broker,
-            message=message,
-            version=header.api_version,
-            client_id=header.client_id,
-            peer=self.peer,
-            session=session,
-            principal=principal if session is None else session.principal,
-            listener=self.listener,
-            close=self._close_for,
-            holds_up_responses=self._has_ready_response,
-            run_alone=self._run_alone,
+        fields = (
+            self._broker,
+            message,
+            header.api_version,
+            header.client_id,
+            self.peer,
+            session,
+            principal if session is None else session.principal,
+            self.listener,
+            self._close_for,
+            self._has_ready_response,
+            self._run_alone,
         )
+        request = tuple.__new__(Request, fields)  # The constructor takes several times as long.
         accounting = self._accounting
-        stats, allowed_wait = accounting.of(header.api_key, message)
-        if stats is accounting.follower_fetch:
+        slot = accounting.slot_for(header, message, self._read_at, started)
+        if slot.stats is accounting.follower_fetch:
             self.is_patient = False  # every producer waits for followers
-        slot = ResponseSlot(
-            header.correlation_id, header.api_version, stats, self._read_at, started
-        )
-        slot.allowed_wait = allowed_wait
         if self._throttle.ended_at > self._read_at:
             slot.throttled = self._throttle.ended_at - max(self._throttle.began_at, self._read_at)
         handler, authorizer = self._handlers[header.api_key], self._broker.authorizer
@@ -323,7 +321,7 @@ class ClientConnection(FrameProtocol):
                 self.line = message.topic_data[0].name or message.topic_data[0].topic_id
             self._await_room(message, len(frame))
         if answer is None:
-            accounting.finished(slot, slot.ready, self._sender)
+            accounting.finished(slot, slot.ready, self._sender, len(self._slots))
             return  # acks=0: no response
         self._slots.append(slot)
         accounting.on_added(len(self._slots))
@@ -331,6 +329,8 @@ class ClientConnection(FrameProtocol):
             slot.message = answer
             if self._slots[0] is slot:
                 self._write_ready()
+        elif isinstance(answer, PromptFuture):
+            self._waiting[answer], answer.listener = slot, self._answered
         else:
             self._wait(slot, answer)
         in_flight, ahead = len(self._slots), accounting.ahead
@@ -413,9 +413,7 @@ class ClientConnection(FrameProtocol):
 
     def _wait(self, slot: ResponseSlot, answer: Awaitable[Message]) -> None:
         future: asyncio.Future[Message]
-        if isinstance(answer, PromptFuture):
-            future, answer.listener = answer, self._answered
-        elif isinstance(answer, Coroutine):
+        if isinstance(answer, Coroutine):
             future = self._loop.create_task(self._respond(slot, answer))
             future.add_done_callback(lambda _: answer.close())  # if cancelled before it began
             future.add_done_callback(self._answered)
@@ -501,8 +499,7 @@ class ClientConnection(FrameProtocol):
         slots = self._slots
         while slots and slots[0].message is not None and self._send(slots[0]):
             slot = slots.popleft()
-            self._accounting.on_written(len(slots))
-            self._accounting.finished(slot, self._now(), self._sender)
+            self._accounting.finished(slot, self._now(), self._sender, len(slots))
         if self.login.session is not None and not slots:
             self._admit_if_known()
             if self.login.session.failed:
@@ -533,8 +530,8 @@ class ClientConnection(FrameProtocol):
                 self._encoding = self._loop.create_task(self._encode_in_turns(slot))
                 self._hold()
                 return False
-            if _is_small(pieces):
-                self._client.sent_bytes += self.write(pieces)
+            if sum(map(len, pieces)) <= WATCHED_BYTES and _IN_MEMORY.issuperset(map(type, pieces)):
+                self._client.sent_bytes += self.write(pieces)  # type: ignore[arg-type]
                 self._written = self._unsent > 0
                 return not self._written
             self._large = self._large_response(pieces)
@@ -579,10 +576,3 @@ class ClientConnection(FrameProtocol):
         if self._held and not waits and len(self._slots) <= self._resume_at:
             self._held, self._resume_at = False, _RESUME_AT
             self.resume_reading()
-
-
-def _is_small(pieces: Sequence[Buffer | Stored]) -> TypeGuard[Sequence[Buffer]]:
-    """Whether a response is all in memory, and small enough for the kernel to accept at once."""
-    return sum(map(len, pieces)) <= WATCHED_BYTES and (
-        len(pieces) == 1 or all(isinstance(p, bytes | bytearray | memoryview) for p in pieces)
-    )

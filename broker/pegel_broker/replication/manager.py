@@ -58,6 +58,7 @@ from pegel_broker.replication.results import (
     EpochEndResult,
     FetchItem,
     FetchPlan,
+    Found,
     OffsetResult,
     PartitionFetchResult,
     PartitionProduceResult,
@@ -167,6 +168,8 @@ class ReplicaManager:
         self._producing = ProduceRequests(
             clock, metadata, partitions, appender, self.validation_queue, retried_batches
         )
+        # Compiled handlers call this for each batch, so no interpreted method stands in between.
+        self.produce = self._producing.produce
         self._record_deletion = RecordDeletion(clock, metadata, partitions, self.authority)
         self._source = ReadContext(
             clock,
@@ -188,7 +191,7 @@ class ReplicaManager:
             pending_replicas=pending_replicas,
             stats=self.stats,
             clients=self.clients,
-            has_room=lambda: logs.can_replicate,
+            has_room=logs.can_replicate,
             on_refused=lambda replica, leader: self.repairs.on_refused(replica, leader),  # noqa: PLW0108
         )
         for directory in logs.directories:
@@ -338,19 +341,6 @@ class ReplicaManager:
 
     # -- requests
 
-    def produce(
-        self,
-        topic: str,
-        partition: int,
-        records: memoryview | None,
-        acks: int,
-        timeout_ms: int,
-        peer: str = "",
-    ) -> PartitionProduceResult | DelayedProduce:
-        """Append one batch. Return a delayed operation if the acknowledgement has to wait."""
-        self.clients.on_records()
-        return self._producing.produce(topic, partition, records, acks, timeout_ms, peer)
-
     def is_checking(self, replica: LocalReplica) -> bool:
         """Whether a batch for this partition is being checked in a thread before its append."""
         return replica in self.validation_queue.lines
@@ -459,11 +449,10 @@ class ReplicaManager:
 
     # -- statistics of responses
 
-    def count_sent(self, item: FetchItem, size: int) -> None:
-        """Count record bytes sent to a consumer."""
+    def count_sent(self, found: Found) -> None:
+        """Count the records in a response to a consumer."""
         self.clients.on_records()
-        if (replica := self._partitions.find(item)) is not None:
-            replica.stats.sent_bytes += size
+        self._partitions.count_sent(found)
 
     def count_failed_fetch(self, item: FetchItem) -> None:
         """Count an error returned to a consumer, if the partition has a replica here."""

@@ -15,7 +15,7 @@ from __future__ import annotations
 import struct
 from collections.abc import Iterator, Sequence
 from functools import cache
-from typing import NamedTuple, TypeVar
+from typing import Final, NamedTuple, TypeVar
 
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.compiler import MAX_TAGGED_FIELDS, ReadArray, stepwise_encoder, struct_codec
@@ -43,7 +43,9 @@ MAX_RESPONSE_ELEMENTS = 5_000_000
 
 M = TypeVar("M", bound=Message)
 
-_HEADER = struct.Struct(">hhih")
+_DECODE_ERRORS = (ProtocolError, struct.error, IndexError, ValueError, OverflowError)
+_HEADER_SIZE: Final = 10
+_read_header: Final = struct.Struct(">hhih").unpack_from
 # With room for the size of the frame.
 _REQUEST_HEAD, _RESPONSE_HEAD = struct.Struct(">4xhhih"), struct.Struct(">4xi")
 _API_VERSIONS = int(ApiKey.API_VERSIONS)  # its responses never have tagged fields in the header
@@ -89,14 +91,14 @@ def read_request_header(frame: memoryview) -> RequestHeader:
     Raises:
         ProtocolError: the frame is too short, or its client id is not UTF-8.
     """
-    if len(frame) < _HEADER.size:
+    if len(frame) < _HEADER_SIZE:
         raise ProtocolError(
-            f"a request of {len(frame)} bytes: its header alone has {_HEADER.size} (is this a "
+            f"a request of {len(frame)} bytes: its header alone has {_HEADER_SIZE} (is this a "
             "client of Kafka's protocol?)"
         )
     try:
-        api_key, version, correlation_id, length = _HEADER.unpack_from(frame)
-        position = 10
+        api_key, version, correlation_id, length = _read_header(frame)
+        position = _HEADER_SIZE
         client_id: str | None = None
         if length >= 0:
             if position + length > len(frame):
@@ -136,7 +138,14 @@ def decode_request(
     """
     api_key, version, _, _, position = header
     cls, max_elements = _request_type(api_key, version)
-    return _decode(cls, version, frame, position, max_elements, read)
+    message: Message
+    try:
+        # Extra bytes after a request are ignored, as in Kafka: when librdkafka requests the
+        # metadata of all topics, it leaves three bytes of an array's length there.
+        message = struct_codec(cls, version).decode(frame, position, max_elements, read)[0]
+    except _DECODE_ERRORS as error:
+        raise ProtocolError(f"{cls.__name__} v{version}: {error}") from None
+    return message
 
 
 @cache
@@ -207,29 +216,12 @@ def decode_response(response_type: type[M], version: int, frame: memoryview) -> 
             position = skip_tagged_fields(frame, position) if frame[position] else position + 1
         except IndexError:
             raise ProtocolError("a response without its header") from None
-    return _decode(response_type, version, frame, position, MAX_RESPONSE_ELEMENTS)
-
-
-_DECODE_ERRORS = (ProtocolError, struct.error, IndexError, ValueError, OverflowError)
-
-
-def _decode(
-    cls: type[M],
-    version: int,
-    frame: memoryview,
-    position: int,
-    max_elements: int,
-    read: ReadArray | None = None,
-) -> M:
     message: M
     try:
-        message, position = struct_codec(cls, version).decode(frame, position, max_elements, read)
+        decode = struct_codec(response_type, version).decode
+        message, position = decode(frame, position, MAX_RESPONSE_ELEMENTS, None)
+        if position != len(frame):
+            raise ProtocolError(f"{len(frame) - position} bytes after its end")
     except _DECODE_ERRORS as error:
-        raise ProtocolError(f"{cls.__name__} v{version}: {error}") from None
-    if position != len(frame) and not cls.is_request:
-        raise ProtocolError(
-            f"{cls.__name__} v{version}: {len(frame) - position} bytes after its end"
-        )
-    # Extra bytes after a request are ignored, as in Kafka: when librdkafka requests the metadata of
-    # all topics, it leaves three bytes of an array's length there.
+        raise ProtocolError(f"{response_type.__name__} v{version}: {error}") from None
     return message

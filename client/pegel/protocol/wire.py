@@ -7,16 +7,16 @@ from __future__ import annotations
 
 import struct
 import uuid
-from typing import Any, NoReturn, cast
+from typing import Any, Final, NoReturn, cast
 
 from pegel.protocol.errors import ProtocolError
 from pegel.protocol.schema import NULL_UUID, Buffer, Records, Stored
 
 # Smaller record buffers are copied into the frame: an additional buffer costs more than the copy.
-COPY_BELOW = 1024
+COPY_BELOW: Final = 1024
 
-_INT32 = struct.Struct(">i")
-_BUFFERS = (bytes, bytearray, memoryview)
+_INT32: Final = struct.Struct(">i")
+_BUFFERS: Final = (bytes, bytearray, memoryview)
 
 
 def cheap_elements(count: int) -> int:
@@ -39,7 +39,9 @@ class Writer:
             self.buffer += b"\0" if compact else _INT32.pack(-1)
             return
         pieces = (records,) if isinstance(records, _BUFFERS) else records
-        size = sum(map(len, pieces))
+        size = 0
+        for piece in pieces:
+            size += len(piece)
         self.buffer += unsigned_varint(size + 1) if compact else _INT32.pack(size)
         for piece in pieces:
             if len(piece) < COPY_BELOW and isinstance(piece, _BUFFERS):

@@ -332,7 +332,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a follower acknowledges only records that are on its disk",
-        "pegel_broker.replication.follower.fetcher:ReplicaFetcher._unwritten",
+        "pegel_broker.replication.follower.copying:RecordCopier.unwritten",
         "log.stable_offset < log.log_end_offset",
         "False",
     ),
@@ -757,13 +757,13 @@ _TABLE: list[tuple[str, str, str, str]] = [
     ),
     (
         "a follower truncates to the point of divergence, not to its high watermark (KIP-101)",
-        "pegel_broker.replication.follower.fetcher:ReplicaFetcher._truncation_offset",
+        "pegel_broker.replication.follower.copying:RecordCopier._truncation_offset",
         "epoch, end = data",
         "return replica.core.high_watermark\n    epoch, end = data",
     ),
     (
         "a truncation considers the leader epochs of both logs (KIP-279)",
-        "pegel_broker.replication.follower.fetcher:ReplicaFetcher._truncation_offset",
+        "pegel_broker.replication.follower.copying:RecordCopier._truncation_offset",
         "return min(end, own_end)",
         "return end",
     ),
@@ -856,7 +856,7 @@ _TABLE: list[tuple[str, str, str, str]] = [
     *((row.name, row.where, row.old, row.new) for row in of_consumers.ROWS),
     (
         "a follower deletes no records that its leader still has",
-        "pegel_broker.replication.follower.fetcher:ReplicaFetcher._take_offsets",
+        "pegel_broker.replication.follower.copying:RecordCopier._take_offsets",
         """if data.log_start_offset > log.log_start_offset:
         start = min(data.log_start_offset, replica.core.high_watermark)""",
         """if replica.core.high_watermark > log.log_start_offset:

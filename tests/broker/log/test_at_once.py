@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from pathlib import Path
+from types import SimpleNamespace
 from unittest.mock import patch
 
 import pytest
@@ -92,6 +93,30 @@ async def test_after_a_slow_write_the_queue_takes_over(monkeypatch: pytest.Monke
     assert _append(log) == 2
     await settle(log)
     assert log.stable_offset == 3
+
+
+@pytest.mark.parametrize(
+    ("milliseconds", "goes_on"),
+    [([8], True), ([8, 0, 0, 0] * 5, True), ([8, 8, 8, 8], False), ([30], False)],
+    ids=["preempted once", "preempted now and then", "slow disk", "stalled disk"],
+)
+async def test_quick_writes_make_up_for_a_rare_slow_one(monkeypatch, milliseconds, goes_on):
+    log = await _log(Harness())
+    directory, file = log.checkpoints.directory, type(log.segments[-1].writer)
+    clock = SimpleNamespace(now=directory.clock.monotonic(), monotonic=lambda: clock.now)
+    durations, write = [0] * 20 + milliseconds, file.append_at_once
+
+    def timed(self, buffers):
+        clock.now += durations.pop(0) / 1000 if durations else 0
+        return write(self, buffers)
+
+    monkeypatch.setattr(log_directory, "LONG_WRITE", 0.002)
+    monkeypatch.setattr(directory, "clock", clock)
+    monkeypatch.setattr(file, "append_at_once", timed)
+    for _ in range(len(durations)):
+        assert _append(log) == log.log_end_offset
+    assert (_append(log) == log.log_end_offset) == goes_on
+    await settle(log)
 
 
 @pytest.mark.parametrize(("long_write", "written"), [(math.inf, 2), (-1.0, 1)])

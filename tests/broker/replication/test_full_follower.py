@@ -11,7 +11,7 @@ from dev.support.former_peers import FORMER, former
 from dev.support.replicas import TOPIC, Replicas, turns
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
-from pegel_broker.replication.follower import fetcher
+from pegel_broker.replication.follower import copying, fetcher
 from pegel_broker.replication.leader.fetch_session import SessionError
 from pegel_broker.replication.results import DeleteRecordsResult
 
@@ -44,8 +44,8 @@ async def _fetches_beyond_a_few_a_second(replicas: Replicas) -> float:
 
 @pytest.mark.parametrize("former_side", ["neither", "leader"])
 async def test_a_full_follower_deletes_records_too(former_side: str) -> None:
-    quickly = patch.multiple(fetcher, NO_ROOM_BACK_OFF=0.01, NO_ROOM_FETCH_INTERVAL=0.01)
-    with former(former_side), quickly:
+    quickly = patch.object(fetcher, "NO_ROOM_FETCH_INTERVAL", 0.01)
+    with former(former_side), quickly, patch.object(copying, "NO_ROOM_BACK_OFF", 0.01):
         async with Replicas(2) as replicas:
             await _with_full_follower(replicas, behind=3)
             leader, follower = replicas.members.values()
@@ -70,7 +70,7 @@ async def test_a_full_follower_of_an_idle_leader_is_quiet(former_side: str) -> N
 async def test_a_full_follower_is_not_sent_the_same_records_again(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(fetcher, "NO_ROOM_BACK_OFF", 0.001)
+    monkeypatch.setattr(copying, "NO_ROOM_BACK_OFF", 0.001)
     async with Replicas(2) as replicas:
         await _with_full_follower(replicas, behind=3)
         stats = replicas.members[1].manager.stats

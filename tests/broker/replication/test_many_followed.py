@@ -9,7 +9,7 @@ import pytest
 
 from dev.support.replicas import TOPIC_ID, Replicas, turns
 from dev.support.waiting import until
-from pegel_broker.replication.follower import fetcher, fetcher_session, leader_connection
+from pegel_broker.replication.follower import copying, fetcher_session, leader_connection
 from pegel_broker.replication.leader import follower_fetch
 from pegel_broker.replication.leader.reading import FollowerReader
 from pegel_controller.metadata import records as r
@@ -101,7 +101,7 @@ async def test_new_records_in_many_partitions_are_copied_in_parts(
 ) -> None:
     monkeypatch.setattr(follower_fetch, "READ_AT_ONCE", 4)
     monkeypatch.setattr(fetcher_session, "NAMED_MAX", 3)
-    monkeypatch.setattr(fetcher, "PARTITIONS_AT_ONCE", 2)
+    monkeypatch.setattr(copying, "PARTITIONS_AT_ONCE", 2)
 
     async with Replicas(3) as replicas:
         replicas.create(1, 2, 3, partitions=MANY)

@@ -21,8 +21,7 @@ from pegel.protocol.messages.fetch import (
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
 from pegel_broker.log.stats import ReplicationStats
-from pegel_broker.replication.follower import fetcher as fetcher_module
-from pegel_broker.replication.follower import fetcher_session
+from pegel_broker.replication.follower import copying, fetcher_session
 from pegel_broker.replication.follower.fetcher import ReplicaFetcher
 from pegel_broker.replication.options import ReplicationOptions
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
@@ -42,7 +41,9 @@ class Leader:
             asyncio.Queue()
         )
 
-    def send_to(self, on_answer: Callable[[FetchResponse], None], request: FetchRequest) -> None:
+    def send_to(
+        self, on_answer: Callable[[FetchResponse], None], request: FetchRequest, _version: int
+    ) -> None:
         self.requests.put_nowait((on_answer, request))
 
     def close(self) -> None:
@@ -100,7 +101,7 @@ async def test_an_error_of_one_partition_does_not_restart_the_session(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(fetcher_session, "NAMED_MAX", NAMED_MAX)
-    monkeypatch.setattr(fetcher_module, "PARTITION_BACK_OFF", 0.0)  # expires while a request waits
+    monkeypatch.setattr(copying, "PARTITION_BACK_OFF", 0.0)  # expires while a request waits
 
     leader = Leader()
     fetcher = following(leader)
@@ -143,7 +144,7 @@ async def test_a_follower_that_can_fetch_nothing_now_does_not_ask(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """A leader answers a request for no partitions at once, so both would be busy with that."""
-    monkeypatch.setattr(fetcher_module, "PARTITION_BACK_OFF", 1000.0)
+    monkeypatch.setattr(copying, "PARTITION_BACK_OFF", 1000.0)
 
     leader = Leader()
     fetcher = following(leader)

@@ -12,7 +12,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel_broker.log.directory import log_directory
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.partition_log import PartitionLog
-from pegel_broker.replication.follower import fetcher
+from pegel_broker.replication.follower import copying
 from pegel_broker.replication.leader.follower_fetch import FollowerFetch
 
 BATCHES = 50
@@ -20,7 +20,7 @@ BATCHES = 50
 
 def _taken(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     """The number of batches in each append of a follower, which takes three at a time."""
-    monkeypatch.setattr(fetcher, "TAKEN_AT_ONCE", 3)
+    monkeypatch.setattr(copying, "TAKEN_AT_ONCE", 3)
     append, counts = PartitionLog.append_as_follower, []
 
     def watched(log: PartitionLog, records: memoryview, most: int | None = None) -> object:
@@ -76,6 +76,7 @@ async def test_the_remaining_batches_are_dropped_if_the_leader_changes(
         assert (await two.values())[-1] == b"new"
 
 
+@pytest.mark.interpreted
 async def test_a_follower_confirms_a_small_batch_in_the_iteration_that_receives_it(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -83,9 +84,9 @@ async def test_a_follower_confirms_a_small_batch_in_the_iteration_that_receives_
     monkeypatch.setattr(MemoryDisk, "at_once", True)
     monkeypatch.setattr(log_directory, "LONG_WRITE", float("inf"))  # however busy this machine is
     unstable = []
-    find_unwritten = fetcher.ReplicaFetcher._unwritten
+    find_unwritten = copying.RecordCopier.unwritten
 
-    def watched(self: fetcher.ReplicaFetcher) -> list[fetcher.Key]:
+    def watched(self: copying.RecordCopier) -> list[copying.Key]:
         unstable.append(find_unwritten(self))
         return unstable[-1]
 
@@ -94,7 +95,7 @@ async def test_a_follower_confirms_a_small_batch_in_the_iteration_that_receives_
         replicas.tell(1)
         replicas.tell(2)
         await replicas.produce(1, b"first", acks=-1)  # its file is made by the disk's queue
-        monkeypatch.setattr(fetcher.ReplicaFetcher, "_unwritten", watched)
+        monkeypatch.setattr(copying.RecordCopier, "unwritten", watched)
         for number in range(20):
             await replicas.produce(1, b"%d" % number, acks=-1)
     assert len(unstable) >= 20

@@ -88,8 +88,8 @@ CHANGES = {
     ),
     "a follower cuts one record more": (
         "hung-leader",
-        "pegel_broker.replication.follower.fetcher",
-        "ReplicaFetcher",
+        "pegel_broker.replication.follower.copying",
+        "RecordCopier",
         "_truncation_offset",
         "return min(end, own_end)",
         "return min(end, own_end) - 1",

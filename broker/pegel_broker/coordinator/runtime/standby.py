@@ -128,16 +128,17 @@ class Standby(Generic[S]):
         Raises:
             Exception: the log cannot be read or replayed. The standby starts over.
         """
+        if self.is_taken:
+            return False
+        if self._is_outdated():
+            self._start_over()
+        if self.offset >= min(end_offset, self.log.high_watermark):
+            self._caught_up_at, self.retry_at = self._clock.monotonic(), None
+            return False
         async with self._replaying:
-            if self.is_taken:
-                return False
-            if self._is_outdated():
-                self._start_over()
-            if self.offset >= min(end_offset, self.log.high_watermark):
-                self._caught_up_at, self.retry_at = self._clock.monotonic(), None
-                return False
             try:
-                return await self._replay_chunk()
+                # The coordinator may have got the lock first.
+                return not self.is_taken and await self._replay_chunk()
             except Exception:
                 was_truncated = self._is_outdated() or self.offset >= self.log.high_watermark
                 self._start_over()

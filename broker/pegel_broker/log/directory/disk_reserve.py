@@ -83,7 +83,7 @@ class DiskReserve:
     @property
     def refuses_all(self) -> bool:
         """Whether even replicated records and those of internal topics are rejected."""
-        return self._own.closed or self.exhausted
+        return self._own.closed or self._exhausted
 
     def admits(self, size: int, *, own: bool) -> bool:
         """Whether a write of ``size`` more bytes can be accepted.

@@ -11,7 +11,7 @@ import logging
 from collections import OrderedDict, deque
 from collections.abc import Callable
 from functools import partial
-from typing import Protocol, TypeVar
+from typing import TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.mypyc_support import Forwarded
@@ -63,6 +63,9 @@ AT_ONCE_BYTES, AT_ONCE_TOTAL_BYTES, AT_ONCE_PIECES = 64 << 10, 1 << 20, 128
 # time. A disk that hangs can still block the event loop once. In that case this broker falls
 # silent, and the other nodes notice.
 LONG_WRITE, LONG_WRITE_FOR_LOG, LONG_WRITE_PAUSES = 0.002, 0.0002, 50
+# Quick writes save up to this many seconds for a slow one, which then causes no pause. On a busy
+# host, a single write is often slow only because another process got the processor.
+SPARE_TIME_MAX = 0.020
 
 
 class WriteBatch:
@@ -94,8 +97,10 @@ class WriteBatch:
         self.written_pieces = written_pieces
 
 
-class WritableLog(Protocol):
+class WritableLog:
     """What the directory needs from a log. All calls come from the event loop."""
+
+    __slots__ = ()
 
     @property
     def deleted(self) -> bool:
@@ -103,26 +108,26 @@ class WritableLog(Protocol):
 
         The write queue also reads this property.
         """
-        ...
+        raise NotImplementedError
 
     def take_writes(self) -> WriteBatch | None:
         """Return what has to be written (or synced) now, and mark it as no longer pending."""
-        ...
+        raise NotImplementedError
 
     def on_written(self, batch: WriteBatch) -> None:
         """Note that ``batch`` is written, and also synced if a sync was requested."""
-        ...
+        raise NotImplementedError
 
     def fail(self, reason: str) -> None:
         """Take the log offline."""
-        ...
+        raise NotImplementedError
 
     def drop_cached(self, base_offset: int) -> bool:
         """Drop the oldest batch from memory if it starts at ``base_offset``.
 
         Returns False if the batch has to stay because it is not written yet.
         """
-        ...
+        raise NotImplementedError
 
 
 _TIDY_AT = 100
@@ -264,13 +269,14 @@ class LogDirectory:
         # Until this time, the event loop does no writes itself and leaves all of them to the write
         # queue.
         self._at_once_from = 0.0
+        self._spare_time = 0.0
         self.read_budget = TurnBudget(READ_BYTES_PER_TURN)
         self._reading = 0  # The number of unfinished reads.
         # The start of the current wait for the disk: the time when the latest read finished, or
         # when a read was requested while no other read was pending.
         self._reading_since = 0.0
         self._closed = False
-        self._scheduled = False
+        self._scheduled: asyncio.Handle | None = None
         self._cached: deque[tuple[WritableLog, int, int]] = deque()
         self._cached_bytes = 0
         self._forgotten = 0  # the number of deleted logs
@@ -342,9 +348,8 @@ class LogDirectory:
         broker write the records in parallel.
         """
         self._dirty[log] = None
-        if self._writing is None and not self._scheduled:
-            self._scheduled = True
-            self._loop.call_soon(self._loop.call_soon, self._submit)
+        if self._writing is None and self._scheduled is None:
+            self._scheduled = self._loop.call_soon(self._loop.call_soon, self._submit)
 
     def write_at_once(self) -> None:
         """Do the pending writes on the event loop, provided that they are quick.
@@ -352,13 +357,16 @@ class LogDirectory:
         Call this if a client may be waiting for the writes.
         """
         if self._dirty and self._may_write_at_once(self.clock.monotonic()):
+            if self._scheduled is not None:
+                self._scheduled.cancel()
+                self._scheduled = None
             self._write(at_once=True)
 
     def _may_write_at_once(self, now: float) -> bool:
         return self._writing is None and now >= self._at_once_from and self.writes.is_idle
 
     def _submit(self) -> None:
-        self._scheduled = False
+        self._scheduled = None
         if self._dirty and self._writing is None:
             self._write(at_once=self._may_write_at_once(self.clock.monotonic()))
 
@@ -371,7 +379,11 @@ class LogDirectory:
         if self.offline is not None or self._closed:
             return
         logs, self._dirty = self._dirty, {}
-        batches = [batch for log in logs if (batch := log.take_writes()) is not None]
+        batches: list[WriteBatch] = []
+        for log in logs:
+            batch = log.take_writes()
+            if batch is not None:
+                batches.append(batch)
         if not batches:
             return
         now = self.clock.monotonic()
@@ -384,8 +396,9 @@ class LogDirectory:
                 self._fail_for(error)
                 return
             took = self.clock.monotonic() - now
-            if took > allowed:
-                self._at_once_from = now + took * LONG_WRITE_PAUSES
+            self._spare_time = min(self._spare_time + allowed - took, SPARE_TIME_MAX)
+            if self._spare_time < 0:
+                self._spare_time, self._at_once_from = 0.0, now + took * LONG_WRITE_PAUSES
             if is_written:
                 self._tell_written(batches, took, [])
                 return
@@ -418,7 +431,7 @@ class LogDirectory:
             self._drop_cached()
         if self._awaiting_room:
             self.give_back(0)
-        if self._dirty and not self._scheduled:
+        if self._dirty and self._scheduled is None:
             self._submit()
 
     def give_back(self, size: int) -> None:

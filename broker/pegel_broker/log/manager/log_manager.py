@@ -218,7 +218,6 @@ class LogManager:
         """Whether clients' records are rejected because a disk is full."""
         return any(d.offline is None and d.room.refuses_clients for d in self.directories)
 
-    @property
     def can_replicate(self) -> bool:
         """Whether the disks have room to replicate records that other brokers have accepted."""
         for checkpoints in self._checkpoints:

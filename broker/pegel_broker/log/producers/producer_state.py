@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.record_batch.batch import BatchHeader
+from pegel.protocol.record_batch.batch import TRANSACTIONAL, BatchHeader
 from pegel.protocol.record_batch.control import EndMarker
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.producers.aborted_transactions import AbortedTransaction
@@ -117,9 +117,8 @@ class ProducerTable:
         producer_id, epoch, first = header.producer_id, header.producer_epoch, header.base_sequence
         producer = self.store.get(producer_id)
         if producer is not None and epoch == producer.epoch:
-            last = header.last_sequence
             for batch in reversed(producer.batches):
-                if batch.first_sequence == first and batch.last_sequence == last:
+                if batch.first_sequence == first and batch.last_sequence == header.last_sequence:
                     return batch
         self._check_transaction(header, producer)
         verification = self._verification.get(producer_id)
@@ -137,7 +136,7 @@ class ProducerTable:
                 f"producer {producer_id} epoch {epoch}: sequence {first} where {expected} was "
                 f"expected (last seen {known})",
             )
-        if not header.is_transactional and producer.transaction_first_offset >= 0:
+        if not header.attributes & TRANSACTIONAL and producer.transaction_first_offset >= 0:
             # A non-transactional batch is rejected even if it has a newer epoch. Otherwise the open
             # transaction could never end, because its marker has the old epoch and would be
             # rejected once this batch had raised the epoch.
@@ -174,7 +173,7 @@ class ProducerTable:
         producer_id, epoch = header.producer_id, header.producer_epoch
         if producer is not None and epoch < producer.epoch:
             raise _old_epoch(producer_id, epoch, producer.epoch)
-        if not header.is_transactional or _is_in_transaction(producer, epoch):
+        if not header.attributes & TRANSACTIONAL or _is_in_transaction(producer, epoch):
             return
         verification = self._verification.get(producer_id)
         if verification is None or not verification.is_for(epoch):
@@ -252,7 +251,7 @@ class ProducerTable:
     def update(self, header: BatchHeader, first_offset: int) -> None:
         """Record a validated or replicated batch that was appended at ``first_offset``."""
         producer = self._take_epoch(header)
-        if header.is_transactional:
+        if header.attributes & TRANSACTIONAL:
             self._verification.pop(header.producer_id, None)
             if producer.transaction_first_offset < 0:
                 producer.transaction_first_offset = first_offset
@@ -295,7 +294,10 @@ class ProducerTable:
         if header.producer_epoch != producer.epoch:
             producer.epoch = header.producer_epoch
             producer.batches.clear()
-        producer.last_timestamp = max(producer.last_timestamp, header.newest_ms)
+        newest_ms = header.max_timestamp
+        if newest_ms < header.base_timestamp:  # The producer may have left it out.
+            newest_ms = header.newest_ms
+        producer.last_timestamp = max(producer.last_timestamp, newest_ms)
         return producer
 
     def refill(self, producer_id: int, headers: Sequence[BatchHeader]) -> None:

@@ -13,7 +13,7 @@ from pegel.runtime.callbacks import ignore
 from pegel_broker.log.checkpoint_files import RECOVERY_POINT_FILE
 from pegel_broker.log.config import LONG_MAX
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
-from pegel_broker.log.directory.log_directory import AT_ONCE_BYTES, WriteBatch
+from pegel_broker.log.directory.log_directory import AT_ONCE_BYTES, WritableLog, WriteBatch
 from pegel_broker.log.results import Buffer
 from pegel_broker.log.segments.index import SegmentIndex
 from pegel_broker.log.segments.recent_batches import RecentBatches
@@ -23,7 +23,7 @@ from pegel_broker.log.write.gaps import note_gaps
 from pegel_broker.log.write.saving import LogSaver, SavePoint
 
 
-class LogWriter:
+class LogWriter(WritableLog):
     """Writes a log's batches, and advances its written offset and recovery point.
 
     ``on_stable`` is called when ``stable_offset`` has advanced. ``on_offline(reason)`` is called
@@ -118,7 +118,9 @@ class LogWriter:
 
         Call this if a client may be waiting for the write.
         """
-        if self._pending_bytes <= AT_ONCE_BYTES and not self._state.config.flushes:
+        config = self._state.config
+        may_sync = config.flush_messages != LONG_MAX or config.flush_ms != LONG_MAX
+        if self._pending_bytes <= AT_ONCE_BYTES and not may_sync:
             self._directory.write_at_once()
 
     def roll(self, now_ms: int) -> None:

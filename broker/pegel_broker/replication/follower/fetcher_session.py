@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from itertools import islice
-from operator import attrgetter
 from typing import TYPE_CHECKING
 from uuid import UUID
 
@@ -27,7 +26,6 @@ Key = tuple[int, int]
 NAMED_MAX = 500
 FORGOTTEN_MAX = FORGOTTEN_AT_ONCE
 _LAST_EPOCH = 0x7FFFFFFF
-_MAY_FETCH = attrgetter("may_fetch")
 
 
 @dataclass(slots=True)
@@ -96,7 +94,10 @@ class FetcherSession:
         A partition cannot be fetched while it is delayed or being truncated. If no partition can be
         fetched, the fetcher must wait, because a leader answers an empty request at once.
         """
-        return any(map(_MAY_FETCH, self.partitions.values()))
+        for following in self.partitions.values():  # noqa: SIM110 (a generator costs more)
+            if following.may_fetch:
+                return True
+        return False
 
     @property
     def next_epoch(self) -> int:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from functools import partial
+from math import inf
 
 from pegel.cluster.network.backoff import AnswerTimeout
 from pegel.cluster.network.connection import Connection
@@ -49,8 +50,13 @@ class LeaderConnection:
         self._connection: Connection | None = None
         self._secret = b""  # the secret with which the connection was authenticated
         self._awaited: asyncio.Future[Answer] | None = None
-        # This timer abandons the awaited request if the leader stays silent.
-        self._silence: asyncio.TimerHandle
+        self._version = 0  # of Fetch
+        # The awaited request is abandoned at the deadline, unless more bytes have arrived by then.
+        self._patience = self._deadline = 0.0
+        self._received = 0
+        # Timers are expensive, so one serves all requests. It may fire before the deadline.
+        self._timer: asyncio.TimerHandle | None = None
+        self._timer_at = inf
 
     @property
     def is_open(self) -> bool:
@@ -83,9 +89,11 @@ class LeaderConnection:
             timeout=CONNECT_TIMEOUT,
             credentials=BrokerCredentials.of(image),
         )
+        self._version = self._connection.version_for(FetchRequest.api_key)
         return True
 
     def close(self) -> None:
+        self._set_timer(inf)
         if self._connection is not None:
             self._connection.close()
             self._connection = None
@@ -94,7 +102,7 @@ class LeaderConnection:
         """Send a request, and return the future for ``wait_for``."""
         assert self._connection is not None
         answer: asyncio.Future[Answer] = self._loop.create_future()
-        self._connection.send_to(partial(_settle, answer), request)
+        self._connection.send_to(partial(_settle, answer), request, self._version)
         return answer
 
     async def wait_for(self, answer: asyncio.Future[Answer], held_for: float) -> Message | None:
@@ -103,11 +111,13 @@ class LeaderConnection:
         Returns None if the request was abandoned. Raises ``ConnectionFailedError``.
         """
         began, self._awaited = self._loop.time(), answer
-        self._watch(self._fixed_timeout or held_for + self._timeout.seconds)
+        self._patience = self._fixed_timeout or held_for + self._timeout.seconds
+        self._deadline, self._received = began + self._patience, 0
+        if self._deadline < self._timer_at:
+            self._set_timer(self._deadline)
         try:
             response = await answer
         finally:
-            self._silence.cancel()
             self._awaited = None
         if isinstance(response, ConnectionFailedError):
             raise response
@@ -120,17 +130,26 @@ class LeaderConnection:
         if self._awaited is not None:
             _settle(self._awaited, None)
 
-    def _watch(self, seconds: float, received: int = 0) -> None:
-        self._silence = self._loop.call_later(seconds, self._on_timeout, seconds, received)
+    def _set_timer(self, at: float) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer = None if at == inf else self._loop.call_at(at, self._on_timer)
+        self._timer_at = at
 
-    def _on_timeout(self, seconds: float, received: int) -> None:
-        """Abandon the request, unless more than ``received`` bytes of its response have arrived."""
-        assert self._connection is not None
-        if (partial_bytes := self._connection.partial_bytes) > received:
-            self._watch(seconds, partial_bytes)
-        else:
-            self._timeout.on_timeout()
-            self.abandon()
+    def _on_timer(self) -> None:
+        """Abandon a request that is overdue, unless its response is still arriving."""
+        is_due = self._deadline <= self._timer_at
+        self._set_timer(inf)
+        if self._awaited is None or self._connection is None:
+            return
+        if is_due:
+            if self._connection.partial_bytes <= self._received:
+                self._timeout.on_timeout()
+                self.abandon()
+                return
+            self._received = self._connection.partial_bytes
+            self._deadline = self._loop.time() + self._patience
+        self._set_timer(self._deadline)
 
 
 def _settle(answer: asyncio.Future[Answer], outcome: Answer) -> None:

@@ -131,7 +131,14 @@ class SessionRequest:
     removed.
     """
 
-    __slots__ = ("forgotten_numbers", "incremental", "named", "named_numbers", "session")
+    __slots__ = (
+        "forgotten_numbers",
+        "incremental",
+        "named",
+        "named_numbers",
+        "session",
+        "session_id",
+    )
 
     def __init__(
         self,
@@ -143,6 +150,7 @@ class SessionRequest:
     ) -> None:
         self.named = named
         self.session = session
+        self.session_id = NO_SESSION if session is None else session.session_id
         self.incremental = incremental
         self.named_numbers = named_numbers
         self.forgotten_numbers = forgotten_numbers
@@ -157,10 +165,6 @@ class SessionRequest:
         if self.session is None or not self.incremental:
             return self.named
         return [known.item for known in self.session.partitions.values()]
-
-    @property
-    def session_id(self) -> int:
-        return self.session.session_id if self.session is not None else NO_SESSION
 
     def visible(self, items: Iterable[FetchItem], results: Iterable[PartitionFetchResult]) -> Found:
         """Return the results to send. An incremental response has only the changed results."""

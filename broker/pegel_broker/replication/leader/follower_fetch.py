@@ -25,6 +25,7 @@ import logging
 from collections.abc import Callable
 from functools import partial
 from itertools import islice
+from math import inf
 from typing import ClassVar, TypeVar
 
 from pegel.protocol.errors import ErrorCode
@@ -114,8 +115,8 @@ class FollowerFetches:
         The result is 0 if no such time has been measured yet.
         """
         watches = self._by_follower.get(follower, {}).values()
-        shortest = min((watch.round_trip for watch in watches), default=float("inf"))
-        return 0.0 if shortest == float("inf") else shortest
+        shortest = min((watch.round_trip for watch in watches), default=inf)
+        return 0.0 if shortest == inf else shortest
 
     def fetch(
         self, plan: FetchPlan, request: SessionRequest, respond: Callable[[Found], T]
@@ -212,7 +213,7 @@ class FollowerFetch(FetchWaiter):
         follower: int,
         stats: ReplicationStats,
     ) -> None:
-        super().__init__(float("inf"), follower)
+        super().__init__(inf, follower)
         self._source = source
         self._purgatory = purgatory
         self._session = session
@@ -234,9 +235,9 @@ class FollowerFetch(FetchWaiter):
         # follower can process it while the leader is still reading for other followers.
         self._response: PromptFuture | None = None
         # The time of the latest response, or infinity while a request waits.
-        self.heard_at = float("-inf")
+        self.heard_at = -inf
         # The shortest time so far between a response and the follower's next fetch, in seconds.
-        self.round_trip = float("inf")
+        self.round_trip = inf
         self._scheduled = False
         self._at_once = False
         self._woken = False  # whether something changed while no request was waiting
@@ -302,7 +303,7 @@ class FollowerFetch(FetchWaiter):
         # before the previous response reached the follower.
         if plan.max_wait_ms > 0 and 0 <= now - self.heard_at < self.round_trip:
             self.round_trip = now - self.heard_at
-        self.heard_at = float("inf")
+        self.heard_at = inf
         if now >= self._full_round_at:
             self._full_round_at = now + FULL_ROUND_SECONDS
             known = self._session.by_number

@@ -293,7 +293,7 @@ class FollowerReader(FetchReader):
                 self._add_throttled(number, item, replica.log, result)
             if result.error:
                 return result
-        if item.fetch_offset < core.end_at(follower):
+        if item.fetch_offset < core.state.followers[follower].log_end_offset:
             self.contradicted.append(replica)
         self._acknowledge(item, replica, in_sync=in_sync)
         if core.high_watermark > committed:

@@ -8,7 +8,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel_broker.log.stats import TopicStats
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.replica import LocalReplica
-from pegel_broker.replication.results import FetchItem
+from pegel_broker.replication.results import FetchItem, Found
 
 
 class LocalReplicas:
@@ -42,6 +42,11 @@ class LocalReplicas:
         if item.topic:
             return self._by_name.get((item.topic, item.partition))
         return self._by_id.get((item.topic_id.int, item.partition))
+
+    def count_sent(self, found: Found) -> None:
+        for item, result in found:
+            if (replica := self.find(item)) is not None:
+                replica.stats.sent_bytes += result.size
 
     def __contains__(self, replica: LocalReplica) -> bool:
         return self._by_name.get(replica.key) is replica

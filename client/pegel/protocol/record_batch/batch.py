@@ -8,34 +8,38 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import crc32c
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.compression import Buffer, Codec, CorruptBatchError
 
-MAGIC = 2
-HEADER_SIZE = 61
+MAGIC: Final = 2
+HEADER_SIZE: Final = 61
 # Position of the magic byte, both in batches and in the older messages.
-MAGIC_AT = 16
+MAGIC_AT: Final = 16
 # What ``batch_length`` does not include: the base offset and itself.
-LENGTH_OVERHEAD = 12
+LENGTH_OVERHEAD: Final = 12
 # Lengths, attributes, deltas, a null key, a null value, no headers: one byte each.
-MIN_RECORD_SIZE = 7
-MAX_SEQUENCE = 0x7FFFFFFF
-NO_PRODUCER_ID = -1
-NO_SEQUENCE = -1
-NO_TIMESTAMP = -1
+MIN_RECORD_SIZE: Final = 7
+MAX_SEQUENCE: Final = 0x7FFFFFFF
+NO_PRODUCER_ID: Final = -1
+NO_SEQUENCE: Final = -1
+NO_TIMESTAMP: Final = -1
 
-_HEADER = struct.Struct(">qiibIhiqqqhii")
-_LENGTH = struct.Struct(">i")
-_OFFSET = struct.Struct(">q")
-_CRC = struct.Struct(">I")
+_HEADER: Final = struct.Struct(">qiibIhiqqqhii")
+_LENGTH: Final = struct.Struct(">i")
+_OFFSET: Final = struct.Struct(">q")
+_CRC: Final = struct.Struct(">I")
 _LENGTH_AT, _EPOCH_AT, _CRC_AT, _ATTRIBUTES_AT = 8, 12, 17, 21
-_MAX_TIMESTAMP_AT = 35
-_CODEC_MASK, _LOG_APPEND_TIME, _TRANSACTIONAL, _CONTROL = 0x07, 0x08, 0x10, 0x20
-_HAS_DELETE_HORIZON = 0x40
+_MAX_TIMESTAMP_AT: Final = 35
+# The bits of the attributes. Compiled code tests a bit much faster than it calls a property.
+_CODEC_MASK: Final = 0x07
+_LOG_APPEND_TIME: Final = 0x08
+TRANSACTIONAL: Final = 0x10
+CONTROL: Final = 0x20
+_HAS_DELETE_HORIZON: Final = 0x40
 
 
 class BatchHeader(NamedTuple):
@@ -75,11 +79,11 @@ class BatchHeader(NamedTuple):
 
     @property
     def is_transactional(self) -> bool:
-        return bool(self.attributes & _TRANSACTIONAL)
+        return bool(self.attributes & TRANSACTIONAL)
 
     @property
     def is_control(self) -> bool:
-        return bool(self.attributes & _CONTROL)
+        return bool(self.attributes & CONTROL)
 
     @property
     def has_delete_horizon(self) -> bool:
@@ -165,7 +169,7 @@ def iter_batches(buffer: Buffer, position: int = 0) -> Iterator[tuple[int, Batch
         header = tuple.__new__(BatchHeader, _HEADER.unpack_from(buffer, position))
         if header.batch_length < HEADER_SIZE - LENGTH_OVERHEAD:
             raise corrupt(f"a batch of {header.batch_length} bytes at {position}")
-        size = header.size
+        size = header.batch_length + LENGTH_OVERHEAD
         if size > end - position:
             return
         yield position, header
@@ -217,7 +221,7 @@ def check_batch(
             f"the batch is damaged: its checksum is {crc}, but its header says {header.crc}"
         )
     codec = header.attributes & _CODEC_MASK
-    if codec > Codec.ZSTD:
+    if codec and codec > Codec.ZSTD:
         raise invalid(f"there is no compression codec {codec}")
     if header.record_count < 0 or header.last_offset_delta < 0:
         raise invalid("the count of records is negative")
@@ -244,11 +248,11 @@ def _check_client_batch(header: BatchHeader) -> None:
         raise invalid(
             f"last offset delta {header.last_offset_delta} and count {header.record_count} differ"
         )
-    if attributes & _CONTROL:
+    if attributes & CONTROL:
         raise invalid("a producer may not write control records")
     if header.producer_id >= 0 and (header.base_sequence < 0 or header.producer_epoch < 0):
         raise invalid("a batch with a producer id must have a producer epoch and a sequence")
-    if attributes & _TRANSACTIONAL and header.producer_id < 0:
+    if attributes & TRANSACTIONAL and header.producer_id < 0:
         raise invalid("a transactional batch must have a producer id")
 
 

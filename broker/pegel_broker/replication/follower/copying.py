@@ -1,0 +1,414 @@
+"""Applies a leader's responses to a follower's replicas: appends, truncates, or backs off."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.fetch import (
+    FetchResponse,
+    PartitionData,
+)
+from pegel.runtime import Clock
+from pegel.runtime.callbacks import ignore
+from pegel.runtime.log_events import Event
+from pegel_broker.log.errors import LogError, NoRoomError
+from pegel_broker.log.stats import ReplicationStats
+from pegel_broker.replication.follower.fetcher_session import FetchedPartition, FetcherSession, Key
+from pegel_broker.replication.partition.metadata_cache import MetadataCache
+from pegel_broker.replication.partition.partition import Follower
+from pegel_broker.replication.partition.replica import LocalReplica
+from pegel_controller.metadata.quorum_recovery import predates_recovery
+
+_log = logging.getLogger("pegel.broker")
+
+# Seconds to delay the next fetch of a partition after an error. An error usually means that the
+# leader and this broker have different metadata. The delay doubles with each further error, because
+# the leader may still have to apply changes to thousands of partitions.
+PARTITION_BACK_OFF = 0.020
+PARTITION_BACK_OFF_MAX = 0.500
+# Seconds to delay the next fetch of a partition if the local disk is full.
+NO_ROOM_BACK_OFF = 1.0
+# The maximum number of fetched batches to append in one turn of the event loop. Appending this many
+# small batches takes about 5 ms.
+TAKEN_AT_ONCE = 200
+# A throttled fetcher appends fewer batches per turn of the event loop, because no producer is
+# waiting for those batches.
+THROTTLED_AT_ONCE = 50
+# The most partitions of a response, and the most seconds, in one turn of the event loop. Each
+# further turn delays the acknowledgement, and needs a write of its own.
+PARTITIONS_AT_ONCE, TURN_SECONDS = 100, 0.005
+THROTTLED_TURN_SECONDS = 0.001
+_INVALID_BATCH = (
+    ErrorCode.CORRUPT_MESSAGE,
+    ErrorCode.INVALID_RECORD,
+    ErrorCode.OFFSET_OUT_OF_RANGE,
+)
+
+
+class RecordCopier:
+    """Handles the partitions in the responses of one ``ReplicaFetcher``.
+
+    Args:
+        on_caught_up: given only for throttled replicas; called when one has reached the high
+            watermark.
+        on_refused: called when the leader has sent an invalid batch.
+        on_no_room: called when this broker's disk has refused records.
+        on_resumed: called when a partition can be fetched again, after a pause or a truncation.
+
+    Attributes:
+        taken: the bytes that were appended since the fetcher last reset this number.
+        has_stored: likewise, whether records or a higher log start offset have arrived.
+    """
+
+    def __init__(
+        self,
+        followed: FetcherSession,
+        clock: Clock,
+        metadata: MetadataCache,
+        stats: ReplicationStats,
+        *,
+        on_caught_up: Callable[[LocalReplica], None] | None,
+        on_refused: Callable[[LocalReplica], None],
+        on_no_room: Callable[[], None],
+        on_resumed: Callable[[], None],
+    ) -> None:
+        self.taken = 0
+        self.has_stored = False
+        self._followed = followed
+        self._now = clock.monotonic
+        self._metadata = metadata
+        self._stats = stats
+        self._on_caught_up = on_caught_up
+        self._on_refused = on_refused
+        self._on_no_room = on_no_room
+        self._on_resumed = on_resumed
+        self._loop = asyncio.get_running_loop()
+        self._is_closed = False
+        self._change: asyncio.Future[None] | None = None
+        # Partitions with appended records that might not be written yet.
+        self._appended: dict[Key, FetchedPartition] = {}
+        # The rest of the current response; the next partition is the last of the list.
+        self._rest: list[tuple[Key, PartitionData]] = []
+        # If only some of the next partition's records are appended: the partition, and its log end.
+        self._begun: tuple[FetchedPartition, int] | None = None
+
+    def add(self, replica: LocalReplica) -> None:
+        key = (replica.topic_id.int, replica.core.partition)
+        following = FetchedPartition(replica, replica.core.state.epoch)
+        self._followed.add(key, following)
+        # The log may have unwritten records from an earlier leader or another fetcher. The first
+        # fetch must wait until they are written, because it would acknowledge them.
+        self._appended[key] = following
+        replica.on_copied = self.wake
+        self.wake()
+        truncation = replica.log.truncation
+        if truncation is not None:
+            # A truncation that began under an earlier leader is still running. Do not fetch yet,
+            # because the log end offset is about to change.
+            following.truncating = True
+            truncation.done.add_done_callback(lambda _: self._on_truncated(key, following))
+
+    def close(self) -> None:
+        self._is_closed = True
+        self._on_no_room = self._on_resumed = ignore  # They form reference cycles.
+
+    # -- waiting
+
+    def next_change(self) -> asyncio.Future[None]:
+        """Return a future that completes when there may be something to fetch."""
+        self._change = self._loop.create_future()
+        return self._change
+
+    def wake(self) -> None:
+        change, self._change = self._change, None
+        if change is not None and not change.done():
+            change.set_result(None)
+
+    def _touch(self, key: Key) -> None:
+        self._followed.dirty[key] = None
+        self.wake()
+
+    def unwritten(self) -> list[Key]:
+        """Return the partitions whose appended records are not written yet.
+
+        The next fetch would acknowledge those records.
+        """
+        waiting = []
+        for key, following in self._appended.items():
+            log = following.replica.log.state
+            if (
+                log.offline is None
+                and not log.deleted
+                and self._followed.partitions.get(key) is following
+                and not following.truncating
+                and log.stable_offset < log.log_end_offset
+            ):
+                waiting.append(key)
+        if not waiting:
+            self._appended.clear()
+        return waiting
+
+    # -- a response
+
+    def take(self, response: FetchResponse) -> None:
+        """Accept a response, which ``copy_some`` then works through."""
+        self._rest, self._begun = [], None
+        for topic in reversed(response.responses):
+            for data in reversed(topic.partitions):
+                self._rest.append(((topic.topic_id.int, data.partition_index), data))
+
+    def copy_some(self) -> bool:
+        """Do the work of one turn of the event loop. Return True if some work remains."""
+        rest, count = self._rest, 0
+        seconds = TURN_SECONDS if self._on_caught_up is None else THROTTLED_TURN_SECONDS
+        turn_ends = self._now() + seconds
+        while rest:
+            if count and (count >= PARTITIONS_AT_ONCE or self._now() > turn_ends):
+                return True
+            count += 1
+            key, data = rest.pop()
+            following = self._followed.partitions.get(key)
+            if self._begun is not None:
+                following, end = self._begun
+                self._begun = None
+            elif following is not None and following.asked is not None:
+                end = following.asked[0]
+            else:
+                continue
+            if self._process_partition(key, following, data, end):
+                self._begun = following, following.replica.log.log_end_offset
+                rest.append((key, data))
+                return True
+        for appended in self._appended.values():
+            appended.replica.log.write_at_once()
+        return False
+
+    # -- one partition of a response
+
+    def _process_partition(
+        self, key: Key, following: FetchedPartition, data: PartitionData, end: int
+    ) -> bool:
+        """Process one partition of a response. Return True if records remain for another call.
+
+        Args:
+            end: the expected log end offset. On the first call, this is the log end at the time of
+                the request. On later calls, it is the log end after the records that were processed
+                so far.
+        """
+        replica = following.replica
+        state = replica.core.state
+        if (
+            not isinstance(state, Follower)
+            or self._followed.partitions.get(key) is not following
+            or state.epoch != following.epoch
+            or following.truncating
+            or following.asked is None
+        ):
+            # The partition's state has changed since the request, so ignore this response and fetch
+            # again.
+            return False
+        if end != replica.log.state.log_end_offset:
+            # The response to an interrupting request repeats records that were already appended
+            # from this leader. Skip those records. Still apply the high watermark, which may be
+            # new, because the leader sends each high watermark only once.
+            if end < replica.log.log_end_offset and not _is_refusal(data):
+                self._take_offsets(key, following, data)
+            return False
+        try:
+            if data.error_code:
+                self._on_error(key, following, data)
+            elif data.diverging_epoch.epoch >= 0:
+                self._on_diverged(key, following, data)
+            else:
+                return self._append(key, following, data)
+        # The log directory has already logged this error.
+        except NoRoomError:
+            self._on_records_refused(key, following, data)
+        except LogError as error:
+            _log.warning("following %s-%d: %s", *replica.key, error)
+            if error.code in _INVALID_BATCH:
+                self._on_refused(replica)
+            self._back_off(key, following)
+        return False
+
+    def _on_records_refused(
+        self, key: Key, following: FetchedPartition, data: PartitionData
+    ) -> None:
+        """Discard the records, because the disk is full.
+
+        Until the disk has room, fetches for this partition ask for the leader's offsets, but not
+        for records.
+        """
+        self._take_offsets(key, following, data)
+        self._delay(key, following, NO_ROOM_BACK_OFF)
+        self._on_no_room()
+        if not following.lacks_room:
+            following.lacks_room = True
+            self._loop.call_later(NO_ROOM_BACK_OFF, self._check_room, key, following)
+
+    def _check_room(self, key: Key, following: FetchedPartition) -> None:
+        if self._followed.partitions.get(key) is not following or self._is_closed:
+            return
+        if following.replica.log.checkpoints.directory.room.refuses_all:
+            self._loop.call_later(NO_ROOM_BACK_OFF, self._check_room, key, following)
+        else:
+            following.lacks_room = False
+            self._fetch_again(key, following)
+
+    def _append(self, key: Key, following: FetchedPartition, data: PartitionData) -> bool:
+        replica = following.replica
+        log = replica.log
+        records, left = data.records, False
+        if records is not None:
+            assert isinstance(records, memoryview)
+            if len(records):
+                most = TAKEN_AT_ONCE if self._on_caught_up is None else THROTTLED_AT_ONCE
+                appended = log.append_as_follower(records, most)
+                left = 0 < appended.size < len(records)
+                if left:
+                    data.records = records[appended.size :]
+                self.taken += appended.size
+                self.has_stored = True
+                self._stats.received_bytes += appended.size
+                self._appended[key] = following
+                self._followed.dirty[key] = None
+        self._take_offsets(key, following, data)
+        return left
+
+    def _take_offsets(self, key: Key, following: FetchedPartition, data: PartitionData) -> None:
+        """Apply the leader's high watermark and log start offset."""
+        replica = following.replica
+        log = replica.log.state
+        following.back_off = 0.0
+        following.leader_high_watermark = data.high_watermark
+        if replica.core.on_leader_high_watermark(data.high_watermark, log.log_end_offset):
+            replica.on_high_watermark()
+        if self._on_caught_up is not None and log.log_end_offset >= data.high_watermark:
+            # Stop throttling the replica. It joins the ISR with its next fetch, and from then on
+            # writes have to wait for this replica.
+            self._on_caught_up(replica)
+        if data.log_start_offset > log.log_start_offset:
+            start = min(data.log_start_offset, replica.core.high_watermark)
+            self.has_stored |= start > log.log_start_offset
+            replica.log.delete_records_before(start)
+            # A DeleteRecords request may be waiting to hear of the new log start offset (KIP-107).
+            self._touch(key)
+
+    def _on_error(self, key: Key, following: FetchedPartition, data: PartitionData) -> None:
+        replica = following.replica
+        if data.error_code == ErrorCode.OFFSET_OUT_OF_RANGE and data.log_start_offset >= 0:
+            # The leader has deleted records that this replica lacks: start again at the leader's
+            # log start offset.
+            _log.info(
+                Event(
+                    "restarted",
+                    partition=replica.name,
+                    epoch=following.epoch,
+                    offset=data.log_start_offset,
+                    reason="the leader has deleted the next records",
+                )
+            )
+            self._truncate(key, following, data.log_start_offset, restart=True)
+            return
+        _log.debug("following %s-%d: error %d", *replica.key, data.error_code)
+        self._back_off(key, following)
+
+    def _back_off(self, key: Key, following: FetchedPartition) -> None:
+        """Delay the partition's next fetch. The delay doubles with each further error."""
+        self._delay(key, following, following.back_off or PARTITION_BACK_OFF)
+        doubled = 2 * (following.back_off or PARTITION_BACK_OFF)
+        following.back_off = min(doubled, PARTITION_BACK_OFF_MAX)
+
+    def _delay(self, key: Key, following: FetchedPartition, pause: float) -> None:
+        """Skip this partition for ``pause`` seconds, so that the metadata can catch up."""
+        following.delayed = True
+        self._followed.leave_out(key)
+        self._touch(key)
+
+        def again() -> None:
+            following.delayed = False
+            self._fetch_again(key, following)
+
+        self._loop.call_later(pause, again)
+
+    def _on_diverged(self, key: Key, following: FetchedPartition, data: PartitionData) -> None:
+        offset, start = self._truncation_offset(following.replica, data), data.log_start_offset
+        if start > 0 and offset <= start:
+            # The leader has deleted all records that the two logs had in common. The logs may
+            # diverge anywhere before the leader's log start offset, and that offset may lie within
+            # a batch. So discard this log and start again at that offset.
+            self._truncate(key, following, start, restart=True)
+        else:
+            self._truncate(key, following, offset, restart=False)
+
+    def _truncation_offset(self, replica: LocalReplica, data: PartitionData) -> int:
+        """Return the offset at which this log diverges from the leader's log.
+
+        The result is based on one response. The next response may show that the logs diverge even
+        earlier.
+        """
+        epoch, end = data.diverging_epoch.epoch, data.diverging_epoch.end_offset
+        own_epoch, own_end = replica.log.end_offset_for_epoch(epoch)
+        if own_epoch < 0:
+            return min(end, replica.log.log_end_offset)
+        return min(end, own_end)
+
+    def _truncate(
+        self, key: Key, following: FetchedPartition, offset: int, *, restart: bool
+    ) -> None:
+        replica = following.replica
+        log, core = replica.log, replica.core
+        if not restart and offset < core.high_watermark:
+            # Committed records are being removed, which only an unclean leader election may cause.
+            self._stats.high_watermark_backwards += 1
+            _log.warning(
+                Event(
+                    "truncated_committed",
+                    partition=replica.name,
+                    epoch=core.state.epoch,
+                    offset=offset,
+                    high_watermark=core.high_watermark,
+                )
+            )
+        following.truncating = True
+        self._followed.leave_out(key)
+        self._touch(key)
+        before = log.log_end_offset
+        # After the controller quorum was recovered from a loss of its majority, the leader may have
+        # been elected from an outdated ISR. Records from before that recovery may exist only here,
+        # so the truncation keeps a copy of them.
+        epoch = log.epochs.epoch_for(before - 1 if restart else offset)
+        is_older = predates_recovery(self._metadata.image, epoch, core.state.epoch)
+        keeps_copy = log.log_start_offset < before and is_older
+        if restart:
+            done = log.truncate_fully_and_start_at(offset, keeps_copy=keeps_copy)
+        else:
+            done = log.truncate_to(offset, keeps_copy=keeps_copy)
+
+        def finished(future: asyncio.Future[None]) -> None:
+            self._on_truncated(key, following)
+            error = None if future.cancelled() else future.exception()
+            if error is not None:
+                _log.warning("truncating %s-%d: %s", *replica.key, error)
+                return
+            replica.on_truncated(before, restarted=restart)
+
+        done.add_done_callback(finished)
+
+    def _on_truncated(self, key: Key, following: FetchedPartition) -> None:
+        following.truncating = False
+        self._fetch_again(key, following)
+
+    def _fetch_again(self, key: Key, following: FetchedPartition) -> None:
+        """Include the partition in the next request, and send that request now."""
+        if self._followed.partitions.get(key) is following:
+            self._touch(key)
+            self._on_resumed()
+
+
+def _is_refusal(data: PartitionData) -> bool:
+    """Whether the response is an error, or says that the logs diverge before the fetch offset."""
+    return data.error_code != 0 or data.diverging_epoch.epoch >= 0
