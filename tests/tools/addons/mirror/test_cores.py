@@ -66,6 +66,15 @@ def test_large_batches_are_forwarded_and_small_ones_merged() -> None:
     assert list(third.offsets) == [5]
 
 
+def test_merged_records_keep_the_headers_and_keys_that_only_some_have() -> None:
+    data = encode_batch([b"b"], keys=[b"k"], headers=[[("h", b"1")]], timestamps=7, base_offset=1)
+    batches = [batch(0, [b"a"]), Batch(read_header(data), memoryview(data))]
+    (merged,) = pack(batches, 0, 10_000)
+    records = decode_batch(merged.data)
+    assert [list(headers) for headers in records.headers] == [[], [("h", b"1")]]
+    assert (list(records.keys), list(records.timestamps)) == ([None, b"k"], [1000, 7])
+
+
 def test_a_batch_is_made_whole_again_after_compaction_and_split_if_too_large() -> None:
     data = encode_batch([b"x" * 100] * 4, timestamps=1)
     write_header(data, 0, read_header(data)._replace(last_offset_delta=9))
