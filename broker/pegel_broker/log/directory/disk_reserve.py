@@ -69,7 +69,7 @@ class DiskReserve:
         self._find_spare()
 
     def _find_spare(self) -> None:
-        self.spare = -1 if self.refuses_clients else self.free - self._clients.floor
+        self.spare = -1.0 if self.refuses_clients else self.free - self._clients.floor
 
     @property
     def refuses_clients(self) -> bool:
@@ -107,7 +107,7 @@ class DiskReserve:
 
         ``unwritten`` is the number of bytes that were accepted but are not written yet.
         """
-        self.free = free - unwritten
+        self.free = float(free - unwritten)
         self.reserve = reserve_of(total, self._setting)
         for gate, floor in ((self._clients, self.reserve), (self._own, self.reserve // 2)):
             gate.floor, gate.margin = floor, self.reserve // 4
