@@ -161,5 +161,5 @@ class FetchedTopics:
 
 def topics_of(response: FetchResponse) -> FetchedTopics | None:
     """Return what this broker's response holds, or None if the whole fetch was refused."""
-    topics: object = response.responses
+    topics = getattr(response, "responses")  # noqa: B009 (compiled code would insist on a list)
     return topics if isinstance(topics, FetchedTopics) else None
