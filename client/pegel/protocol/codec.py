@@ -137,7 +137,8 @@ def decode_request(
         ProtocolError: unknown API or version, or bytes that are not a valid request.
     """
     api_key, version, _, _, position = header
-    cls, max_elements = _request_type(api_key, version)
+    cls = _request_type(api_key, version)
+    max_elements = MORE_REQUEST_ELEMENTS.get(api_key, MAX_REQUEST_ELEMENTS)
     message: Message
     try:
         # Extra bytes after a request are ignored, as in Kafka: when librdkafka requests the
@@ -149,14 +150,13 @@ def decode_request(
 
 
 @cache
-def _request_type(api_key: int, version: int) -> tuple[type[Message], int]:
-    """The class of a request, and the array elements that it may have."""
+def _request_type(api_key: int, version: int) -> type[Message]:
     info = APIS.get(api_key)
     if info is None:
         raise ProtocolError(f"unknown API key {api_key}")
     if not info.min_version <= version <= info.max_version:
         raise ProtocolError(f"{info.name} has no version {version}")
-    return REQUESTS[api_key], max_request_elements(api_key)
+    return REQUESTS[api_key]
 
 
 def max_request_elements(api_key: int) -> int:
