@@ -97,14 +97,14 @@ async def test_after_a_slow_write_the_queue_takes_over(monkeypatch: pytest.Monke
 
 @pytest.mark.parametrize(
     ("milliseconds", "goes_on"),
-    [([8], True), ([8, 0, 0, 0] * 5, True), ([8, 8, 8, 8], False), ([30], False)],
+    [([8], True), ([8, *[1] * 400] * 3, True), ([15, *[0] * 20, 15], False), ([30], False)],
     ids=["preempted once", "preempted now and then", "slow disk", "stalled disk"],
 )
-async def test_quick_writes_make_up_for_a_rare_slow_one(monkeypatch, milliseconds, goes_on):
+async def test_a_rare_slow_write_causes_no_pause(monkeypatch, milliseconds, goes_on):
     log = await _log(Harness())
     directory, file = log.checkpoints.directory, type(log.segments[-1].writer)
-    clock = SimpleNamespace(now=directory.clock.monotonic(), monotonic=lambda: clock.now)
-    durations, write = [0] * 20 + milliseconds, file.append_at_once
+    clock = SimpleNamespace(now=directory.clock.monotonic() + 1, monotonic=lambda: clock.now)
+    durations, write = list(milliseconds), file.append_at_once
 
     def timed(self, buffers):
         clock.now += durations.pop(0) / 1000 if durations else 0

@@ -63,9 +63,9 @@ AT_ONCE_BYTES, AT_ONCE_TOTAL_BYTES, AT_ONCE_PIECES = 64 << 10, 1 << 20, 128
 # time. A disk that hangs can still block the event loop once. In that case this broker falls
 # silent, and the other nodes notice.
 LONG_WRITE, LONG_WRITE_FOR_LOG, LONG_WRITE_PAUSES = 0.002, 0.0002, 50
-# Quick writes save up to this many seconds for a slow one, which then causes no pause. On a busy
-# host, a single write is often slow only because another process got the processor.
-SPARE_TIME_MAX = 0.020
+# Up to this many seconds without a slow write count towards the next pause. On a busy host, a single
+# write is often slow only because another process got the processor.
+PAUSE_CREDIT = 1.0
 
 
 class WriteBatch:
@@ -269,7 +269,6 @@ class LogDirectory:
         # Until this time, the event loop does no writes itself and leaves all of them to the write
         # queue.
         self._at_once_from = 0.0
-        self._spare_time = 0.0
         self.read_budget = TurnBudget(READ_BYTES_PER_TURN)
         self._reading = 0  # The number of unfinished reads.
         # The start of the current wait for the disk: the time when the latest read finished, or
@@ -396,9 +395,9 @@ class LogDirectory:
                 self._fail_for(error)
                 return
             took = self.clock.monotonic() - now
-            self._spare_time = min(self._spare_time + allowed - took, SPARE_TIME_MAX)
-            if self._spare_time < 0:
-                self._spare_time, self._at_once_from = 0.0, now + took * LONG_WRITE_PAUSES
+            if took > allowed:
+                paused_since = max(self._at_once_from, now - PAUSE_CREDIT)
+                self._at_once_from = paused_since + took * LONG_WRITE_PAUSES
             if is_written:
                 self._tell_written(batches, took, [])
                 return
