@@ -84,7 +84,7 @@ class _Member(Protocol):
 class AsyncClient:
     """A client of one cluster, for asyncio; also works with Apache Kafka.
 
-    Use it with ``async with``; it connects when first needed::
+    It connects when first needed. An example with asyncio::
 
         async with pegel.AsyncClient("localhost:9092") as client:
             await client.create_topic("orders", partitions=6, replication=3)

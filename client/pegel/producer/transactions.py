@@ -186,8 +186,8 @@ class Transactions:
         if self.phase is not Phase.OPEN or number != self.number:
             raise TransactionError(
                 f"a producer with a transactional id writes in transactions only, and none is "
-                f"open{self._ending}: use `async with producer.transaction():`, or a producer "
-                "without transactional_id"
+                f"open{self._ending}: send inside a `producer.transaction()` block, or use a "
+                "producer without transactional_id"
             )
         if self.failure is not None:
             raise self.aborted() from self.failure
@@ -454,8 +454,8 @@ class Transactions:
         self._check_over()
         if self.phase is not Phase.OPEN:
             raise TransactionError(
-                f"there is no transaction to {what}: begin one with `async with "
-                "producer.transaction():` or begin_transaction()"
+                f"there is no transaction to {what}: begin one with a "
+                "`producer.transaction()` block or begin_transaction()"
             )
 
     def _check_over(self) -> None:

@@ -259,7 +259,7 @@ export const en = {
   "tour.split.text": [
     "A disconnected leader does not know that it is disconnected. If it continued, there could be two leaders, and their logs would diverge: split brain.",
     "So a leader accepts writes only while a majority of the controllers responds. Without a response, it stops after 1.2 seconds. Another leader is elected only after 2 seconds.",
-    "Any two majorities of the controllers have a member in common. So there are never two leaders.",
+    "Any two majorities of the controllers have a member in common. So only one side can elect a leader.",
   ],
   "tour.split.try": ["Start the load, and disconnect the leader.", "Writes stop, and continue after about two seconds with another leader.", "Disconnect a second broker: now no side has a majority, and nothing can be written. The data is safe, but unavailable.", "Reconnect both, and check whether anything is lost."],
 };
