@@ -11,18 +11,21 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
+from math import inf
+from typing import Final
 
 from pegel.errors import BufferFullError, PegelError
 from pegel.producer.batch import ProducerBatch
 from pegel.producer.idempotence import NO_SEQUENCE, SequenceState
+from pegel.protocol.mypyc_support import Forwarded
 from pegel.runtime.plurals import span
 
 # Gap between the numbers of two batches, so that one can be split repeatedly.
-_NUMBER_SPAN = 1 << 24
+_NUMBER_SPAN: Final = 1 << 24
 # With linger 0: once this many batches are in flight, the open batch collects records until a
 # response arrives. This costs nothing while the broker is fast, and makes fewer, larger batches
 # when it is slow.
-_GATHER_FROM = 2
+_GATHER_FROM: Final = 2
 
 
 class PartitionQueue:
@@ -85,7 +88,7 @@ class PartitionQueue:
         if self.sequences is not None and not self.sequences.proven:
             max_in_flight = 1
         if not self.pending or self.recovering or len(self.in_flight) >= max_in_flight:
-            return float("inf")
+            return inf
         if self.retry_at > now:
             return self.retry_at
         head = self.pending[0]
@@ -94,11 +97,11 @@ class PartitionQueue:
             # Brokers remember five batches per producer. If newer ones were written after a batch
             # whose outcome is unknown, the broker might no longer recognise a retry of it as a
             # duplicate.
-            return float("inf")
+            return inf
         if head is not self.open:
             return now
         if linger <= 0 and len(self.in_flight) >= _GATHER_FROM:
-            return float("inf")
+            return inf
         return head.created + linger
 
     def take(self) -> ProducerBatch:
@@ -199,7 +202,7 @@ class PartitionQueue:
 class BufferMemory:
     """The limit on memory for unacknowledged records; callers wait in line when it is used up."""
 
-    def __init__(self, limit: int) -> None:
+    def __init__(self, limit: float) -> None:
         self.limit = limit
         self.used = 0
         self._waiters: deque[tuple[int, asyncio.Future[None]]] = deque()
@@ -233,7 +236,7 @@ class BufferMemory:
         self._waiters.append(entry)
         try:
             async with asyncio.timeout(timeout):
-                await future
+                await Forwarded(future)
         except BaseException as error:
             if future.done() and not future.cancelled() and future.exception() is None:
                 self.release(size)  # granted at the same moment
@@ -247,7 +250,7 @@ class BufferMemory:
     def stayed_full(self, waited: float) -> BufferFullError:
         """The error for a caller that has waited for so many seconds."""
         return BufferFullError(
-            f"the producer's buffer of {self.limit} bytes stayed full for "
+            f"the producer's buffer of {self.limit:.0f} bytes stayed full for "
             f"{span(max(0.0, waited))}: the brokers acknowledge too slowly; await more, or raise "
             "buffer_bytes"
         )

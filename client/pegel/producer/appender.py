@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from itertools import accumulate
-from typing import Any, NamedTuple
+from typing import Any
 
 from pegel.cluster.cluster import Cluster
 from pegel.producer.accumulator import PartitionQueue
@@ -17,6 +17,7 @@ from pegel.producer.batch import ManyDelivery, ProducerBatch
 from pegel.producer.columns import Columns
 from pegel.producer.partitioner import StickyPartitioner, grouped
 from pegel.producer.sender import Sender
+from pegel.protocol.mypyc_support import Forwarded
 from pegel.types import Headers
 
 # Records of one call that have no key go to different partitions in shares of this size or more,
@@ -30,15 +31,26 @@ _PUT_AT_ONCE = 20_000
 Place = tuple[PartitionQueue, ProducerBatch, int]
 
 
-class SerializedRecord(NamedTuple):
-    """The arguments of ``send``, with key and value as bytes."""
+class SerializedRecord:
+    """The arguments of ``send``, with key and value as bytes.
 
-    topic: str
-    value: bytes | None
-    key: bytes | None
-    partition: int | None
-    headers: Headers
-    timestamp: int | None
+    Topic and partition have not been checked yet, so they may be of any type.
+    """
+
+    __slots__ = ("headers", "key", "partition", "timestamp", "topic", "value")
+
+    def __init__(
+        self,
+        topic: Any,
+        value: bytes | None,
+        key: bytes | None,
+        partition: Any,
+        headers: Headers,
+        timestamp: int | None,
+    ) -> None:
+        self.topic, self.partition = topic, partition
+        self.value, self.key = value, key
+        self.headers, self.timestamp = headers, timestamp
 
 
 class RecordAppender:
@@ -56,7 +68,7 @@ class RecordAppender:
 
         ``count``: how many partitions the topic has.
         """
-        topic, value, key, partition, headers, timestamp = record
+        topic, key, partition = record.topic, record.key, record.partition
         sender = self._sender
         if partition is None and key is not None:
             try:
@@ -68,8 +80,8 @@ class RecordAppender:
             partition = self._sticky_partition(topic, count, size)
         queue = sender.queue(topic, partition)
         batch = sender.open_batch(queue, size)
-        now = self._cluster.clock.wall_ms() if timestamp is None else timestamp
-        return queue, batch, batch.add(value, key, headers, now, size)
+        now = self._cluster.clock.wall_ms() if record.timestamp is None else record.timestamp
+        return queue, batch, batch.add(record.value, key, record.headers, now, size)
 
     def _sticky_partition(self, topic: str, count: int, size: int) -> int:
         now = self._loop.time()
@@ -140,7 +152,7 @@ class RecordAppender:
             for start in range(0, len(chosen), _PUT_AT_ONCE):
                 if since_pause >= AT_ONCE:
                     since_pause = 0
-                    await asyncio.sleep(0)
+                    await Forwarded(asyncio.sleep(0))
                 some = records.pick(chosen[start : start + _PUT_AT_ONCE])
                 await self._put(
                     delivery,
@@ -197,5 +209,5 @@ class RecordAppender:
 async def pause_before(start: int) -> slice:
     """The next records of long columns; between them, the event loop has other work to do."""
     if start:
-        await asyncio.sleep(0)
+        await Forwarded(asyncio.sleep(0))
     return slice(start, start + AT_ONCE)

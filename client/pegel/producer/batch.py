@@ -8,9 +8,8 @@ from collections.abc import Awaitable, Callable, Generator, Sequence
 from contextvars import Context, ContextVar, copy_context
 from inspect import isawaitable
 from types import TracebackType
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
-from pegel.errors import RequestTimeoutError
 from pegel.producer.headers import frozen
 from pegel.producer.idempotence import NO_IDENTITY, NO_SEQUENCE, SEQUENCES, ProducerIdentity
 from pegel.producer.losses import Loss
@@ -18,7 +17,6 @@ from pegel.producer.sparse_columns import fit, put_at
 from pegel.protocol.mypyc_support import Forwarded, mypyc_attr
 from pegel.protocol.record_batch import Codec, encode_batch
 from pegel.protocol.record_batch.encode import Headers
-from pegel.runtime.plurals import span
 from pegel.types import OffsetRange, RecordMetadata, SendResult
 
 _log = logging.getLogger("pegel.producer")
@@ -27,11 +25,13 @@ _log = logging.getLogger("pegel.producer")
 RECORD_OVERHEAD: Final = 12
 
 
-class BatchResult(NamedTuple):
+class BatchResult:
     """Where the broker wrote a batch; -1 for values it did not return."""
 
-    base_offset: int
-    log_append_time: int
+    __slots__ = ("base_offset", "log_append_time")
+
+    def __init__(self, base_offset: int, log_append_time: int) -> None:
+        self.base_offset, self.log_append_time = base_offset, log_append_time
 
 
 _NO_RESULT: Final = BatchResult(-1, -1)
@@ -322,30 +322,6 @@ class ProducerBatch:
             RecordMetadata, (self.topic, self.partition, offset, time)
         )
         return found
-
-
-async def acknowledged(batch: ProducerBatch, index: int) -> RecordMetadata:
-    """Metadata of the record with this index in ``batch``; raises the reason if it failed."""
-    while True:
-        result = await batch.outcome()
-        if batch.halves is None:
-            return batch.metadata(index, result)
-        left, right = batch.halves
-        batch, index = (left, index) if index < len(left) else (right, index - len(left))
-
-
-async def acknowledged_within(
-    batch: ProducerBatch, index: int, ends: float, timeout: float
-) -> RecordMetadata:
-    """Like ``acknowledged``, but raise RequestTimeoutError at the loop time ``ends``."""
-    try:
-        async with asyncio.timeout_at(ends):
-            found = await acknowledged(batch, index)
-    except TimeoutError:
-        raise RequestTimeoutError(
-            f"{batch.topic}: no acknowledgement in {span(timeout)}; the record may still be written"
-        ) from None
-    return found
 
 
 class Delivery:

@@ -9,12 +9,12 @@ affect the others.
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
-MAX_EPOCH = 0x7FFF
-SEQUENCES = 0x80000000
+MAX_EPOCH: Final = 0x7FFF
+SEQUENCES: Final = 0x80000000
 
-NO_SEQUENCE = -1
+NO_SEQUENCE: Final = -1
 
 
 class ProducerIdentity(NamedTuple):
@@ -24,7 +24,7 @@ class ProducerIdentity(NamedTuple):
     epoch: int
 
 
-NO_IDENTITY = ProducerIdentity(-1, -1)
+NO_IDENTITY: Final = ProducerIdentity(-1, -1)
 
 
 class SequenceState:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from array import array
-from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from contextvars import copy_context
 from functools import partial
@@ -21,13 +21,12 @@ from pegel.consumer.consumer import Consumer
 from pegel.errors import ClosedError, PegelError, RequestTimeoutError, TransactionError
 from pegel.producer import unclosed
 from pegel.producer.accumulator import BufferMemory
+from pegel.producer.acknowledgement import acknowledged, acknowledged_within
 from pegel.producer.appender import AT_ONCE, Place, RecordAppender, SerializedRecord, pause_before
 from pegel.producer.batch import (
     Delivery,
     ManyDelivery,
     OnDelivery,
-    acknowledged,
-    acknowledged_within,
     call_back,
     deliver,
     takes_errors,
@@ -172,7 +171,8 @@ class Producer(Generic[K, V]):
             data, key_data = self.serializers.record(topic, value, key)
         size = record_size(data, key_data, headers, timestamp)
         record = SerializedRecord(topic, data, key_data, partition, headers, timestamp)
-        return await self._send(record, size, ends, timeout)
+        place = self._put_now(record, size) or await self._put_later(record, size, ends)
+        return await self._send(place, ends, timeout)
 
     @deprecated("use send")
     async def send_checked(
@@ -188,20 +188,19 @@ class Producer(Generic[K, V]):
         timeout: float | None,
     ) -> RecordMetadata:
         record = SerializedRecord(topic, value, key, partition, headers, timestamp)
-        return await self._send(record, size, ends, timeout)
+        place = self._put_now(record, size) or await self._put_later(record, size, ends)
+        return await self._send(place, ends, timeout)
 
-    async def _send(
-        self, record: SerializedRecord, size: int, ends: float | None, timeout: float | None
-    ) -> RecordMetadata:
+    def _send(
+        self, place: Place, ends: float | None, timeout: float | None
+    ) -> Awaitable[RecordMetadata]:
         """Finish ``send``, whose ``timeout`` expires at the loop time ``ends``."""
-        queue, batch, index = self._put_now(record, size) or await self._put_later(
-            record, size, None if ends is None else ends - self._loop.time()
-        )
+        queue, batch, index = place
         batch.alone += 1
         self._sender.send_now(queue)
         if ends is None:
-            return await acknowledged(batch, index)
-        return await acknowledged_within(batch, index, ends, timeout or 0)
+            return acknowledged(batch, index)
+        return acknowledged_within(batch, index, ends, timeout or 0)
 
     async def send_soon(
         self,
@@ -304,10 +303,10 @@ class Producer(Generic[K, V]):
             return None
         return self._appender.put_one(record, size, count)
 
-    async def _put_later(self, record: SerializedRecord, size: int, timeout: float | None) -> Place:
+    async def _put_later(self, record: SerializedRecord, size: int, ends: float | None) -> Place:
         """Put a record into its batch, once the topic is known and there is memory for it."""
         topic, partition = record.topic, record.partition
-        wait = self._options.delivery_timeout if timeout is None else timeout
+        wait = self._options.delivery_timeout if ends is None else ends - self._loop.time()
         ends = self._loop.time() + wait
         transaction = self._transaction()
         count = await self._partitions(topic, wait)

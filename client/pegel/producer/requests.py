@@ -3,29 +3,24 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
-from contextlib import suppress
 from enum import Enum
+from math import inf
+from typing import Final
 
-from pegel.cluster.cluster import Cluster
 from pegel.cluster.metadata_cache import ClusterView
 from pegel.cluster.network.connection import Connection
 from pegel.cluster.network.pool import Endpoint
 from pegel.config import ProducerOptions
 from pegel.errors import (
-    AuthorizationError,
     DeliveryTimeoutError,
     PegelError,
     UnsupportedVersionError,
-    allowing,
-    broker_error,
 )
 from pegel.producer.accumulator import PartitionQueue
 from pegel.producer.batch import ProducerBatch
-from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity
+from pegel.producer.idempotence import NO_SEQUENCE
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.init_producer_id import InitProducerIdRequest, InitProducerIdResponse
 from pegel.protocol.messages.produce import (
     PartitionProduceData,
     PartitionProduceResponse,
@@ -37,18 +32,20 @@ from pegel.protocol.record_batch import Codec
 from pegel.protocol.schema import NULL_UUID
 from pegel.runtime.plurals import counted, span
 
+# The batches of one request, which has at most one from each queue.
+Batches = dict[PartitionQueue, ProducerBatch]
+
+_PRODUCE: Final = ApiKey.PRODUCE
 # From this version on, topics are identified by id.
-_TOPIC_ID_VERSION = 13
+_TOPIC_ID_VERSION: Final = 13
 # Kafka before 2.1 does not know the codec (KIP-110): it would store records that none of its
 # consumers can read.
-_ZSTD_FROM = 7
+_ZSTD_FROM: Final = 7
 # A broker throttles a client by responding at once and asking for a pause; in older versions it
 # delays the response itself (KIP-219).
-THROTTLED_FROM = 6
+THROTTLED_FROM: Final = 6
 # The broker's own time-out for replicas expires before the client gives up on the response.
-_BROKER_SHARE = 0.8
-# How long to wait for the first broker when any of them can respond, as a multiple of a stall.
-_FIRST_TURN = 4
+_BROKER_SHARE: Final = 0.8
 
 
 class BatchAction(Enum):
@@ -106,23 +103,23 @@ def expired(
 
 
 def encode_all(
-    batches: Mapping[tuple[str, int], tuple[PartitionQueue, ProducerBatch]],
+    batches: Batches,
     codec: Codec,
     level: int | None,
     *,
     transactional: bool,
-) -> dict[tuple[str, int], PegelError]:
+) -> dict[PartitionQueue, PegelError]:
     """Compress and encode batches; returns the errors of those that cannot be encoded.
 
     None are expected, since ``pegel.producer.checks`` rejects invalid records. If it misses one,
     only that batch fails, not the partition or the producer.
     """
-    failed: dict[tuple[str, int], PegelError] = {}
-    for key, (_, batch) in batches.items():
+    failed: dict[PartitionQueue, PegelError] = {}
+    for queue, batch in batches.items():
         try:
             batch.encode(codec, level, transactional=transactional)
         except Exception as error:
-            failed[key] = PegelError(
+            failed[queue] = PegelError(
                 f"{batch.topic}-{batch.partition}: cannot encode {counted(len(batch), 'record')}: "
                 f"{type(error).__name__}: {error}",
                 retriable=False,
@@ -156,13 +153,13 @@ class BrokerState:
         """Since when a response or a connection has been outstanding; ``inf``: none is."""
         if self.in_flight:
             return max(self.in_flight[0].sent_at, self.not_before)
-        return float("inf") if self.connecting is None else self.connecting_since
+        return inf if self.connecting is None else self.connecting_since
 
     def keeps_what_others_lead(self, view: ClusterView) -> bool:
         """Whether it has an unanswered batch for a partition that has a new leader by now."""
         for sent in self.in_flight:
-            for key, (queue, _) in sent.batches.items():
-                known = view.partition(*key)
+            for queue in sent.batches:
+                known = view.partition(queue.topic, queue.partition)
                 if known is None or known.leader in {-1, self.endpoint.node_id}:
                     continue
                 if known.leader_epoch > queue.tried_epoch or known.leader_epoch < 0:
@@ -188,7 +185,7 @@ class InFlight:
         self,
         broker: BrokerState,
         connection: Connection,
-        batches: dict[tuple[str, int], tuple[PartitionQueue, ProducerBatch]],
+        batches: Batches,
         sent_at: float,
         deadline: float,
     ) -> None:
@@ -220,7 +217,8 @@ class InFlight:
         """
         topics: dict[str, TopicProduceData] = {}
         names_are_enough = False
-        for (name, partition), (queue, batch) in self.batches.items():
+        for queue, batch in self.batches.items():
+            name, partition = queue.topic, queue.partition
             leader = view.partition(name, partition)
             queue.tried_epoch = -1 if leader is None else leader.leader_epoch
             data = topics.get(name)
@@ -233,8 +231,8 @@ class InFlight:
             data.partition_data.append(PartitionProduceData(index=partition, records=batch.encoded))
         if names_are_enough:
             newest = min(newest or _TOPIC_ID_VERSION, _TOPIC_ID_VERSION - 1)
-        self.version = self.connection.version_for(ApiKey.PRODUCE, newest)
-        if codec is Codec.ZSTD and self.version < _ZSTD_FROM:
+        self.version = self.connection.version_for(_PRODUCE, newest)
+        if self.version < _ZSTD_FROM and codec is Codec.ZSTD:
             raise UnsupportedVersionError(
                 f"{self.broker.endpoint} is too old for records compressed with zstd: use lz4, "
                 "snappy, gzip or none"
@@ -254,65 +252,3 @@ class InFlight:
             for answer in topic.partition_responses:
                 found[name, answer.index] = answer
         return found
-
-
-async def ask_identity(
-    cluster: Cluster, on_error: Callable[[PegelError], None]
-) -> ProducerIdentity:
-    """Get a producer id and epoch from any broker, retrying until one responds.
-
-    A broker that hangs is given up after its turn, since an unused producer id costs nothing. Turns
-    get longer, so that a cluster that responds slowly succeeds in the end.
-
-    Raises:
-        PegelError: an error that is not retriable; retriable ones are passed to ``on_error``.
-    """
-    options, attempts = cluster.options, 0
-    turn = _FIRST_TURN * options.stall
-    request = InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=60_000)
-    while True:
-        try:
-            response = await cluster.ask_any(
-                request,
-                InitProducerIdResponse,
-                timeout=min(turn * len(cluster.metadata.endpoints()), options.request_timeout),
-                attempt_timeout=turn,
-            )
-            if response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
-                raise AuthorizationError(
-                    "this user may not write to any topic; an administrator can allow it with "
-                    f"`{allowing('write TOPIC')}`",
-                    ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
-                )
-            if response.error_code == ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
-                await _connect_to_another_broker(cluster)
-            if response.error_code:
-                raise broker_error(response.error_code, "producer id")
-            return ProducerIdentity(response.producer_id, response.producer_epoch)
-        except UnsupportedVersionError as error:
-            refused = UnsupportedVersionError(
-                f"{error}; if you accept that a retry can write a record twice, use "
-                "client.producer(idempotent=False), or --acks 1"
-            )
-            on_error(refused)
-            raise refused from None
-        except PegelError as error:
-            on_error(error)
-            if not error.retriable:
-                raise
-        await asyncio.sleep(cluster.retry_pause(attempts))
-        attempts += 1
-        turn = min(2 * turn, options.request_timeout)
-
-
-async def _connect_to_another_broker(cluster: Cluster) -> None:
-    """Let retries reach one more broker, because ``ask_any`` chooses among the connected ones.
-
-    While no controller is active, only some brokers may have producer ids left. A slow attempt to
-    connect continues in the background, so a broker that hangs does not hold up the retries.
-    """
-    for broker in cluster.metadata.endpoints():
-        if broker.node_id >= 0 and cluster.pool.ready(broker) is None:
-            with suppress(PegelError):
-                await cluster.pool.reach(broker, timeout=cluster.options.retry_backoff)
-            return

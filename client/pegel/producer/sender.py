@@ -10,7 +10,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from functools import partial
-from typing import Protocol
+from math import ceil, inf
+from typing import Any, Protocol
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.connection import Connection
@@ -31,13 +32,14 @@ from pegel.producer.batch import BatchResult, ProducerBatch
 from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity, SequenceState
 from pegel.producer.losses import Losses
 from pegel.producer.partitioner import key_partitioner
+from pegel.producer.producer_id import ask_identity
 from pegel.producer.requests import (
     THROTTLED_FROM,
     BatchAction,
+    Batches,
     BrokerState,
     InFlight,
     action_for,
-    ask_identity,
     encode_all,
     expired,
 )
@@ -48,6 +50,7 @@ from pegel.protocol.messages.produce import (
     PartitionProduceResponse,
     ProduceResponse,
 )
+from pegel.protocol.mypyc_support import Forwarded, mypyc_attr
 from pegel.protocol.schema import Message
 from pegel.runtime.plurals import counted
 
@@ -88,6 +91,7 @@ class TransactionGate(Protocol):
         """Records failed; ``in_doubt``: the broker may still write them."""
 
 
+@mypyc_attr(weakrefs=True)
 class Sender:
     """Owns the queues; ``Producer`` adds records and waits."""
 
@@ -95,21 +99,26 @@ class Sender:
         self, cluster: Cluster, options: ProducerOptions, gate: TransactionGate | None = None
     ) -> None:
         self._cluster, self._options, self._gate = cluster, options, gate
-        self._view = cluster.metadata.view
+        self._view, self._pool = cluster.metadata.view, cluster.pool
         self._loop = asyncio.get_running_loop()
-        self.memory = BufferMemory(options.buffer_bytes)
+        self._now: Callable[[], float] = self._loop.time
+        # Users may give 1e6 for an int, which compiled code would refuse to read as one.
+        given: Any = options
+        self._batch_bytes = int(given.batch_bytes)
+        self._request_bytes = int(given.request_bytes)
+        self._max_in_flight: int = ceil(given.max_in_flight)
+        self._idempotent = bool(given.is_idempotent)
+        self.memory = BufferMemory(given.buffer_bytes)
         self.keys = key_partitioner(options.partitioner)
         built_in = None if callable(options.partitioner) else self.keys
-        batch_bytes = int(options.batch_bytes)  # 1e6 works too
-        self.reservations = Reservations(self.memory, batch_bytes, built_in)
+        self.reservations = Reservations(self.memory, self._batch_bytes, built_in)
         self._stats = clients.watch_producer()
         self.queues: dict[tuple[str, int], PartitionQueue] = {}
         # Queues with something pending or in flight; a dict keeps them in order of arrival.
-        self._active: dict[tuple[str, int], PartitionQueue] = {}
+        self._active: dict[PartitionQueue, None] = {}
         self._brokers: dict[int, BrokerState] = {}
         self._identity: ProducerIdentity | None = None
         self._initializing: asyncio.Task[None] | None = None
-        self._idempotent = options.is_idempotent
         self._linger = options.linger_ms / 1000
         self._codec = options.codec
         self._acks = options.required_acks
@@ -144,13 +153,13 @@ class Sender:
         batch = queue.open
         if batch is not None:
             self.reservations.end(batch)
-        if batch is None or batch.size + size > self._options.batch_bytes:
-            now = self._loop.time()
+        if batch is None or batch.size + size > self._batch_bytes:
+            now = self._now()
             batch = ProducerBatch(
                 queue.topic, queue.partition, self._loop, now, now + self._options.delivery_timeout
             )
             queue.add(batch)
-            self._active[queue.topic, queue.partition] = queue
+            self._active[queue] = None
         return batch
 
     async def wait_for_memory(self, size: int, timeout: float) -> None:
@@ -186,19 +195,19 @@ class Sender:
         ):
             self.wake()
             return
-        now = self._loop.time()
+        now = self._now()
         leader = self._view.leader(queue.topic, queue.partition)
         broker = None if leader is None else self._brokers.get(leader.node_id)
         if leader is None or broker is None or broker.not_before > now:
             self.wake()
             return
-        connection = self._cluster.pool.ready(leader, PRODUCE)
+        connection = self._pool.ready(leader, PRODUCE)
         if connection is None or connection.paused or self._due(queue, now) > now:
             self.wake()
             return
         self._keep_watch()
         batch = queue.take()
-        self._send(broker, connection, {(queue.topic, queue.partition): (queue, batch)}, now)
+        self._send(broker, connection, {queue: batch}, now)
         if queue.pending:
             self.wake()
 
@@ -216,19 +225,19 @@ class Sender:
         """Wait until every batch that exists now has been acknowledged or has failed."""
         self._flushing += 1
         try:
-            ends = {key: queue.next_number for key, queue in self._active.items()}
+            ends = {queue: queue.next_number for queue in self._active}
             while True:
                 self.wake()
                 waiting = {
                     batch.waiter(): batch
-                    for key, end in ends.items()
-                    for batch in (*self.queues[key].in_flight, *self.queues[key].pending)
+                    for queue, end in ends.items()
+                    for batch in (*queue.in_flight, *queue.pending)
                     if batch.number < end and not batch.done
                 }
                 if not waiting:
                     return
                 try:
-                    await asyncio.wait(waiting)
+                    await Forwarded(asyncio.wait(waiting))
                 finally:
                     for waiter, batch in waiting.items():
                         batch.leave(waiter)
@@ -237,7 +246,7 @@ class Sender:
 
     def is_throttled(self) -> bool:
         """Whether a broker is throttling this client because it exceeds its quota."""
-        return any(broker.not_before > self._loop.time() for broker in self._brokers.values())
+        return any(broker.not_before > self._now() for broker in self._brokers.values())
 
     def belongs_to(self, cluster: Cluster) -> bool:
         return self._cluster is cluster
@@ -253,7 +262,7 @@ class Sender:
             self._initializing.cancel()
         error = ClosedError("the producer was closed before the record was acknowledged")
         self.memory.fail(error)
-        for queue in self._active.values():
+        for queue in self._active:
             for batch in (*queue.in_flight, *queue.pending):
                 self._fail(batch, error)
         clients.retire(self._stats)
@@ -268,7 +277,7 @@ class Sender:
         self.reservations.end_all()
         if self._closed:
             return
-        now = self._loop.time()
+        now = self._now()
         if self._gate is not None and self._gate.abandoned is not None:
             self._abandon(self._gate, self._gate.abandoned)
         self._keep_watch()
@@ -276,17 +285,17 @@ class Sender:
             if self._active:  # otherwise it was rejected, and nobody needs an id now
                 self._initialize()
             return
-        next_time = float("inf")
+        next_time = inf
         by_leader: dict[Endpoint, list[PartitionQueue]] = {}
-        for key, queue in list(self._active.items()):
+        for queue in list(self._active):
             if queue.idle:
-                del self._active[key]
+                del self._active[queue]
                 continue
             due = self._due(queue, now)
             if due > now:
                 next_time = min(next_time, due)
                 continue
-            leader = self._view.leader(*key)
+            leader = self._view.leader(queue.topic, queue.partition)
             if leader is None:
                 self._fail_if_gone(queue, now)
                 next_time = min(next_time, self._pause(queue, now))
@@ -320,13 +329,13 @@ class Sender:
             queue.sequences = SequenceState(self._identity)
         if self._gate is not None:
             if not self._is_admitted(queue, self._gate):
-                return float("inf")
+                return inf
         elif queue.needs_epoch and not queue.in_flight and not queue.begin_epoch():
             self._identity = None  # every partition that needs one gets the new producer id
             self._initialize()
-            return float("inf")
+            return inf
         linger = 0.0 if self._flushing else self._linger
-        return queue.due(now, linger, self._options.max_in_flight)
+        return queue.due(now, linger, self._max_in_flight)
 
     def _is_admitted(self, queue: PartitionQueue, gate: TransactionGate) -> bool:
         """Whether the queue's records may be sent, as part of the open transaction."""
@@ -343,7 +352,7 @@ class Sender:
 
     def _abandon(self, gate: TransactionGate, error: PegelError) -> None:
         """Fail batches that were never sent. If necessary, retry those with an unknown outcome."""
-        for queue in self._active.values():
+        for queue in self._active:
             for batch in list(queue.pending):
                 if gate.forgets or batch.sequence == NO_SEQUENCE:
                     queue.pending.remove(batch)
@@ -365,45 +374,47 @@ class Sender:
         broker.endpoint = endpoint
         if broker.not_before > now:
             return broker.not_before
-        connection = self._cluster.pool.ready(endpoint, PRODUCE)
+        connection = self._pool.ready(endpoint, PRODUCE)
         if connection is None or connection.paused:
             if broker.connecting is None:
                 broker.connecting_since = now
                 broker.connecting = self._loop.create_task(self._connect(broker, connection))
-            return float("inf")
-        while len(broker.in_flight) < self._options.max_in_flight and not connection.paused:
-            batches: dict[tuple[str, int], tuple[PartitionQueue, ProducerBatch]] = {}
+            return inf
+        while len(broker.in_flight) < self._max_in_flight and not connection.paused:
+            batches: Batches = {}
             size = 0
             for queue in queues:
                 if len(batches) == AT_ONCE or self._encoded >= _ENCODED_AT_ONCE:
                     break
                 if self._due(queue, now) > now:
                     continue
-                if size and size + queue.pending[0].size > self._options.request_bytes:
+                if size and size + queue.pending[0].size > self._request_bytes:
                     continue
                 batch = queue.take()
                 size += batch.size
                 self._encoded += len(batch) + (batch.size // _LIKE_A_RECORD if self._codec else 0)
-                key = (queue.topic, queue.partition)
-                batches[key] = (queue, batch)
-                self._active.pop(key)  # to the end, so that others go first in the next request
-                self._active[key] = queue
+                batches[queue] = batch
+                del self._active[queue]  # to the end, so that others go first in the next request
+                self._active[queue] = None
             if not batches:
                 break
             self._send(broker, connection, batches, now)
-        return float("inf")
+        return inf
 
     async def _connect(self, broker: BrokerState, connection: Connection | None) -> None:
         try:
             if connection is not None:
-                await connection.drain()
+                await Forwarded(connection.drain())
             else:
-                await self._cluster.pool.get(broker.endpoint, PRODUCE)
+                await Forwarded(self._pool.get(broker.endpoint, PRODUCE))
         except PegelError as error:
             self._cluster.metadata.request_refresh()
-            now = self._loop.time()
-            for key, queue in self._active.items():
-                if queue.pending and self._view.leader(*key) == broker.endpoint:
+            now = self._now()
+            for queue in self._active:
+                if (
+                    queue.pending
+                    and self._view.leader(queue.topic, queue.partition) == broker.endpoint
+                ):
                     queue.last_error = error
                     self._pause(queue, now)
                     if isinstance(error, AuthenticationError):
@@ -416,15 +427,15 @@ class Sender:
         self,
         broker: BrokerState,
         connection: Connection,
-        batches: dict[tuple[str, int], tuple[PartitionQueue, ProducerBatch]],
+        batches: Batches,
         now: float,
     ) -> None:
         acks, timeout = self._acks, self._cluster.options.request_timeout
         gate = self._gate
-        for key, failed in encode_all(
+        for queue, failed in encode_all(
             batches, self._codec, self._options.compression_level, transactional=gate is not None
         ).items():
-            queue, batch = batches.pop(key)
+            batch = batches.pop(queue)
             queue.on_given_up(batch)
             self._fail(batch, failed)
         if not batches:
@@ -437,7 +448,7 @@ class Sender:
             self._on_request_failed(sent, error)
             return
         if acks == 0:
-            for queue, batch in batches.values():
+            for queue, batch in batches.items():
                 queue.on_answered(batch)
                 self._succeed(batch, BatchResult(-1, -1))
             self.wake()
@@ -475,14 +486,14 @@ class Sender:
             self._on_request_failed(sent, response)
             return
         assert isinstance(response, ProduceResponse)
-        now = self._loop.time()
+        now = self._now()
         if response.throttle_time_ms > 0 and sent.version >= THROTTLED_FROM:
             sent.broker.pause(now, now + response.throttle_time_ms / 1000)
         answers = sent.answers(response)
-        for key, (queue, batch) in sent.batches.items():
-            answer = answers.get(key)
+        for queue, batch in sent.batches.items():
+            answer = answers.get((queue.topic, queue.partition))
             if answer is None:
-                answer = PartitionProduceResponse(index=key[1], error_code=13)
+                answer = PartitionProduceResponse(index=queue.partition, error_code=13)
             if answer.error_code == 0:
                 self._on_written(
                     queue, batch, BatchResult(answer.base_offset, answer.log_append_time_ms)
@@ -490,14 +501,14 @@ class Sender:
             else:
                 self._on_refused(queue, batch, answer, response.node_endpoints, now)
             if queue.idle:
-                self._active.pop(key, None)
+                self._active.pop(queue, None)
         if self._active:
             self.wake()
 
     def _on_request_failed(self, sent: InFlight, error: PegelError) -> None:
         """No valid response, so it is unknown whether the batches were written."""
-        now = self._loop.time()
-        for queue, batch in sent.batches.values():
+        now = self._now()
+        for queue, batch in sent.batches.items():
             queue.last_error = error
             if error.retriable:
                 queue.on_failed(batch)
@@ -568,7 +579,7 @@ class Sender:
 
     def _succeed(self, batch: ProducerBatch, result: BatchResult) -> None:
         if not batch.done:
-            age = self._loop.time() - batch.created
+            age = self._now() - batch.created
             self._stats.on_acknowledged(len(batch), batch.size, age)
             batch.succeed(result)
             self.memory.release(batch.size)
@@ -593,11 +604,11 @@ class Sender:
         self.reservations.end_all()
         if self._cluster.metadata.refused is not None:
             self._fail_everything(self._cluster.metadata.refused)
-        for key, queue in self._active.items():
-            known = self._view.partition(*key)
+        for queue in self._active:
+            known = self._view.partition(queue.topic, queue.partition)
             if known is not None and known.leader_epoch > queue.tried_epoch and known.leader >= 0:
                 queue.retry_at = 0.0
-        now = self._loop.time()
+        now = self._now()
         for broker in list(self._brokers.values()):
             self._give_up_on_old_leader(broker, now)
         if self._active:
@@ -612,7 +623,7 @@ class Sender:
         if not broker.in_flight or now - broker.in_flight[0].sent_at < self._cluster.options.stall:
             return
         if broker.keeps_what_others_lead(self._view):
-            self._cluster.pool.drop(broker.endpoint.node_id, PRODUCE)
+            self._pool.drop(broker.endpoint.node_id, PRODUCE)
 
     def _keep_watch(self) -> None:
         if self._watch is None and self._active:
@@ -623,8 +634,8 @@ class Sender:
         self._watch = None
         if self._closed:
             return
-        now = self._loop.time()
-        for queue in self._active.values():
+        now = self._now()
+        for queue in self._active:
             for batch in queue.drop_expired(now):
                 reason = self._view.no_leader(queue.topic, queue.partition) or queue.last_error
                 self._fail(batch, expired(batch, self._options, reason or self.last_error))
@@ -632,7 +643,7 @@ class Sender:
             if broker.in_flight and now >= broker.in_flight[0].deadline:
                 error = RequestTimeoutError(f"{broker.endpoint} did not answer a produce request")
                 self._on_done(broker.in_flight[0], error)
-                self._cluster.pool.drop(broker.endpoint.node_id, PRODUCE)
+                self._pool.drop(broker.endpoint.node_id, PRODUCE)
             else:
                 self._cluster.doubt(now - broker.silent_since)
         self._keep_watch()
@@ -642,7 +653,7 @@ class Sender:
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
-        if when != float("inf"):
+        if when != inf:
             self._timer = self._loop.call_at(when, self._run)
 
     # -- identity
@@ -653,7 +664,8 @@ class Sender:
 
     async def _init_producer_id(self) -> None:
         try:
-            self._identity = await ask_identity(self._cluster, partial(setattr, self, "last_error"))
+            asking = ask_identity(self._cluster, partial(setattr, self, "last_error"))
+            self._identity = await Forwarded(asking)
             self.last_error = None
             for queue in self.queues.values():
                 if queue.sequences is not None and queue.needs_epoch:
@@ -666,9 +678,9 @@ class Sender:
             self.wake()
 
     def _fail_everything(self, error: PegelError) -> None:
-        for queue in self._active.values():
+        for queue in self._active:
             self._fail_pending(queue, error)
-        self._active = {key: queue for key, queue in self._active.items() if not queue.idle}
+        self._active = {queue: None for queue in self._active if not queue.idle}
 
     def _fail_pending(self, queue: PartitionQueue, error: PegelError) -> None:
         while queue.pending:

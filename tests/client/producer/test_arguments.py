@@ -142,3 +142,11 @@ def test_seconds_in_the_place_of_milliseconds_are_told_once(
     check_timestamps([1_700_000_002])
     (told,) = caplog.messages
     assert "if seconds were meant, multiply them by 1000" in told
+
+
+async def test_limits_may_be_floats_and_times_may_be_ints_also_for_compiled_code() -> None:
+    limits = {"batch_bytes": 1e5, "request_bytes": 1e6, "buffer_bytes": 1e7, "max_in_flight": 2.0}
+    options: dict[str, Any] = {"linger_ms": 1, "delivery_timeout": 60, "idempotent": 1, **limits}
+    async with connected() as (_, client), client.producer(**options) as producer:
+        await producer.send_many("t", [b"1", b"2"], partition=0, timeout=60)
+        assert (await producer.send("t", b"3", partition=0, timeout=60)).offset == 2

@@ -81,6 +81,8 @@ _TLS_ALERT = 0x1503
 
 # Called with a response, or with the reason why there will be none.
 OnAnswer = Callable[[Message | ConnectionFailedError], None]
+# An unanswered request: whom to call, and the type and version of the response.
+_Pending = tuple[OnAnswer, type[Message], int]
 
 
 @functools.lru_cache(maxsize=16)  # the brokers of a cluster nearly always support the same versions
@@ -94,15 +96,6 @@ def _common_versions(offered: tuple[tuple[int, int, int], ...]) -> Mapping[int, 
             if low <= high:
                 common[key] = (low, high)
     return common
-
-
-class _Pending:
-    __slots__ = ("on_answer", "response_type", "version")
-
-    def __init__(self, on_answer: OnAnswer, response_type: type[Message], version: int) -> None:
-        self.on_answer = on_answer
-        self.response_type = response_type
-        self.version = version
 
 
 class _Wire(FrameProtocol):
@@ -373,7 +366,7 @@ class Connection:
             buffers = encode_request(message, version, correlation_id, self.client_id)
         except UnsupportedFieldError as error:
             raise self._too_old(api_key, error) from None
-        self._pending[correlation_id] = _Pending(on_answer, RESPONSES[api_key], version)
+        self._pending[correlation_id] = (on_answer, RESPONSES[api_key], version)
         if self._needs_watch:
             self._needs_watch = False
             asyncio.get_running_loop().call_later(_WATCH_INTERVAL, self._watch)
@@ -524,7 +517,7 @@ class Connection:
         self._wire.close()
 
     def _must_not_be_late(self) -> bool:
-        return any(item.response_type.api_key in NEVER_LATE for item in self._pending.values())
+        return any(kind.api_key in NEVER_LATE for _, kind, _ in self._pending.values())
 
     def _reset(self) -> None:
         transport = self._wire.transport
@@ -538,32 +531,32 @@ class Connection:
             pending = self._pending.pop(read_correlation_id(frame), None)
             if pending is None:
                 raise ProtocolError("a response without a request")
-            version = pending.version
-            if pending.response_type is ApiVersionsResponse:
+            on_answer, response_type, version = pending
+            if response_type is ApiVersionsResponse:
                 version = _api_versions_version(frame, version)
-            response = decode_response(pending.response_type, version, frame)
+            response = decode_response(response_type, version, frame)
         except ProtocolError as error:
             # Nothing that follows on this connection can be trusted.
             reason = f"broke the protocol: {error}"
             self.closed = True
             if pending is not None:
-                pending.on_answer(ConnectionFailedError(f"{self.address} {reason}"))
+                on_answer(ConnectionFailedError(f"{self.address} {reason}"))
             self._fail(reason)
             self._wire.abort()
             return
-        if pending.response_type is not ApiVersionsResponse:
+        if response_type is not ApiVersionsResponse:
             self.admitted = True
-        pending.on_answer(response)
+        on_answer(response)
         if self._retiring and not self._pending:
             self.close()
 
     def _fail(self, reason: str, *, shut_out: bool = False) -> None:
         self.closed = True
         pending, self._pending = self._pending, {}
-        for item in pending.values():
+        for on_answer, _, _ in pending.values():
             error = ConnectionFailedError(f"{self.address} {reason}")
             error.shut_out = shut_out
-            item.on_answer(error)
+            on_answer(error)
 
 
 def _not_encrypted(host: str, port: int, error: HandshakeError) -> PegelError:

@@ -153,7 +153,8 @@ class ConnectionPool:
 
     def name_user(self) -> None:
         """From now on, errors of this task about missing rights name this client's user."""
-        client_user.set(self._user)
+        if client_user.get() != self._user:  # setting it copies the context's variables
+            client_user.set(self._user)
 
     def ready(self, endpoint: Endpoint, purpose: str = CONTROL) -> Connection | None:
         """The open connection, if there is one."""
