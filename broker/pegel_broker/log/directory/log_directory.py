@@ -63,8 +63,8 @@ AT_ONCE_BYTES, AT_ONCE_TOTAL_BYTES, AT_ONCE_PIECES = 64 << 10, 1 << 20, 128
 # time. A disk that hangs can still block the event loop once. In that case this broker falls
 # silent, and the other nodes notice.
 LONG_WRITE, LONG_WRITE_FOR_LOG, LONG_WRITE_PAUSES = 0.002, 0.0002, 50
-# Up to this many seconds without a slow write count towards the next pause. On a busy host, a single
-# write is often slow only because another process got the processor.
+# Up to this many seconds without a slow write count towards the next pause. On a busy host, a
+# single write is often slow only because another process got the processor.
 PAUSE_CREDIT = 1.0
 
 
