@@ -157,8 +157,13 @@ class Load:
     async def _write(self, client: pegel.AsyncClient, partition: int) -> None:
         pause = BATCH * PARTITIONS / self._rate
         number, due = 0, time.monotonic()
+        most_ahead = self._log_bytes // len(value_of(0)) // 2
         async with client.producer(acks="all", delivery_timeout=TIMEOUT) as producer:
             while not self._ends.is_set():
+                if number - self._copies.next[partition] > most_ahead:
+                    # On a busy machine, retention would overtake the transactions' consumer.
+                    await self._paced(pause)
+                    continue
                 values = [value_of(n) for n in range(number, number + BATCH)]
                 number += BATCH
                 asked = time.monotonic()
