@@ -289,6 +289,17 @@ async def test_a_full_scan_finds_unmarked_changes(monkeypatch: pytest.MonkeyPatc
         assert stats.missed_wakeups == 1
 
 
+async def test_a_deleted_topic_is_no_missed_wake_up(monkeypatch):
+    """The replicas of a large topic lose their roles at once, but are removed in later turns."""
+    monkeypatch.setattr(follower_fetch, "FULL_ROUND_SECONDS", 0.0)
+    async with leading(monkeypatch) as (replicas, follower):
+        told(follower.ask(*everything(), max_wait_ms=0))
+        replicas.commit([r.TopicRemovedRecord(topic_id=TOPIC_ID)])
+        replicas.tell(1)
+        assert [bool(one.error) for one in told(follower.ask()).values()] == [True] * PARTITIONS
+        assert replicas.members[1].manager.stats.missed_wakeups == 0
+
+
 async def test_a_delayed_request_does_not_hold_back_the_high_watermark() -> None:
     """The follower has replaced its connection, and has reported more since."""
     with pytest.MonkeyPatch.context() as monkeypatch:

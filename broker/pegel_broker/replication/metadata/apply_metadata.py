@@ -98,8 +98,7 @@ class MetadataApplier:
                     # The replica's files may be deleted in a later turn of the event loop. End the
                     # replica's role now, so that writes to a new topic of the same name cannot end
                     # up in those files.
-                    replica.core.on_dropped()
-                    replica.end_quiet()
+                    replica.on_topic_deleted()
                     (now if at_once else later)[topic_id, number] = replica
         for topic_id, topic in delta.topics_changed.items():
             at_once = topic.new.name in INTERNAL_TOPICS

@@ -287,6 +287,12 @@ class LocalReplica:
         for reader in readers:
             reader.on_change(self)
 
+    def on_topic_deleted(self) -> None:
+        """Give up any role. Fetches learn of that with their next response."""
+        self.core.on_dropped()
+        self.end_quiet()
+        self._tell_followers(WakeUrgency.NO)
+
     def _tell_followers(self, wake: WakeUrgency) -> None:
         for waiter, item in list(self.watchers.items()):
             if waiter.waits_for_appends:
