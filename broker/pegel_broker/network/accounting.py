@@ -166,10 +166,10 @@ class Accounting:
         self.in_flight -= in_flight
         self.ahead -= max(0, in_flight - 1)
 
-    def finished(self, slot: ResponseSlot, sent: float, sender: Sender, in_flight: int) -> None:
+    def finished(self, slot: ResponseSlot, sent: float, sender: Sender, in_flight: int = 0) -> None:
         """The response has been written, or there is none.
 
-        ``in_flight`` is the number of requests that the connection has left.
+        After a response, ``in_flight`` is the number of requests that its connection has left.
         """
         stats = slot.stats
         arrived, ready = slot.arrived, slot.ready

@@ -321,7 +321,7 @@ class ClientConnection(FrameProtocol):
                 self.line = message.topic_data[0].name or message.topic_data[0].topic_id
             self._await_room(message, len(frame))
         if answer is None:
-            accounting.finished(slot, slot.ready, self._sender, len(self._slots))
+            accounting.finished(slot, slot.ready, self._sender)
             return  # acks=0: no response
         self._slots.append(slot)
         accounting.on_added(len(self._slots))

@@ -32,6 +32,7 @@ def _taken(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     return counts
 
 
+@pytest.mark.interpreted
 async def test_other_work_runs_between_the_parts(monkeypatch: pytest.MonkeyPatch) -> None:
     """A megabyte of single records takes a quarter of a second, which delays heartbeats."""
     counts = _taken(monkeypatch)
@@ -48,6 +49,7 @@ async def test_other_work_runs_between_the_parts(monkeypatch: pytest.MonkeyPatch
     assert max(counts) == 3
 
 
+@pytest.mark.interpreted
 async def test_the_remaining_batches_are_dropped_if_the_leader_changes(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -10,6 +10,7 @@ import pytest
 
 import pegel_broker.node.installed  # noqa: F401 (registers all handlers)
 from pegel.protocol.api_keys import ApiKey
+from pegel.protocol.codec import RequestHeader
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchRequest, ReplicaState
 from pegel.protocol.messages.metadata import MetadataRequest
@@ -58,6 +59,11 @@ def _produced(*errors: int) -> ProduceResponse:
     )
 
 
+def _classified(counted, message):
+    slot = counted.slot_for(RequestHeader(message.api_key, 0, 0, None, 0), message, 0.0, 0.0)
+    return slot.stats, slot.allowed_wait
+
+
 def test_phases_follow_each_other_without_a_gap() -> None:
     counted = _accounting()
     stats = counted.by_api[ApiKey.PRODUCE]
@@ -74,15 +80,15 @@ def test_fetches_of_followers_are_counted_separately() -> None:
         (FetchRequest(max_wait_ms=500, replica_id=2), "FetchFollower"),
         (FetchRequest(max_wait_ms=500, replica_state=ReplicaState(replica_id=2)), "FetchFollower"),
     ):
-        stats, allowed_wait = counted.of(ApiKey.FETCH, message)
+        stats, allowed_wait = _classified(counted, message)
         assert (stats.name, allowed_wait) == (expected, 0.5)
-    assert counted.of(ApiKey.PRODUCE, ProduceRequest())[0].name == "Produce"
-    assert counted.of(ApiKey.METADATA, MetadataRequest())[1] == 0.0
+    assert _classified(counted, ProduceRequest())[0].name == "Produce"
+    assert _classified(counted, MetadataRequest())[1] == 0.0
 
 
 def test_a_worker_that_waits_for_jobs_is_not_slow() -> None:
     counted = _accounting()
-    stats, allowed_wait = counted.of(ApiKey.SHARE_FETCH, ShareFetchRequest(max_wait_ms=30_000))
+    stats, allowed_wait = _classified(counted, ShareFetchRequest(max_wait_ms=30_000))
     counted.finished(_slot(stats, 0.0, 0.0, 0.0, 30.0, allowed_wait=allowed_wait), 30.5, SENDER)
     assert stats.slow == 0
 
