@@ -7,11 +7,12 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any
 
 from pegel.runtime.arguments import check_text, check_whole
-from pegel.testing.suite.faults import Broker, Fault
-from pegel.testing.suite.kafka import Kafka, Snapshot
+from pegel.testing.suite.faults import Broker
+from pegel.testing.suite.kafka import Kafka
 
 _BROKER = {
     "kill",
@@ -25,6 +26,8 @@ _BROKER = {
     "cut_link",
     "slow_link",
 }
+# These faults are over when their calls return, so there is nothing to heal.
+_ONE_OFF = {"restart", "rebalance", "expire_session", "expire_records", "jump_time"}
 
 
 class CallError(Exception):
@@ -70,115 +73,61 @@ def deliveries(kafka: Kafka) -> dict[str, Any]:
     return {"problems": problems, "cause": found.cause, "story": str(found)}
 
 
-def heal(kafka: Kafka) -> None:
-    kafka.heal()
-
-
-def fail(kafka: Kafka, request: str, error: str, times: int = 1, after: int = 0) -> Fault:
-    return kafka.fail(request, error, times, after=after)
-
-
-def delay(kafka: Kafka, request: str, seconds: float, times: int = 1, after: int = 0) -> Fault:
-    return kafka.delay(request, seconds, times, after=after)
-
-
-def lose_answer(kafka: Kafka, request: str, times: int = 1, after: int = 0) -> Fault:
-    return kafka.lose_answer(request, times, after=after)
-
-
-def wait_until_done(kafka: Kafka, group: str, timeout: float = 120.0) -> None:
-    kafka.wait_until_done(group, timeout=timeout)
-
-
-def rebalance(kafka: Kafka, group: str) -> None:
-    kafka.rebalance(group)
-
-
-def expire_session(kafka: Kafka, group: str) -> None:
-    kafka.expire_session(group)
-
-
-def expire_locks(kafka: Kafka, group: str) -> Fault:
-    return kafka.expire_locks(group)
-
-
-def expire_records(kafka: Kafka, topic: str) -> None:
-    kafka.expire_records(topic)
-
-
-def jump_time(kafka: Kafka, seconds: float) -> None:
-    kafka.jump_time(seconds)
-
-
-def snapshot(kafka: Kafka) -> Snapshot:
-    return kafka.snapshot()
-
-
-def restore(kafka: Kafka, snapshot: Snapshot) -> None:
-    kafka.restore(snapshot)
-
-
 CALLS: Mapping[str, Callable[..., Any]] = {
     one.__name__: one
     for one in (
         topic,
         write,
         read,
-        wait_until_done,
+        Kafka.wait_until_done,
         deliveries,
-        heal,
-        fail,
-        delay,
-        lose_answer,
-        rebalance,
-        expire_session,
-        expire_locks,
-        expire_records,
-        jump_time,
-        snapshot,
-        restore,
+        Kafka.heal,
+        Kafka.fail,
+        Kafka.delay,
+        Kafka.lose_answer,
+        Kafka.rebalance,
+        Kafka.expire_session,
+        Kafka.expire_locks,
+        Kafka.expire_records,
+        Kafka.jump_time,
+        Kafka.snapshot,
+        Kafka.restore,
     )
 }
 
 
-def call(kafka: Kafka, name: str, arguments: Mapping[str, Any]) -> Any:
+def call(kafka: Kafka, name: str, arguments: dict[str, Any]) -> Any:
     """Make the call, and return its result: a JSON value, a ``Fault`` or a ``Snapshot``.
 
     Raises:
         CallError: the call does not exist, or takes other arguments.
     """
     if name in _BROKER:
-        return _break(kafka, name, dict(arguments))
-    function = CALLS.get(name)
-    if function is None:
+        function = getattr(_pop_broker(kafka, name, arguments), name)
+    elif name in CALLS:
+        function = partial(CALLS[name], kafka)
+    else:
         raise CallError(
             f"there is no call {name!r}; the calls are {', '.join(sorted({*CALLS, *_BROKER}))}"
         )
     try:
-        inspect.signature(function).bind(kafka, **arguments)
+        inspect.signature(function).bind(**arguments)
     except TypeError as error:
         raise CallError(f"{name}: {error}") from None
-    return function(kafka, **arguments)
+    result = function(**arguments)
+    return None if name in _ONE_OFF else result
 
 
-def _break(kafka: Kafka, name: str, arguments: dict[str, Any]) -> Fault | None:
-    """Break a broker, chosen by its id, the group it coordinates, or the partition it leads."""
+def _pop_broker(kafka: Kafka, name: str, arguments: dict[str, Any]) -> Broker:
+    """Choose a broker by its id, the group it coordinates, or the partition it leads."""
     if "broker" in arguments:
         check_whole("broker", arguments["broker"])
-        broker: Broker = kafka.broker(arguments.pop("broker"))
-    elif "group" in arguments:
-        broker = kafka.coordinator(arguments.pop("group"))
-    elif "topic" in arguments:
-        broker = kafka.leader(arguments.pop("topic"), arguments.pop("partition", 0))
-    else:
-        raise CallError(f'{name}: say which broker: "topic" and "partition", "group", or "broker"')
-    method = getattr(broker, name)
-    try:
-        inspect.signature(method).bind(**arguments)
-    except TypeError as error:
-        raise CallError(f"{name}: {error}") from None
-    found: Fault = method(**arguments)
-    return None if name == "restart" else found  # that is over
+        return kafka.broker(arguments.pop("broker"))
+    if "group" in arguments:
+        return kafka.coordinator(arguments.pop("group"))
+    if "topic" in arguments:
+        return kafka.leader(arguments.pop("topic"), arguments.pop("partition", 0))
+    raise CallError(f'{name}: say which broker: "topic" and "partition", "group", or "broker"')
 
 
 def _text(value: bytes | None) -> str | None:

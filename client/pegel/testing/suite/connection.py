@@ -21,6 +21,7 @@ from pegel.protocol.codec import (
     read_correlation_id,
     read_request_header,
 )
+from pegel.protocol.error_responses import refusal
 from pegel.protocol.errors import ErrorCode, ProtocolError
 from pegel.protocol.framing import FrameProtocol
 from pegel.protocol.messages import RESPONSES
@@ -46,7 +47,7 @@ from pegel.testing.suite.origins import Origins, for_client, to_brokers
 from pegel.testing.suite.plan import RequestAction, RequestInTransit, Rule
 from pegel.testing.suite.proxy import Address, Proxy
 from pegel.testing.suite.rejoins import SOFTWARE, Rejoins
-from pegel.testing.suite.responses import is_question, refusal, spoil
+from pegel.testing.suite.responses import is_question, spoil
 from pegel.testing.suite.shares import given_back, refuse_late
 
 _REFUSAL_SECONDS = 0.1  # Some clients would try again without a pause.

@@ -102,15 +102,6 @@ class _Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     server: _Server
 
-    def do_GET(self) -> None:
-        self._answer()
-
-    def do_POST(self) -> None:
-        self._answer()
-
-    def do_DELETE(self) -> None:
-        self._answer()
-
     def _answer(self) -> None:
         try:
             status, found = HTTPStatus.OK, self._do()
@@ -125,6 +116,8 @@ class _Handler(BaseHTTPRequestHandler):
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
+
+    do_GET = do_POST = do_DELETE = _answer  # noqa: N815
 
     def _do(self) -> dict[str, Any]:
         size = int(self.headers.get("Content-Length") or 0)

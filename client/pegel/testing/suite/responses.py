@@ -7,15 +7,13 @@ from difflib import get_close_matches
 from typing import Any
 
 from pegel.protocol.api_keys import APIS, ApiKey
-from pegel.protocol.error_responses import can_fail, refusal
+from pegel.protocol.error_responses import can_fail
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.metadata import MetadataResponsePartition
 from pegel.protocol.schema import Message, Struct
 from pegel.runtime.arguments import check_text
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
-
-__all__ = ["api_named", "error_named", "errors_in", "is_question", "refusal", "spoil"]
 
 # Without these responses a client knows no broker to connect to, so nothing could be tested.
 _NEEDED = {ApiKey.API_VERSIONS}

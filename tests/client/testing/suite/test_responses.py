@@ -9,6 +9,7 @@ import pytest
 from dev.support.messages import make, versions_of
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.codec import decode_response, encode_response
+from pegel.protocol.error_responses import refusal
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
@@ -22,7 +23,7 @@ from pegel.protocol.messages.produce import (
 )
 from pegel.protocol.record_batch import encode_batch
 from pegel.testing.suite.plan import Plan, RequestAction, Rule
-from pegel.testing.suite.responses import api_named, error_named, is_question, refusal, spoil
+from pegel.testing.suite.responses import api_named, error_named, is_question, spoil
 from pegel.testing.suite.sequence_gaps import Gaps
 
 CODE = ErrorCode.NOT_LEADER_OR_FOLLOWER

@@ -25,6 +25,7 @@ from pegel.testing.suite.names import Names
 from pegel.testing.suite.proxy import Address, Proxy
 from pegel.testing.suite.snapshots import EMPTY, State, new_names, put_back, take
 from pegel.testing.suite.stable.entrance import Entrance
+from pegel.testing.suite.stable.lingering import flush_producers
 from pegel.testing.suite.stable.namespace import Namespace
 
 # Producers count as drained after a pause that is well above their usual linger time of 5 ms.
@@ -69,6 +70,7 @@ class StableAddress:
         self._fixtures: dict[Proxy, Fixture] = {}
         self._ports: dict[tuple[int | None, Address], int] = {}
         self._servers: list[asyncio.Task[asyncio.Server]] = []
+        self._stuck: set[int] = set()  # producers that could not be flushed
         self.follow(outside)
         self._listen(entrance.take(), brokers, None)
 
@@ -81,6 +83,8 @@ class StableAddress:
         try:
             if view is self.view:
                 view.wind_down()
+                if view.lasting:
+                    self._stuck = await asyncio.to_thread(flush_producers, self._stuck)
                 await self.finish()
         finally:
             del self._fixtures[view]

@@ -144,6 +144,10 @@ class Namespace:
             case ApiKey.PRODUCE:
                 for topic in response.responses:
                     self._on_written(self.clients.name_of(topic), topic.partition_responses)
+            case ApiKey.FETCH:
+                self.topics.on_fetched(peer, request, response)
+            case ApiKey.LIST_OFFSETS:
+                self.topics.reset_to_origins(peer, response)
             case ApiKey.METADATA:
                 hidden = () if request.topics else self.topics.hidden_from(peer)
                 response.topics = [one for one in response.topics if one.name not in hidden]

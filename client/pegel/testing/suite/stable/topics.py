@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from pegel.admin.types import TopicDescription
 from pegel.client import AsyncClient
@@ -15,9 +15,11 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import counted
 from pegel.testing.suite.clients import Clients, Identity, Peer
 from pegel.testing.suite.contents import own_config
+from pegel.testing.suite.events import Place
 from pegel.testing.suite.leaders import brokers_agree
 from pegel.testing.suite.names import Names
 from pegel.testing.suite.origins import Origins
+from pegel.testing.suite.responses import errors_in
 from pegel.types import TopicPartition
 
 Config = Mapping[str, str | int | float | bool | None]
@@ -56,6 +58,7 @@ class Topics:
         self.of_application: dict[str, Shape] = {}
         self.unclaimed: set[str] = set()
         self._claimed: set[str] = set()
+        self._overtaken: set[tuple[Identity, Place]] = set()
         self._client = client
         self._admin = client.admin
         self._names = Names(prefix)
@@ -108,6 +111,27 @@ class Topics:
             return set()
         asked = (one.topics for one in self._clients.peers if one is peer or not one.is_kept)
         return self.unclaimed.difference(self.of_application, self._clients.written, *asked)
+
+    def on_fetched(self, peer: Peer, request: Any, response: Any) -> None:
+        """Note where a consumer is refused because its position is in an earlier test."""
+        is_refused = ErrorCode.OFFSET_OUT_OF_RANGE in errors_in(response)
+        for topic in request.topics:
+            name = self._clients.topic_names.get(topic.topic_id, self._names.stripped(topic.topic))
+            for part in topic.partitions:
+                place = name, part.partition
+                if is_refused and part.fetch_offset < self.origins.get(place, 0):
+                    self._overtaken.add((peer.identity, place))
+                else:
+                    self._overtaken.discard((peer.identity, place))
+
+    def reset_to_origins(self, peer: Peer, response: Any) -> None:
+        """Let such a consumer miss no record of this test, even with auto.offset.reset=latest."""
+        for topic in response.topics:
+            for part in topic.partitions:
+                place = topic.name, part.partition_index
+                if (peer.identity, place) in self._overtaken and not part.error_code:
+                    self._overtaken.remove((peer.identity, place))
+                    part.offset = self.origins.get(place, 0)
 
     def on_deleted(self, topic: str) -> None:
         self.unclaimed.discard(topic)

@@ -3,7 +3,7 @@
 import os
 
 import pytest
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import Consumer, Producer, TopicPartition
 
 SETTINGS = {"bootstrap.servers": os.environ["BROKERS"]}
 LINGERING = Producer(SETTINGS | {"linger.ms": 200_000, "enable.idempotence": True})
@@ -23,17 +23,18 @@ def send(producer, value):
 def test_leaves_records(kafka):
     send(LINGERING, b"first")
     kafka.delay("Metadata", 200, times=100)
-    left["own"] = Producer(kafka.confluent_kafka())
+    left["own"], left["asking"] = Producer(kafka.confluent_kafka()), Producer(SETTINGS)
     for producer in (LINGERING, *left.values()):
         producer.produce("orders", b"late")
 
 
-def test_gets_only_the_record_of_the_kept_producer(kafka):
+def test_gets_none_of_them(kafka):
     kafka.topic("orders")
     assert left["own"].flush(0.2) == 1
+    assert left.pop("asking").flush(60) == 0
     send(LINGERING, b"second")
     send(LINGERING, b"third")
-    assert values(kafka) == [b"late", b"second", b"third"]
+    assert values(kafka) == [b"second", b"third"]
 
 
 def test_creates_a_topic_that_a_kept_client_has_just_asked_for(kafka):
@@ -79,6 +80,18 @@ def test_a_consumer_of_the_latest_records_misses_none(kafka, count, offsets):
     assert [left["latest"].poll(60).offset() for _ in range(count)] == offsets
     left["latest"].commit(asynchronous=False)
     kafka.wait_until_done("latest")
+
+
+@pytest.mark.parametrize("value", [b"1", b"2"])
+def test_a_position_in_an_earlier_test_leads_to_the_first_record(kafka, value):
+    if "seeking" not in left:
+        left["seeking"] = Consumer(SETTINGS | {"group.id": "seeking", "client.id": "seeking"})
+    consumer, start = left["seeking"], TopicPartition("events", 0, 0)
+    kafka.write("events", value)
+    consumer.assign([start])
+    record = consumer.poll(60)
+    assert record.value() == value
+    assert consumer.get_watermark_offsets(start, 60) == (record.offset(), record.offset() + 1)
 
 
 class TestMixedScopes:
