@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from pegel.runtime.plurals import counted
 from pegel_bench.soak.run import UNITS, SoakResult
 
 
@@ -31,7 +32,8 @@ def summary(outcome: SoakResult) -> str:
     if outcome.options.churn:
         churn = (
             f"{counts.deleted_partitions:,} partitions deleted, {counts.consumers:,} short-lived "
-            f"consumers, {counts.replays} replays, {counts.polls} polls of all groups; "
+            f"consumers, {counted(counts.replays, 'replay')}, "
+            f"{counted(counts.polls, 'poll')} of all groups; "
         )
     return (
         f"{outcome.seconds / 60:.1f} minutes, {outcome.restarts} restarts; {counts.acknowledged:,} "
