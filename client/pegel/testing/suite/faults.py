@@ -10,6 +10,7 @@ import asyncio
 import time
 from collections.abc import Callable, Coroutine, Sequence
 from contextlib import suppress
+from types import TracebackType
 from typing import Any, TypeVar
 
 from pegel.client import AsyncClient
@@ -51,7 +52,7 @@ _REBALANCE_ROUNDS = 12  # of that length, which add up to more than the usual se
 class Fault:
     """A fault that is currently active."""
 
-    def __init__(self, text: str, heal: Callable[[], object]) -> None:
+    def __init__(self, text: str, heal: Callable[[], object] = lambda: None) -> None:
         self.text = text
         self._heal = heal
         self._is_over = False
@@ -65,16 +66,16 @@ class Fault:
     def __enter__(self) -> Fault:
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
         self.heal()
 
     def __repr__(self) -> str:
         return f"<{self.text}>"
-
-
-def _done(text: str) -> Fault:
-    """Return a ``Fault`` for a one-off event, which needs no healing but supports ``with``."""
-    return Fault(text, lambda: None)
 
 
 @checked
@@ -462,7 +463,7 @@ class Faults:
             TimeoutError: the members send no heartbeats.
         """
         self._run(self._expect(group))
-        told, fault = self.begin_rebalance(group), _done(f"{group} has rebalanced")
+        told, fault = self.begin_rebalance(group), Fault(f"{group} has rebalanced")
         with suppress(RuntimeError):
             asyncio.get_running_loop()
             return fault
@@ -521,7 +522,7 @@ class Faults:
         self._run(self._expect(group))
         if not self.expel(group):
             self._warn_of_no_members("expire_session", group)
-        return _done(f"the sessions of {group} are over")
+        return Fault(f"the sessions of {group} are over")
 
     def expel(self, group: str) -> int:
         """Like ``expire_session``, for a group that exists; returns how many members there were."""
@@ -573,7 +574,7 @@ class Faults:
         self._run(delete())
         text = f"retention has deleted the records of {topic}"
         self._on_note(text, True)
-        return _done(text)
+        return Fault(text)
 
     def jump_time(self, seconds: float) -> Fault:
         """Delete what retention would delete within ``seconds``, given the topics' settings.
@@ -585,4 +586,4 @@ class Faults:
         what = f"{counted(topics, 'topic')} and the offsets of {counted(groups, 'group')}"
         text = f"{span(seconds)} later: retention has deleted records of {what}"
         self._on_note(text, True)
-        return _done(text)
+        return Fault(text)

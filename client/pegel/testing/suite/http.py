@@ -10,7 +10,7 @@ import json
 import threading
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import Any, NoReturn
+from typing import Any
 
 from pegel.errors import PegelError
 from pegel.runtime.free_ports import HOST
@@ -18,7 +18,7 @@ from pegel.testing.suite.calls import CallError, call
 from pegel.testing.suite.faults import Fault
 from pegel.testing.suite.home import ClusterSpec, SharedClusterError
 from pegel.testing.suite.kafka import Kafka, Snapshot
-from pegel.testing.suite.session import Session
+from pegel.testing.suite.session import FaultUnavailableError, Session
 
 _BODY_MAX = 16 * 1024 * 1024
 
@@ -36,7 +36,7 @@ class Tests:
         self._snapshots: dict[int, Snapshot] = {}  # shared by all tests
 
     def begin(self) -> dict[str, Any]:
-        session = Session(self._wanted, self._bootstrap, _refuse, self._first)
+        session = Session(self._wanted, self._bootstrap, background=self._first)
         kafka = Kafka(session)
         with self._lock:
             self._begun += 1
@@ -92,10 +92,6 @@ class Tests:
         return found
 
 
-def _refuse(reason: str) -> NoReturn:
-    raise CallError(reason)
-
-
 class _Handler(BaseHTTPRequestHandler):
     """One request; errors are ``{"error": …}`` with a status that says whose fault it is."""
 
@@ -105,7 +101,7 @@ class _Handler(BaseHTTPRequestHandler):
     def _answer(self) -> None:
         try:
             status, found = HTTPStatus.OK, self._do()
-        except (CallError, ValueError, TypeError, AttributeError) as error:
+        except (CallError, FaultUnavailableError, ValueError, TypeError, AttributeError) as error:
             status, found = HTTPStatus.BAD_REQUEST, {"error": str(error)}
         except (PegelError, SharedClusterError, TimeoutError) as error:
             text = str(error) or "it took too long"

@@ -70,6 +70,8 @@ class Plan:
         self._rules: list[Rule] = []
 
     def add(self, rule: Rule) -> None:
+        if rule.left < 1:
+            raise ValueError(f"a fault must apply to at least one request, not {rule.left}")
         self._rules.append(rule)
 
     def remove(self, rule: Rule) -> None:
