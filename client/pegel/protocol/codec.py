@@ -139,11 +139,11 @@ def decode_request(
     api_key, version, _, _, position = header
     cls = _request_type(api_key, version)
     max_elements = MORE_REQUEST_ELEMENTS.get(api_key, MAX_REQUEST_ELEMENTS)
-    message: Message
+    decode = struct_codec(cls, version).decode
     try:
         # Extra bytes after a request are ignored, as in Kafka: when librdkafka requests the
         # metadata of all topics, it leaves three bytes of an array's length there.
-        message = struct_codec(cls, version).decode(frame, position, max_elements, read)[0]
+        message: Message = decode(frame, position, max_elements, read)[0]
     except _DECODE_ERRORS as error:
         raise ProtocolError(f"{cls.__name__} v{version}: {error}") from None
     return message

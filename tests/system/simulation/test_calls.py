@@ -18,15 +18,15 @@ from pegel.protocol.partitioning import partition_for
 
 # Of all three brokers, and for "send" of the client: plain, and with TLS and ACLs.
 CALLS = {
-    "write": (609, 695),
-    "fetch": (82, 107),
-    "commit": (660, 746),
-    "write-read-commit": (1366, 1563),
+    "write": (580, 666),
+    "fetch": (77, 98),
+    "commit": (658, 746),
+    "write-read-commit": (1351, 1546),
     "classic-heartbeat": (72, 91),
     "consumer-heartbeat": (106, 127),
-    "transaction": (3461, 3877),
-    "share-acknowledgement": (941, 1056),
-    "send": (93, 105),
+    "transaction": (3422, 3840),
+    "share-acknowledgement": (929, 1044),
+    "send": (84, 96),
 }
 # The numbers are those of Python 3.11. The standard library of other versions differs a little.
 SLACK = 1.1
