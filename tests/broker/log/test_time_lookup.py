@@ -71,6 +71,17 @@ async def test_a_recreated_topic_starts_empty() -> None:
     assert not [p for p in harness.disk.directories if p.endswith("-delete")]
 
 
+async def test_the_next_checkpoint_frees_the_name_of_a_deleted_log() -> None:
+    manager = await Harness().manager(config())
+    log = manager.create("t", 0, TOPIC_ID)
+    await settle(log)
+    await log.delete()
+    assert list(log.checkpoints._named) == [("t", 0)]
+    log.checkpoints.write_checkpoints()
+    await drain()
+    assert not log.checkpoints._named
+
+
 async def test_a_thousand_recreated_topics_share_one_write_of_the_checkpoints() -> None:
     """Each of these files lists every log: a write for each topic would take minutes."""
     harness = Harness()

@@ -322,7 +322,7 @@ class DirectoryCheckpoints:
         self.refused.pop(key, None)
         self._dirty_epochs.pop(log, None)
         self._dirty_ids.pop(log, None)
-        for name in (HIGH_WATERMARK_FILE, RECOVERY_POINT_FILE, LOG_START_FILE):
+        for name in _CONTENT:  # The log's name stays in memory until all are written together.
             self.mark(name)
         self.on_gone([key])
 
