@@ -207,9 +207,12 @@ def _replicas_of(n: int, node: Node) -> list[Any]:
 
 
 def test_a_request_handler_that_raises_is_a_violation(monkeypatch):
+    honest, calls = ProduceRequests.produce, itertools.count()
+
     def produce(*arguments, **options):
-        monkeypatch.undo()  # only once: the client tries again, and nothing else goes wrong
-        raise KeyError("a bug")
+        if not next(calls):  # only once: the client tries again, and nothing else goes wrong
+            raise KeyError("a bug")
+        return honest(*arguments, **options)
 
     monkeypatch.setattr(ProduceRequests, "produce", produce)
     (violation,) = simulate(5, only=[]).violations
