@@ -181,7 +181,7 @@ simulate: $(STAMP) ## simulate SEEDS=1000 clusters with different faults; prints
 	$(BIN)/python -m dev.simulation.cluster --seeds $(SEEDS)
 
 sensitivity: $(STAMP) ## remove each safeguard in turn, and see which test fails; writes docs/contributing/safeguards.md
-	$(BIN)/python -m dev.simulation.cluster.sensitivity $(ARGS)
+	$(BIN)/python -m dev.safeguards.sensitivity $(ARGS)
 
 SECONDS ?= 60
 fuzz: $(STAMP) ## send malformed data to every listener and to our client (SECONDS=60)

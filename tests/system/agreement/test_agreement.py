@@ -11,7 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from dev.simulation.cluster.safeguards import Safeguard, without
+from dev.safeguards.patcher import without
+from dev.safeguards.table import Safeguard
 from tests.system.agreement.play import Script
 from tests.system.agreement.processes import on_processes
 from tests.system.agreement.scripts import SCRIPTS
@@ -52,45 +53,35 @@ def test_the_cluster_of_processes(script: Script) -> None:
 CHANGES = {
     "another replica is elected": (
         "lost-tail",
-        "pegel_controller.control.partitions",
-        None,
-        "_elect",
+        "pegel_controller.control.partitions:_elect",
         "for replica in old.replicas:\n        if replica in isr",
         "for replica in reversed(old.replicas):\n        if replica in isr",
         "t-0 killed or hung: C leads in epoch 1, BC in sync, nobody eligible",
     ),
     "the last in sync are not eligible": (
         "eligible-and-controller",
-        "pegel_controller.control.partitions",
-        None,
-        "next_partition",
+        "pegel_controller.control.partitions:next_partition",
         "elr = tuple(r for r in trusted if r not in isr)",
         "elr = ()",
         "t-0 too slow: A leads in epoch 0, A in sync, nobody eligible",
     ),
     "anybody may lead": (
         "committed-alone",
-        "pegel_controller.control.partitions",
-        None,
-        "_elect",
+        "pegel_controller.control.partitions:_elect",
         "for replica in trusted:",
         "for replica in old.replicas:",
         "t-0 killed or hung: B leads in epoch 1, B in sync, nobody eligible",
     ),
     "a change of leader counts twice": (
         "lost-tail",
-        "pegel_controller.control.partitions",
-        None,
-        "next_epoch",
+        "pegel_controller.control.partitions:next_epoch",
         "(leader != old.leader or resigned)",
         "2 * (leader != old.leader or resigned)",
         "t-0 preferred: A leads in epoch 4, ABC in sync, nobody eligible",
     ),
     "a follower cuts one record more": (
         "hung-leader",
-        "pegel_broker.replication.follower.copying",
-        "RecordCopier",
-        "_truncation_offset",
+        "pegel_broker.replication.follower.copying:RecordCopier._truncation_offset",
         "return min(end, own_end)",
         "return min(end, own_end) - 1",
         "A from 6 to 0 in epoch 1",  # the three records of the first write are one batch
@@ -100,9 +91,9 @@ CHANGES = {
 
 @pytest.mark.parametrize("name", CHANGES)
 def test_a_changed_rule_is_detected(name: str) -> None:
-    story, module, owner, function, old, new, line = CHANGES[name]
+    story, where, old, new, line = CHANGES[name]
     script = SCRIPTS[story]
-    with without(Safeguard(name, module, owner, function, old, new)):
+    with without(Safeguard(name, where, old, new)):
         found = simulated(script)
     assert line in set(found) - set(_transcript(script)), "\n".join(found)
 

@@ -13,7 +13,8 @@ from dev.campaigns.crash_points import __main__ as command
 from dev.campaigns.crash_points import node_files, partition_log, saves, small_files, wal
 from dev.campaigns.crash_points.__main__ import CAMPAIGNS
 from dev.campaigns.crash_points.tally import POINTS, CrashPointError, Tally
-from dev.simulation.cluster.safeguards import SAFEGUARDS, without
+from dev.safeguards.patcher import without
+from dev.safeguards.table import SAFEGUARDS
 from pegel.runtime.disk import RealDisk
 from pegel_controller.raft import wal as raft_wal
 from pegel_controller.raft import wal_format

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from dev.safeguards.patcher import without
+from dev.safeguards.table import SAFEGUARDS, names_with
 from dev.simulation.cluster.applications.run import PERIOD, run_applications
-from dev.simulation.cluster.applications.safeguards import ROWS
-from dev.simulation.cluster.safeguards import SAFEGUARDS, without
 
 
 @pytest.mark.parametrize("seed", [11, 131, 166, 186, 641, 1798561996])
@@ -16,10 +16,11 @@ def test_a_group_processes_every_record(seed):
 
 @pytest.mark.long
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("row", ROWS, ids=lambda row: row.name)
-def test_the_programs_fail_without_a_safeguard(row):
-    seeds = range(row.seed, row.seed + 150 * PERIOD, PERIOD)
-    with without(SAFEGUARDS[row.name]):
+@pytest.mark.parametrize("name", names_with("applications_seed"))
+def test_the_programs_fail_without_a_safeguard(name):
+    first = SAFEGUARDS[name].applications_seed
+    seeds = range(first, first + 150 * PERIOD, PERIOD)
+    with without(SAFEGUARDS[name]):
         failing = next(filter(run_applications, seeds), None)
     assert failing is not None
     assert run_applications(failing) == []

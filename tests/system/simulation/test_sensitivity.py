@@ -11,19 +11,12 @@ import functools
 import importlib
 import inspect
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
-from dev.simulation.cluster.safeguard_tests import BY_TESTS
-from dev.simulation.cluster.safeguards import (
-    QUICK,
-    SAFEGUARDS,
-    SafeguardMovedError,
-    without,
-)
-from dev.simulation.cluster.sensitivity import notice
-from dev.simulation.cluster.sensitivity_table import (
+from dev.safeguards.page import (
     HEAD,
     Row,
     read_rows,
@@ -31,6 +24,9 @@ from dev.simulation.cluster.sensitivity_table import (
     summary,
     write_rows,
 )
+from dev.safeguards.patcher import SafeguardMovedError, without
+from dev.safeguards.sensitivity import notice
+from dev.safeguards.table import OUTSIDE_RAFT, SAFEGUARDS, names_with
 from dev.support import waiting
 from dev.support.steady_time import steady_time
 
@@ -41,17 +37,18 @@ SEEDS = 40
 
 def test_there_are_enough_safeguards_in_the_registry() -> None:
     assert len(SAFEGUARDS) >= 30
-    assert set(SAFEGUARDS) == QUICK.keys() | BY_TESTS.keys(), "each is noticed by every run"
+    noticed = {*names_with("test"), *names_with("cluster_seed"), *names_with("raft_seed")}
+    assert set(SAFEGUARDS) == noticed, "each is noticed by every run"
 
 
 def test_the_table_in_the_manual_matches_the_registry() -> None:
     """Names, tests, and that each removal is detected; ``make sensitivity`` writes it."""
     rows = read_rows()
-    assert [row.name for row in rows] == list(SAFEGUARDS)
+    assert [row.name for row in rows] == OUTSIDE_RAFT
     for row in rows:
         assert row.noticed, row.name
-        if row.name in BY_TESTS:
-            assert row.test.split("[")[0] == BY_TESTS[row.name].split("[")[0]
+        if SAFEGUARDS[row.name].test:
+            assert row.test.split("[")[0] == SAFEGUARDS[row.name].test.split("[")[0]
         else:
             assert row.seeds.startswith("seed ")
     assert read_summary() == summary(rows)
@@ -81,14 +78,7 @@ def test_the_code_of_each_safeguard_exists(name: str) -> None:
     safeguard = SAFEGUARDS[name]
     with without(safeguard):
         pass
-    gone = safeguard.__class__(
-        safeguard.name,
-        safeguard.module,
-        safeguard.owner,
-        safeguard.function,
-        "no such text",
-        "",
-    )
+    gone = replace(safeguard, old="no such text")
     with pytest.raises(SafeguardMovedError), without(gone):
         pass
 
@@ -114,11 +104,11 @@ def _passing(test_id: str) -> Callable[[], object]:
     return call
 
 
-@pytest.mark.parametrize("name", sorted(BY_TESTS, key=BY_TESTS.__getitem__))
+@pytest.mark.parametrize("name", names_with("test"))
 def test_removing_a_safeguard_is_detected_by_its_test(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    test = _passing(BY_TESTS[name])
+    test = _passing(SAFEGUARDS[name].test)
     monkeypatch.setattr(waiting, "LIMIT", 5.0)  # some wait for what now never happens
     with (
         without(SAFEGUARDS[name]),
@@ -128,13 +118,13 @@ def test_removing_a_safeguard_is_detected_by_its_test(
 
 
 def test_a_test_that_always_fails_does_not_count_as_detection() -> None:
-    whole = BY_TESTS["a torn batch at the end of a log is detected by its checksum"]
+    whole = SAFEGUARDS["a torn batch at the end of a log is detected by its checksum"].test
     with pytest.raises(TypeError, match="missing 1 required"):
         _passing(whole.split("[")[0])
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", sorted(QUICK, key=QUICK.__getitem__))
+@pytest.mark.parametrize("name", names_with("cluster_seed"))
 def test_removing_a_safeguard_is_detected_by_the_simulation(name: str) -> None:
-    found = notice(name, QUICK[name], SEEDS)
+    found = notice(name, SAFEGUARDS[name].cluster_seed, SEEDS)
     assert found.seed is not None, f"{SEEDS} seeds did not miss it"

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from dev.safeguards.patcher import without
+from dev.safeguards.table import SAFEGUARDS
 from dev.simulation.raft.model.__main__ import SMALL, explore, main
 from dev.simulation.raft.model.world import Bounds
-from dev.simulation.raft.mutants import MUTANTS, take_away
 
 # A leader announces each commit at once, in a message of its own.
 STATES = {
@@ -26,23 +27,20 @@ def test_every_state_of_a_small_world_keeps_the_guarantees(name: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("mutant", "bounds"),
+    ("rule", "bounds"),
     [
-        ("two votes in a term", Bounds(term=1, proposals=0, ordered=True)),
-        ("votes for a log that lacks entries", Bounds(proposals=0, ordered=True)),
+        ("a voter has one vote in a term", Bounds(term=1, proposals=0, ordered=True)),
+        ("a log that lacks entries gets no vote", Bounds(proposals=0, ordered=True)),
         pytest.param(
-            "answers leave before the sync",
+            "Raft responds only after the sync",
             Bounds(proposals=0, crashes=1, slow_disks=True, ordered=True),
             marks=pytest.mark.long,
         ),
     ],
 )
-def test_a_missing_rule_is_detected(
-    mutant: str, bounds: Bounds, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    assert mutant in MUTANTS
-    take_away(mutant, monkeypatch)
-    result = explore(bounds, states_max=60_000)
+def test_a_missing_rule_is_detected(rule: str, bounds: Bounds) -> None:
+    with without(SAFEGUARDS[rule]):
+        result = explore(bounds, states_max=60_000)
     assert result.error is not None
     assert result.trace
 
@@ -51,9 +49,9 @@ def test_a_violation_is_reported_with_its_trace_and_the_command_to_repeat_it(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     name = "two elections"
-    take_away("two votes in a term", monkeypatch)
     monkeypatch.setattr("sys.argv", ["model", "--world", name])
-    assert main() == 1
+    with without(SAFEGUARDS["a voter has one vote in a term"]):
+        assert main() == 1
     told, trace, repeat = capsys.readouterr().out.splitlines()
     assert told.startswith(f"{name}: ")
     assert " / " in trace

@@ -1,6 +1,6 @@
 """Check that tests notice when a safeguard is missing.
 
-``python -m dev.simulation.cluster.sensitivity`` removes one safeguard at a time. It runs seeds of
+``python -m dev.safeguards.sensitivity`` removes one safeguard at a time. It runs seeds of
 the simulated cluster until one fails, and the test that should fail; if neither does, it runs all
 tests of the safeguard's package. It writes the table in ``docs/contributing/safeguards.md``,
 and exits with 1 if nothing noticed that a safeguard was missing. With parts of safeguards' names as
@@ -23,10 +23,10 @@ import sys
 import time
 from dataclasses import dataclass, replace
 
-from dev.simulation.cluster.mutant import VARIABLE
-from dev.simulation.cluster.safeguard_tests import BY_TESTS
-from dev.simulation.cluster.safeguards import SAFEGUARDS, Safeguard, without
-from dev.simulation.cluster.sensitivity_table import ROOT, TABLE, Row, read_rows, write_rows
+from dev.safeguards.page import ROOT, TABLE, Row, read_rows, write_rows
+from dev.safeguards.patcher import without
+from dev.safeguards.plugin import VARIABLE
+from dev.safeguards.table import OUTSIDE_RAFT, SAFEGUARDS, Safeguard
 from dev.simulation.cluster.simulate import simulate
 from dev.support.command import count
 
@@ -94,7 +94,7 @@ def notice_by_suites(name: str, *paths: str) -> str | None:
         "-p",
         "no:xdist",
         "-p",
-        "dev.simulation.cluster.mutant",
+        "dev.safeguards.plugin",
         *(paths or _suites(SAFEGUARDS[name])),
     ]
     done = subprocess.run(
@@ -112,9 +112,9 @@ def notice_by_suites(name: str, *paths: str) -> str | None:
 
 def _suites(safeguard: Safeguard) -> list[str]:
     for part, paths in SUITES.items():
-        if safeguard.module.startswith(part):
+        if safeguard.where.startswith(part):
             return paths
-    raise AssertionError(f"no suites for {safeguard.module}")
+    raise AssertionError(f"no suites for {safeguard.where}")
 
 
 def _notice_again(known: Row, first: int, seeds: int) -> Notice:
@@ -123,12 +123,14 @@ def _notice_again(known: Row, first: int, seeds: int) -> Notice:
     if known.seeds.startswith("seed "):
         found = notice(name, number, 1)
         return found if found.seed is not None else notice(name, first, seeds)
-    return Notice(name, None, number, "", 0.0) if name in BY_TESTS else notice(name, first, seeds)
+    if SAFEGUARDS[name].test:
+        return Notice(name, None, number, "", 0.0)
+    return notice(name, first, seeds)
 
 
 def _notice_by_own_test(name: str) -> str | None:
     """Try the designated case first, since the test's other cases may take long."""
-    case = BY_TESTS[name]
+    case = SAFEGUARDS[name].test
     return notice_by_suites(name, case) or notice_by_suites(name, case.split("[")[0])
 
 
@@ -136,7 +138,7 @@ def _task(arguments: tuple[str, Row | None, int, int]) -> Notice:
     logging.disable(logging.CRITICAL)
     name, known, first, seeds = arguments
     found = notice(name, first, seeds) if known is None else _notice_again(known, first, seeds)
-    test = _notice_by_own_test(name) if name in BY_TESTS else None
+    test = _notice_by_own_test(name) if SAFEGUARDS[name].test else None
     if found.seed is None and test is None:
         test = notice_by_suites(name)
     return replace(found, test=test)
@@ -170,7 +172,7 @@ def main() -> int:
     options = parser.parse_args()
     names = [
         name
-        for name in SAFEGUARDS
+        for name in OUTSIDE_RAFT
         if not options.names or any(part in name for part in options.names)
     ]
     context = multiprocessing.get_context("spawn")

@@ -9,10 +9,9 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from dev.simulation.cluster.safeguard_tests import BY_TESTS
-from dev.simulation.cluster.safeguards import SAFEGUARDS
+from dev.safeguards.table import SAFEGUARDS
 
-ROOT = Path(__file__).resolve().parents[3]
+ROOT = Path(__file__).resolve().parents[2]
 TABLE = ROOT / "docs/contributing/safeguards.md"
 HEAD = "| safeguard | seed that fails without it | test that fails without it |\n|---|---|---|\n"
 
@@ -42,7 +41,7 @@ def read_rows(path: str | Path = TABLE) -> list[Row]:
 
 
 def write_rows(path: str | Path, new: Iterable[Row]) -> None:
-    """Replace or add rows; they are ordered as in the registry, and obsolete ones are removed."""
+    """Replace or add rows; they are ordered as in ``table.toml``; obsolete ones are removed."""
     before, _, after = _parts(path)
     by_name = {row.name: row for row in [*read_rows(path), *new]}
     rows = [by_name[name] for name in SAFEGUARDS if name in by_name]
@@ -55,7 +54,7 @@ def summary(rows: Sequence[Row]) -> str:
     seeds = sum(row.seeds.startswith("seed ") for row in rows)
     tests = sum(bool(row.test) for row in rows)
     both = sum(row.seeds.startswith("seed ") and bool(row.test) for row in rows)
-    repeated = sum(row.name in BY_TESTS for row in rows)
+    repeated = sum(bool(SAFEGUARDS[row.name].test) for row in rows)
     return (
         f"Of {len(rows)} removals, {sum(row.noticed for row in rows)} are detected: {seeds} by "
         f"seeds, {tests} by a test, {both} of them by both.\n"

@@ -7,7 +7,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from dev.simulation.cluster.safeguards import SAFEGUARDS, without
+from dev.safeguards.patcher import without
+from dev.safeguards.table import SAFEGUARDS
 from dev.support import waiting
 
 VARIABLE = "PEGEL_WITHOUT"
