@@ -44,8 +44,7 @@ class _Simulated(Cluster):
     async def crash(self) -> None:
         for machine in self.machines.nodes.values():
             machine.kill()
-        for machine in self.machines.nodes.values():
-            machine.start()
+        self.machines.start()
         await self.healthy()
         await self.groups_loaded()
 
@@ -94,8 +93,7 @@ def hold(
     machines = Machines(first, shape, Trace(hashed=False))
     client = machines.new_machine(_CLIENTS)
     with running_loops_are_known():
-        for machine in machines.nodes.values():
-            machine.start()
+        machines.start()
         loop = client.new_loop()
         network = machines.network.for_process(loop, _CLIENTS)
         connections = Connections(network, reuse=True)

@@ -130,6 +130,25 @@ class Cluster:
         self.note(f"VIOLATION {text}")
         self.violations.append(f"{text} (at {self.now:.3f} s)")
 
+    # -- running
+
+    def start(self) -> None:
+        for machine in self.nodes.values():
+            machine.start()
+
+    def advance(self, seconds: float) -> None:
+        """Advance the time without checking any invariant."""
+        self.scheduler.run_until(self.now + seconds)
+
+    def reaches(self, goal: Callable[[], object], step: Callable[[], None], within: float) -> bool:
+        """Take steps until ``goal`` holds; return False after ``within`` simulated seconds."""
+        end = self.now + within
+        while not goal():
+            if self.now >= end:
+                return False
+            step()
+        return True
+
     # -- clients
 
     def new_machine(self, name: str) -> Machine:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Coroutine
 from dataclasses import replace
+from functools import partial
 from random import Random
 from typing import Any
 
@@ -49,8 +50,7 @@ class DisasterSite:
 
     def start(self, assignment: dict[int, list[int]]) -> None:
         """Start all nodes, let their controllers vote, and create the topic with some records."""
-        for machine in self.nodes.values():
-            machine.start()
+        self.cluster.start()
         self.until("the first start", lambda: all(map(is_ready, self.nodes.values())))
         self.do(give_votes_back(self.cluster, self.client))
         self.until_healthy()
@@ -82,16 +82,13 @@ class DisasterSite:
     def wait(self, seconds: float, check: Callable[[], None] = lambda: None) -> None:
         end = self.cluster.now + seconds
         while self.cluster.now < end and not self.cluster.violations:
-            self.cluster.scheduler.run_until(self.cluster.now + 0.02)
+            self.cluster.advance(0.02)
             check()
 
     def until(self, what: str, is_done: Callable[[], object]) -> None:
         """Raises TimeoutError."""
-        end = self.cluster.now + WITHIN
-        while not is_done():
-            if self.cluster.now > end:
-                raise TimeoutError(f"{what} takes more than {WITHIN:g} s")
-            self.cluster.scheduler.run_until(self.cluster.now + 0.05)
+        if not self.cluster.reaches(is_done, partial(self.cluster.advance, 0.05), WITHIN):
+            raise TimeoutError(f"no progress: {what} takes more than {WITHIN:g} s")
 
     def until_healthy(self) -> None:
         self.until("healing", lambda: unhealthy(self.cluster, quiet=False) is None)

@@ -17,12 +17,10 @@ from functools import partial
 from dev.simulation.cluster import power_cuts, wrong_clocks
 from dev.simulation.cluster.cluster import CLIENT_PORT, CONTROLLER_PORT
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite, is_ready
-from dev.simulation.cluster.kernel import SpinningError, running_loops_are_known
-from dev.simulation.cluster.logged_exceptions import logged_exceptions
+from dev.simulation.cluster.lifecycle import run_scenario
 from dev.simulation.cluster.machine import NodeMachine
 from dev.simulation.cluster.site_faults import give_votes_back, recover_quorum
 from pegel import TopicPartition
-from pegel.errors import PegelError
 from pegel.runtime import Network
 
 # Of so many seeds in a row, one runs each disaster.
@@ -262,15 +260,5 @@ def run_disaster(name: str, seed: int) -> list[str]:
     """Returns the violations."""
     nodes, happen = DISASTERS[name]
     site = DisasterSite(seed, nodes)
-    cluster = site.cluster
-    with running_loops_are_known():
-        try:
-            with logged_exceptions(cluster.fail):
-                happen(site)
-        except (SpinningError, TimeoutError) as error:
-            cluster.fail(f"no progress: {error}")
-        except PegelError as error:
-            cluster.fail(f"a client failed: {error!r}")
-        found = [*cluster.violations, *(f"unhandled: {one}" for one in cluster.problems())]
-        cluster.close()
+    found = run_scenario(site.cluster, partial(happen, site))
     return [f"{violation} (disaster {name})" for violation in found]

@@ -12,15 +12,14 @@ from contextlib import suppress
 from random import Random
 from unittest.mock import patch
 
-from dev.simulation.cluster.cluster import CLIENT_PORT, CONTROLLER_PORT, Shape
+from dev.simulation.cluster.checks import Observer
+from dev.simulation.cluster.cluster import CLIENT_PORT, CONTROLLER_PORT, Cluster, Shape
 from dev.simulation.cluster.faults import cut_for
-from dev.simulation.cluster.kernel import SpinningError, running_loops_are_known
-from dev.simulation.cluster.logged_exceptions import logged_exceptions
-from dev.simulation.cluster.story import Story, unjudged_story
+from dev.simulation.cluster.lifecycle import run_scenario
+from dev.simulation.cluster.story import Story, begin_story
 from dev.simulation.cluster.workload import coordinator_of
 from dev.support.replicas import batch
 from pegel import TopicPartition
-from pegel.errors import PegelError
 from pegel.protocol.messages.offset_fetch import (
     OffsetFetchRequest,
     OffsetFetchRequestGroup,
@@ -225,12 +224,7 @@ def run_lease_trial(seed: int) -> list[str]:
         return []
     latency = 0.0005, random.uniform(0.001, 0.003)
     shape = Shape(nodes=5, latency=latency, drift=random.uniform(0.0, 0.04))
-    with running_loops_are_known(), unjudged_story(seed, shape) as told:
-        cluster = told.cluster
-        try:
-            with logged_exceptions(cluster.fail):
-                trial(told, random)
-        except (SpinningError, TimeoutError, PegelError) as error:
-            cluster.fail(f"no progress: {error!r}")
-        found = [*cluster.violations, *(f"unhandled: {one}" for one in cluster.problems())]
+    cluster = Cluster(seed, shape)
+    with Observer(cluster).installed():
+        found = run_scenario(cluster, lambda: trial(begin_story(cluster), random))
     return [f"{violation} (lease trial)" for violation in found]

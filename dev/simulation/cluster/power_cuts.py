@@ -174,7 +174,7 @@ def delay_orphan_checks(site: DisasterSite) -> None:
     """Let the producer win its race with the brokers' background check, which begins late."""
     waiting = dict(site.nodes)
     while waiting:
-        site.cluster.scheduler.run_until(site.cluster.now + 0.001)
+        site.cluster.advance(0.001)
         for n, machine in list(waiting.items()):
             if machine.loop and machine.node and machine.node.broker:
                 _delay(machine.node.broker.coordinators.orphans.task)

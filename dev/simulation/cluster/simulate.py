@@ -33,10 +33,10 @@ from dev.simulation.cluster.health import (
 )
 from dev.simulation.cluster.idle import check_full_follower, check_quiet, has_full_follower
 from dev.simulation.cluster.jobs import LETTERS, Jobs, has_jobs
-from dev.simulation.cluster.kernel import SpinningError, Trace, running_loops_are_known
+from dev.simulation.cluster.kernel import Trace
 from dev.simulation.cluster.lease_trials import run_lease_trial
+from dev.simulation.cluster.lifecycle import READY_WITHIN, bring_up, run_scenario
 from dev.simulation.cluster.locks import Locks, has_locks
-from dev.simulation.cluster.logged_exceptions import logged_exceptions
 from dev.simulation.cluster.owners import check_owners, restless_members
 from dev.simulation.cluster.plan import (
     BREAKAGES,
@@ -83,7 +83,6 @@ from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
 from pegel_broker.replication.leader import follower_fetch
 from pegel_controller.control.crash_loops import STABLE_AFTER
 
-READY_WITHIN = 20.0
 HEALTHY_WITHIN = 30.0
 READ_WITHIN = 30.0
 WORK_ENDS_WITHIN = 20.0
@@ -159,12 +158,7 @@ class _Run:
 
     def run(self) -> None:
         cluster = self.cluster
-        for machine in cluster.nodes.values():
-            machine.start()
-        while unhealthy(cluster) is not None:
-            if cluster.now > READY_WITHIN:
-                raise TimeoutError(f"the cluster does not come up: {unhealthy(cluster)}")
-            self.advance(cluster.now + 0.1)
+        bring_up(cluster, lambda: self.advance(cluster.now + 0.1))
         loop, client, _ = cluster.client("setup")
         cluster.complete(loop, make_topics(cluster, client), READY_WITHIN)
         tasks = []
@@ -433,18 +427,12 @@ def _simulate(seed: int, only: Sequence[int] | None, trace: Trace, *, rots: bool
     # If full rounds never occur, a missed notification leaves a follower waiting; with one every
     # second, most missed notifications are detected.
     full_round = patch.object(follower_fetch, "FULL_ROUND_SECONDS", 1.0 if seed % 2 else 1e9)
-    with running_loops_are_known(), run.observer.installed(), full_round, small_thresholds(seed):
-        try:
-            with logged_exceptions(cluster.fail), few_batches_in_memory(seed):
-                run.run()
-        except (SpinningError, TimeoutError) as error:
-            cluster.fail(f"{type(error).__name__}: {error}")
-        cluster.violations += [f"unhandled: {problem}" for problem in cluster.problems()]
-        cluster.close()
+    with run.observer.installed(), full_round, small_thresholds(seed), few_batches_in_memory(seed):
+        violations = run_scenario(cluster, run.run)
     return Report(
         seed,
         run.chosen,
-        cluster.violations,
+        violations,
         cluster.trace.digest,
         cluster.now,
         0.0,

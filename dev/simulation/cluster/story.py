@@ -5,14 +5,17 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import Any, TypeVar
 
 from dev.simulation.cluster.checks import Checker, Observer
 from dev.simulation.cluster.cluster import Cluster, Shape
-from dev.simulation.cluster.health import unhealthy
+from dev.simulation.cluster.lifecycle import bring_up, until_healthy
 
 # Simulated seconds between an acknowledgement and the next write.
 WRITE_PAUSE = 0.04
+# Simulated seconds between two checks of the cluster's health.
+STEP = 0.02
 
 T = TypeVar("T")
 
@@ -32,10 +35,7 @@ class Story:
         self.checker.look()
 
     def until_healthy(self) -> None:
-        end = self.cluster.now + 30.0
-        while (why := unhealthy(self.cluster)) is not None:
-            assert self.cluster.now < end, why
-            self.pass_time(0.02)
+        until_healthy(self.cluster, partial(self.pass_time, STEP), 30.0)
 
     def write(self, *values: bytes) -> None:
         async def send() -> None:
@@ -78,27 +78,18 @@ class Story:
 
 @contextmanager
 def story(seed: int = 1, shape: Shape | None = None) -> Iterator[Story]:
-    with unjudged_story(seed, shape or Shape()) as told:
-        yield told
-        assert not told.cluster.violations
-        assert not told.cluster.problems()
-
-
-@contextmanager
-def unjudged_story(seed: int, shape: Shape) -> Iterator[Story]:
-    """Like ``story``, but leaves the cluster's violations to the caller."""
-    cluster = Cluster(seed, shape)
+    cluster = Cluster(seed, shape or Shape())
     with Observer(cluster).installed():
-        for machine in cluster.nodes.values():
-            machine.start()
-        told = Story(cluster)
-        told.until_healthy()
-
-        async def make() -> None:
-            await told.client.create_topic(
-                "t", partitions=1, replication=3, config={"min.insync.replicas": 2}
-            )
-
-        cluster.complete(told.loop, make(), 10.0)
-        yield told
+        yield begin_story(cluster)
+        assert not cluster.violations
+        assert not cluster.problems()
         cluster.close()
+
+
+def begin_story(cluster: Cluster) -> Story:
+    """Start the cluster and create the topic. The caller installs an ``Observer`` first."""
+    told = Story(cluster)
+    bring_up(cluster, partial(told.pass_time, STEP))
+    config = {"min.insync.replicas": 2}
+    told.run(told.client.create_topic("t", partitions=1, replication=3, config=config), 10.0)
+    return told

@@ -6,15 +6,15 @@ import asyncio
 import logging
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
+from functools import partial
 
 from dev.simulation.cluster.cluster import CLIENT_PORT, Cluster, Shape
-from dev.simulation.cluster.health import unhealthy
 from dev.simulation.cluster.kernel import SimLoop
+from dev.simulation.cluster.lifecycle import bring_up
 from pegel.runtime.log_events import Event
 from tests.system.agreement.play import PARTITION, Cut, Script, play
 
 SIMULATED_MAX = 600.0  # seconds
-READY_WITHIN = 20.0
 
 
 class _Log(logging.Handler):
@@ -98,11 +98,7 @@ def simulated(script: Script, seed: int = 1) -> list[str]:
     """The transcript of ``script`` in a simulation; the seed determines latencies and timeouts."""
     cluster = Cluster(seed, Shape(settings=dict(script.settings)))
     with _collected() as log:
-        for machine in cluster.nodes.values():
-            machine.start()
-        while unhealthy(cluster) is not None:
-            assert cluster.now < READY_WITHIN, unhealthy(cluster)
-            cluster.scheduler.run_until(cluster.now + 0.02)
+        bring_up(cluster, partial(cluster.advance, 0.02))
         driver = Simulated(cluster, log)
         found: list[str] = cluster.complete(driver.loop, play(driver, script), SIMULATED_MAX)
     problems = cluster.problems()

@@ -19,8 +19,8 @@ from dev.simulation.cluster.applications.program import Program, Service
 from dev.simulation.cluster.cluster import Cluster, Shape
 from dev.simulation.cluster.faults import FAULTS, Fault
 from dev.simulation.cluster.health import unhealthy
-from dev.simulation.cluster.kernel import SpinningError, Trace, running_loops_are_known
-from dev.simulation.cluster.logged_exceptions import logged_exceptions
+from dev.simulation.cluster.kernel import Trace
+from dev.simulation.cluster.lifecycle import bring_up, run_scenario
 from dev.simulation.cluster.plan import FAULTS_FOR, LOSE_NOTHING, heal, schedule
 
 # One seed in so many also runs the programs.
@@ -98,14 +98,14 @@ class _Run:
         self._orders = Orders(self._service, self._client, r)
         self._instances: list[_Instance] = []
 
+    def _step(self) -> None:
+        for instance in self._instances:
+            instance.supervise()
+        self.cluster.advance(0.1)
+
     def _until(self, condition: Callable[[], object], otherwise: str) -> None:
-        cluster, deadline = self.cluster, self.cluster.now + WITHIN
-        while not condition():
-            if cluster.now > deadline:
-                raise TimeoutError(otherwise)
-            for instance in self._instances:
-                instance.supervise()
-            cluster.scheduler.run_until(cluster.now + 0.1)
+        if not self.cluster.reaches(condition, self._step, WITHIN):
+            raise TimeoutError(otherwise)
 
     def _do(self, work: Coroutine[Any, Any, Any]) -> Any:
         task = self._loop.start(work)
@@ -114,9 +114,7 @@ class _Run:
 
     def run(self) -> None:
         cluster, orders = self.cluster, self._orders
-        for machine in cluster.nodes.values():
-            machine.start()
-        self._until(lambda: unhealthy(cluster) is None, "the cluster does not come up")
+        bring_up(cluster, self._step)
         self._do(orders.prepare())
         names = [f"work-{number + 1}" for number in range(self.group.instances)]
         self._instances = [_Instance(self._service, name) for name in names]
@@ -179,13 +177,5 @@ class _Run:
 def run_applications(seed: int, trace: Trace | None = None) -> list[str]:
     """Return the violations."""
     run = _Run(seed, trace)
-    cluster = run.cluster
-    with running_loops_are_known():
-        try:
-            with logged_exceptions(cluster.fail):
-                run.run()
-        except (SpinningError, TimeoutError, pegel.PegelError) as error:
-            cluster.fail(str(error))
-        found = [*cluster.violations, *(f"unhandled: {one}" for one in cluster.problems())]
-        cluster.close()
+    found = run_scenario(run.cluster, run.run)
     return [f"{violation} ({run.group})" for violation in found]
