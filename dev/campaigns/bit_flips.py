@@ -9,17 +9,17 @@ from __future__ import annotations
 import argparse
 import sys
 import threading
-import time
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from random import Random
 
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, TopicPartition
 
 import pegel
 from dev.campaigns.runner import conduct, in_background, say
 from dev.support.command import count
+from dev.support.load import ConfluentLoad
 from dev.support.waiting import wait_until
 from pegel.protocol.record_batch.batch import check_crc, iter_batches
 from pegel.testing import LocalCluster
@@ -28,31 +28,20 @@ TOPIC = "orders"
 TIMEOUT = 120.0
 # Only the interval differs from the defaults, which would leave a follower's damage for a day.
 SETTINGS = {"log.check.interval.ms": "1000"}
+_PRODUCER = {"log_level": 0, "linger.ms": 5, "delivery.timeout.ms": int(TIMEOUT * 1000)}
 
 
-def _value(number: int) -> bytes:
+def _value(_partition: int, number: int) -> bytes:
     return b"order %09d: 100 euros" % number + b"." * 1000
 
 
-class _Load:
-    """Writes numbered records, and reads all of them again and again."""
+class _Reader:
+    """Reads all acknowledged records again and again."""
 
-    def __init__(self, bootstrap: str) -> None:
-        self.acknowledged = 0
-        self.longest_write = 0.0
+    def __init__(self, bootstrap: str, load: ConfluentLoad) -> None:
         self.wrong: list[str] = []
+        self._load = load
         self._settings: dict[str, object] = {"bootstrap.servers": bootstrap, "log_level": 0}
-
-    def write(self, stopped: threading.Event) -> None:
-        producer = Producer({**self._settings, "enable.idempotence": True})
-        while not stopped.wait(0.02):
-            began = time.monotonic()
-            for number in range(self.acknowledged, self.acknowledged + 100):
-                producer.produce(TOPIC, _value(number))
-            if producer.flush(TIMEOUT):
-                raise TimeoutError("records are not acknowledged")
-            self.acknowledged += 100
-            self.longest_write = max(self.longest_write, time.monotonic() - began)
 
     def keep_reading(self, stopped: threading.Event) -> None:
         while not stopped.wait(0.5):
@@ -62,9 +51,9 @@ class _Load:
         """By default, librdkafka does not verify checksums."""
         consumer = Consumer({**self._settings, "group.id": "g", "enable.auto.commit": False})
         consumer.assign([TopicPartition(TOPIC, 0, 0)])
-        for number in range(self.acknowledged):
+        for number in range(self._load.sent[0]):
             message = consumer.poll(TIMEOUT)
-            if message is None or message.value() != _value(number):
+            if message is None or message.value() != _value(0, number):
                 self.wrong.append(f"record {number} is {message and message.value()!r:.80}")
                 break
         consumer.close()
@@ -90,21 +79,24 @@ def campaign(folder: Path, records: int, seed: int = 1) -> Sequence[str]:
     with LocalCluster(3, folder / "cluster", SETTINGS) as cluster:
         with pegel.Client(cluster.bootstrap) as client:
             client.create_topic(TOPIC, partitions=1, config={"min.insync.replicas": 2})
-        load = _Load(cluster.bootstrap)
+        load = ConfluentLoad(
+            cluster.bootstrap, TOPIC, 1, _PRODUCER, burst=100, pause=0.02, value=_value
+        )
+        reader = _Reader(cluster.bootstrap, load)
         replicas = {n: node.data_dir / "log" / f"{TOPIC}-0" for n, node in cluster.nodes.items()}
-        with in_background(load.write), in_background(load.keep_reading):
-            wait_until(lambda: load.acknowledged >= records, within=TIMEOUT)
+        with load, in_background(reader.keep_reading):
+            wait_until(lambda: load.sent[0] >= records, within=TIMEOUT)
             for n, replica in replicas.items():
                 role = "leader" if cluster.leader_of(TOPIC, 0) == n else "follower"
                 _flip(min(replica.glob("*.log")), r)
                 say(f"a bit has flipped on broker {n}, a {role}")
                 wait_until(partial(_is_repaired, cluster, n), within=TIMEOUT)
                 say(f"broker {n} has repaired its replica")
-        load.read_all()
-        say(f"{load.acknowledged:,} records; the longest write took {load.longest_write:.2f} s")
+        reader.read_all()
+        say(f"{load.sent[0]:,} records; the longest write took {load.longest_write:.2f} s")
         for replica in replicas.values():
-            wait_until(lambda at=replica: _intact_records(at) == load.acknowledged, within=TIMEOUT)
-        return load.wrong
+            wait_until(lambda at=replica: _intact_records(at) == load.sent[0], within=TIMEOUT)
+        return reader.wrong
 
 
 def _is_repaired(cluster: LocalCluster, n: int) -> bool:

@@ -9,8 +9,8 @@ from functools import partial
 from typing import NamedTuple
 
 import pegel
-from dev.campaigns.losses import Values, grouped, losses
 from dev.campaigns.runner import TIMEOUT, in_background
+from dev.support.losses import Values, grouped, losses
 from pegel.testing import ClusterError
 
 

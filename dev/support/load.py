@@ -1,20 +1,27 @@
-"""A client that writes numbered records all the time, and checks them afterwards."""
+"""Clients that write numbered records all the time, and check them afterwards."""
 
 from __future__ import annotations
 
 import asyncio
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from itertools import cycle, islice
 from types import TracebackType
 
 import confluent_kafka
 
 import pegel
+from dev.support.losses import losses
 from pegel.types import TopicPartition
 
 PATIENCE = 180.0
 BATCH = 10
 PAUSE = 0.02  # seconds: without a pause, it would take the CPU time of what runs beside it
+QUEUED_MAX = 50_000  # records; half of what librdkafka accepts
+
+
+def numbered(partition: int, number: int) -> bytes:
+    return b"%d:%d" % (partition, number)
 
 
 class Load:
@@ -51,7 +58,7 @@ class Load:
     async def _write(self, partition: int) -> None:
         while not self._stop.is_set():
             first = self.sent[partition]
-            values = [b"%d:%d" % (partition, first + i) for i in range(BATCH)]
+            values = [numbered(partition, first + i) for i in range(BATCH)]
             await self._client.send_many(self._topic, values, partition=partition)
             self.sent[partition] += BATCH
             await asyncio.sleep(PAUSE)
@@ -69,7 +76,11 @@ class Load:
 
 
 async def missing(
-    client: pegel.AsyncClient, topic: str, sent: Sequence[int], skip: int = 0
+    client: pegel.AsyncClient,
+    topic: str,
+    sent: Sequence[int],
+    skip: int = 0,
+    value: Callable[[int, int], bytes] = numbered,
 ) -> list[str]:
     """Partitions that do not contain ``partition:0``, ``partition:1`` … for all records that
     were sent."""
@@ -82,9 +93,8 @@ async def missing(
                 while len(read) < skip + count:
                     batch = await consumer.next_batch(timeout=1.0)
                     read += [bytes(v or b"") for v in batch.values] if batch else []
-        expected = [b"%d:%d" % (number, i) for i in range(count)]
-        if read[skip : skip + count] != expected:
-            wrong.append(f"{partition}: {count} acknowledged, read {read[skip:][:5]}…")
+        expected = [value(number, i) for i in range(count)]
+        wrong += losses(topic, {number: expected}, {number: read[skip : skip + count]})
     return wrong
 
 
@@ -93,10 +103,10 @@ def _begin(partitions: int | Sequence[int]) -> list[int]:
 
 
 class ConfluentLoad:
-    """The same with librdkafka and its default retries: ``async with ConfluentLoad(…)``.
+    """The same with librdkafka and its default retries, for ``with`` or ``async with``.
 
-    A thread writes one record after another to each partition in turn, idempotent, with acks=all.
-    Any failed delivery fails the test at the end.
+    A thread writes to each partition in turn, idempotent, with acks=all. It rests for ``pause``
+    seconds after every ``burst`` records. Any failed delivery fails the test at the end.
     """
 
     def __init__(
@@ -105,11 +115,17 @@ class ConfluentLoad:
         topic: str,
         partitions: int | Sequence[int],
         settings: Mapping[str, object] | None = None,
+        *,
+        burst: int = 1,
+        pause: float = 0.0,
+        value: Callable[[int, int], bytes] = numbered,
     ) -> None:
         self.sent = _begin(partitions)  # acknowledged, by partition
         self._next = list(self.sent)
         self.failed: list[str] = []
-        self._topic = topic
+        self.longest_write = 0.0  # seconds
+        self._topic, self._value = topic, value
+        self._burst, self._pause = burst, pause
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._write, name="confluent-load")
         self._producer = confluent_kafka.Producer(
@@ -121,28 +137,38 @@ class ConfluentLoad:
             }
         )
 
-    async def __aenter__(self) -> ConfluentLoad:
+    def __enter__(self) -> ConfluentLoad:
         self._thread.start()
         return self
 
-    async def __aexit__(self, *_: object) -> None:
+    def __exit__(self, *_: object) -> None:
         self._stop.set()
-        await asyncio.to_thread(self._thread.join)
-        left = await asyncio.to_thread(self._producer.flush, PATIENCE)
+        self._thread.join()
+        left = self._producer.flush(PATIENCE)
         assert not left, f"{left} records neither acknowledged nor failed"
         assert not self.failed, self.failed
 
+    async def __aenter__(self) -> ConfluentLoad:
+        return self.__enter__()
+
+    async def __aexit__(self, *_: object) -> None:
+        await asyncio.to_thread(self.__exit__)
+
     def _write(self) -> None:
-        number = 0
-        while not self._stop.is_set():
-            partition = number % len(self.sent)
-            value = b"%d:%d" % (partition, self._next[partition])
-            self._next[partition] += 1
-            self._producer.produce(
-                self._topic, value, partition=partition, on_delivery=self._delivered
-            )
-            number += 1
-            self._producer.poll(0.005)
+        partitions = cycle(range(len(self.sent)))
+        try:
+            while not self._stop.wait(self._pause):
+                if len(self._producer) < QUEUED_MAX:
+                    for partition in islice(partitions, self._burst):
+                        self._send(partition)
+                self._producer.poll(0.005)
+        except Exception as error:
+            self.failed.append(repr(error))
+
+    def _send(self, partition: int) -> None:
+        value = self._value(partition, self._next[partition])
+        self._next[partition] += 1
+        self._producer.produce(self._topic, value, partition=partition, on_delivery=self._delivered)
 
     def _delivered(
         self, error: confluent_kafka.KafkaError | None, message: confluent_kafka.Message
@@ -153,7 +179,8 @@ class ConfluentLoad:
         partition = message.partition()
         assert partition is not None
         self.sent[partition] += 1
+        self.longest_write = max(self.longest_write, message.latency() or 0.0)
 
     async def missing(self, client: pegel.AsyncClient) -> list[str]:
         """Lost, duplicated or reordered records."""
-        return await missing(client, self._topic, self.sent)
+        return await missing(client, self._topic, self.sent, value=self._value)

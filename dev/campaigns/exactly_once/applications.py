@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from dev.campaigns.exactly_once.expected import Lines, copied, counted, joined
-from dev.campaigns.losses import Values
+from dev.support.losses import Values
 from pegel_bench.kafka import VERSION, classpath
 
 _JARS = {"org.apache.kafka:kafka-streams": VERSION, "org.slf4j:slf4j-simple": "1.7.36"}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from dev.campaigns.losses import Values, grouped
+from dev.support.losses import Values, grouped
 
 Lines = Sequence[tuple[bytes, bytes]]  # key and text
 

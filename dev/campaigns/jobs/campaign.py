@@ -14,8 +14,8 @@ import pegel
 from dev.campaigns.jobs.handlers import ALL_CLEAR, LOCK_SECONDS, job_name
 from dev.campaigns.jobs.judge import memory_problems, overlaps, problems
 from dev.campaigns.jobs.workers import Workers
-from dev.campaigns.losses import grouped, read_committed
 from dev.campaigns.runner import TIMEOUT, say
+from dev.support.losses import grouped, read_committed
 from pegel.protocol.dead_letters import MESSAGE
 from pegel.testing import LocalCluster
 

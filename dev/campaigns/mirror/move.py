@@ -16,7 +16,6 @@ from functools import partial
 from pathlib import Path
 
 import pegel
-from dev.campaigns.losses import by_partition
 from dev.campaigns.mirror.topics import (
     EVENTS,
     SETTINGS,
@@ -27,6 +26,7 @@ from dev.campaigns.mirror.topics import (
 )
 from dev.campaigns.runner import PEGEL, Program, conduct, in_background, say, until
 from dev.support import kafka_jars
+from dev.support.losses import by_partition
 from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
 from pegel_bench.kafka import KafkaCluster

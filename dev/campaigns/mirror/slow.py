@@ -15,11 +15,11 @@ from pathlib import Path
 from random import Random
 
 import pegel
-from dev.campaigns.losses import Values, by_partition, grouped, read_committed
 from dev.campaigns.mirror.link import Link
 from dev.campaigns.mirror.sites import HOSTS, conduct_on_hosts, start_sites
 from dev.campaigns.mirror.topics import PARTITIONS, check_command
 from dev.campaigns.runner import PEGEL, Program, say
+from dev.support.losses import Values, by_partition, grouped, read_committed
 from pegel_bench.chaos.lan import Lan
 
 

@@ -8,9 +8,9 @@ from collections.abc import Iterator, Sequence
 from random import Random
 
 import pegel
-from dev.campaigns.losses import by_partition, grouped, read_committed
 from dev.campaigns.runner import say
 from dev.campaigns.writer import Batch, Writer
+from dev.support.losses import by_partition, grouped, read_committed
 
 PARTITIONS = 3
 EVENTS, STATE = "events", "state"

@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pegel
-from dev.campaigns.losses import read_committed
 from dev.campaigns.one_of_many.journal import LOCK, TOPIC, Entry
 from dev.campaigns.runner import Program
+from dev.support.losses import read_committed
 from pegel.testing import LocalCluster
 from pegel_tools.addons.locks.waiting import lock_queues
 

@@ -19,10 +19,10 @@ from typing import Any
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 
-from dev.campaigns.losses import Values, grouped, losses
 from dev.campaigns.programs import postgres
 from dev.campaigns.runner import Program, bring_back, conduct, http_request, say, until
 from dev.support import kafka_jars
+from dev.support.losses import Values, grouped, losses
 from dev.support.manual import PAGES
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.testing import ClusterError, LocalCluster

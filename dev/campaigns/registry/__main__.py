@@ -15,12 +15,12 @@ from pathlib import Path
 from random import Random
 
 import pegel
-from dev.campaigns.losses import read_committed
 from dev.campaigns.registry.clients import Client, stored_in
 from dev.campaigns.registry.copies import Copy, running_copies
 from dev.campaigns.registry.history import History
 from dev.campaigns.runner import Fault, conduct, disturb, in_background, say, until
 from dev.support import kafka_jars
+from dev.support.losses import read_committed
 from dev.support.registry_client import record
 from pegel.testing import LocalCluster
 from pegel_bench.kafka import KafkaCluster

@@ -14,11 +14,11 @@ from functools import partial
 from pathlib import Path
 
 import pegel
-from dev.campaigns.losses import by_partition, read_committed
 from dev.campaigns.rehearsal.hosts import TIMEOUT, Hosts, make_base, why_not
 from dev.campaigns.rehearsal.steps import ADDED, FIRST, STORIES, Operator
 from dev.campaigns.runner import ROOT, until
 from dev.campaigns.writer import Batch, Writer
+from dev.support.losses import by_partition, read_committed
 from pegel_bench.chaos.releases import RELEASES, missing
 
 TOPIC, PARTITIONS = "orders", 3

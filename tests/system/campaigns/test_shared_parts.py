@@ -12,13 +12,13 @@ import pytest
 
 import pegel
 from dev.campaigns.exactly_once.expected import copied, counted, joined
-from dev.campaigns.losses import by_partition, losses, read_committed
 from dev.campaigns.one_of_many import __main__ as one_of_many
 from dev.campaigns.one_of_many.journal import STEPS, Entry
 from dev.campaigns.runner import Fault, conduct, disturb, in_background, until
 from dev.campaigns.shared_state import __main__ as shared_state
 from dev.campaigns.writer import Batch, Writer
 from dev.support.linearizability import NEVER, Operation
+from dev.support.losses import by_partition, losses, read_committed
 from pegel.testing import ClusterError
 
 
