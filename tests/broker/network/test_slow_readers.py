@@ -36,6 +36,7 @@ from pegel_broker.replication import send_memory
 pytestmark = pytest.mark.real_time  # full sockets depend on the timers of TCP
 
 BATCHES, BATCH_BYTES = 30, 50_000
+HEAD_BYTES = 100  # of a response, before its records
 ALL = fetch_request("t", 0, max_bytes=1 << 30, partition_max_bytes=1 << 30)
 
 
@@ -86,10 +87,11 @@ async def _slow_client(node: NodeUnderTest) -> RawClient:
 
 async def _begin(node: NodeUnderTest, client: RawClient, request: FetchRequest = ALL) -> None:
     """Waits until the response to ``request`` has started, and is stuck."""
-    assert node.node.replicas is not None
-    before = node.node.replicas.sending.bytes
+    assert node.node.listener is not None
+    peer = "{}:{}".format(*client._writer.get_extra_info("sockname"))
+    (connection,) = (one for one in node.node.listener._connections if one.peer == peer)
     await client.send(request, 12)
-    await until(lambda: node.node.replicas.sending.bytes > before)  # type: ignore[union-attr]
+    await until(lambda: connection.paused)
 
 
 async def _rest(client: RawClient) -> bytes:
@@ -156,20 +158,24 @@ async def test_slow_readers_share_a_limit_and_starve_nobody(
         slow = [await _slow_client(node) for _ in range(readers)]
         for client in slow:
             await _begin(node, client)
-        assert memory.is_full
-        assert (
-            memory.bytes <= most + send_memory.PIECE_BYTES + readers * send_memory.LEAST_PIECE_BYTES
+        # The kernel takes a few more bytes now and then, so the readers exchange their pieces, and
+        # only this bound holds at every moment.
+        bound = (
+            most
+            + send_memory.PIECE_BYTES
+            + (readers + 1) * (send_memory.LEAST_PIECE_BYTES + HEAD_BYTES)
         )
+        assert 0 < memory.bytes <= bound
         quick = await node.connect()
         await quick.send(ALL, 12)
         assert await _rest(quick) == expected
         # Recent batches are in memory, but are not used from there.
         monkeypatch.setattr(log_directory, "TAIL_CACHE_BYTES", 1 << 20)
-        await produce(quick, "t", records(b"new" * 10_000))
-        before = memory.bytes
-        (newest,) = await fetch(quick, fetch_request("t", BATCHES))
-        assert size_of(newest) > 30_000
-        assert memory.bytes <= before
+        await produce(quick, "t", records(b"new" * 100_000))
+        late = await _slow_client(node)
+        await _begin(node, late, fetch_request("t", BATCHES))
+        assert memory.bytes <= bound
+        assert b"new" * 100_000 in await _rest(late)
         assert await _rest(slow[0]) == expected
         for client in slow[1:]:
             client.close()
