@@ -20,6 +20,7 @@ from pegel_controller.metadata.quotas import (
     REQUEST_PERCENTAGE,
     Limit,
     limit_of,
+    shortened,
 )
 
 KINDS = (PRODUCER_BYTE_RATE, CONSUMER_BYTE_RATE, REQUEST_PERCENTAGE, CONTROLLER_MUTATION_RATE)
@@ -119,13 +120,13 @@ class ClientQuotas:
 
     def limit(self, kind: str, user: str, client_id: str) -> Limit | None:
         """The quota that applies to a client; None if there is none of this kind."""
-        asked = (kind, user, client_id)
+        asked = (kind, user, shortened(client_id))
         try:
             return self._found[asked]
         except KeyError:
             if len(self._found) >= MAX_LOOKUPS:
                 self._found.clear()
-            found = self._found[asked] = limit_of(self._limits, kind, user, client_id)
+            found = self._found[asked] = limit_of(self._limits, *asked)
             return found
 
     def most_at_once(self, kind: str, user: str, client_id: str) -> float:

@@ -11,7 +11,7 @@ from collections import OrderedDict
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.control.topics import TopicError
 from pegel_controller.metadata.image import MetadataImage
-from pegel_controller.metadata.quotas import CONTROLLER_MUTATION_RATE, kept, limit_of
+from pegel_controller.metadata.quotas import CONTROLLER_MUTATION_RATE, kept, limit_of, shortened
 from pegel_controller.rpc.quota_messages import QuotaClient
 
 # At most this many token buckets are kept. Beyond that, the least recently used buckets are
@@ -93,7 +93,7 @@ class Mutations:
         if quota_client is None or not limits:
             return Allowance()
         limit = limit_of(
-            limits, CONTROLLER_MUTATION_RATE, quota_client.user, quota_client.client_id
+            limits, CONTROLLER_MUTATION_RATE, quota_client.user, shortened(quota_client.client_id)
         )
         if limit is None:
             return Allowance()

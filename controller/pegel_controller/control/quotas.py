@@ -19,6 +19,7 @@ from pegel_controller.metadata.quotas import (
     CONTROLLER_MUTATION_RATE,
     ENTITY_TYPES,
     IP,
+    MAX_NAME_BYTES,
     PRODUCER_BYTE_RATE,
     REQUEST_PERCENTAGE,
     RESOURCE_QUOTA,
@@ -35,9 +36,6 @@ from pegel_controller.rpc.quota_messages import AlterQuotasRequest, QuotaAlterat
 # entry.
 MAX_CHANGES = 1_000
 TOO_MANY_CHANGES = f"More than {MAX_CHANGES:,} limits in a request: send several requests"
-# The maximum length of a user name or client id, in UTF-8 bytes. The limit is high because
-# certificate subjects can be long.
-MAX_NAME_BYTES = 1_024
 
 # The largest value of each limit. Only those without one may have fractions.
 _OF_CLIENTS = {

@@ -22,6 +22,9 @@ REQUEST_PERCENTAGE = "request_percentage"
 CONTROLLER_MUTATION_RATE = "controller_mutation_rate"
 CONNECTION_CREATION_RATE = "connection_creation_rate"
 
+# The maximum length of a user name or client id, in UTF-8 bytes. The limit is high because
+# certificate subjects can be long.
+MAX_NAME_BYTES = 1_024
 # Cannot be mistaken for a name: those are quoted, and < and > with them.
 _DEFAULT = "<default>"
 
@@ -80,6 +83,11 @@ def _read(limits: Mapping[str, str]) -> Iterator[tuple[Entity, str, float]]:
             key,
             float(value),
         )
+
+
+def shortened(client_id: str) -> str:
+    """Cut an id that is too long to have a quota of its own, so that its meter stays small."""
+    return client_id[: MAX_NAME_BYTES + 1]
 
 
 def limit_of(limits: Mapping[str, str], key: str, user: str, client_id: str) -> Limit | None:

@@ -12,6 +12,7 @@ from pegel_broker.quota.rate import Windows
 from pegel_controller.metadata.quotas import (
     CONSUMER_BYTE_RATE,
     IP,
+    MAX_NAME_BYTES,
     PRODUCER_BYTE_RATE,
     REQUEST_PERCENTAGE,
     entity_of,
@@ -136,3 +137,18 @@ def test_clients_take_little_memory_and_their_number_is_limited(
     for number in range(500, 600):
         quotas.charge(1.0, PRODUCER_BYTE_RATE, "", f"client-{number}", 10)
     assert len(quotas) == 500
+
+
+def test_a_very_long_client_id_is_not_kept_and_gets_no_other_quota():
+    longest = "x" * MAX_NAME_BYTES
+    quotas = ClientQuotas(Windows(11, 1.0))
+    quotas.set_limits(
+        {
+            f"client-id={longest}:{PRODUCER_BYTE_RATE}": "5",
+            f"client-id=<default>:{PRODUCER_BYTE_RATE}": "1",
+        }
+    )
+    for client_id in (longest, longest * 30):
+        quotas.charge(0.0, PRODUCER_BYTE_RATE, "", client_id, 1_000)
+    found = {len(one.client_id): one.limit for one in quotas.throttled(0.0)}
+    assert found == {MAX_NAME_BYTES: 5, MAX_NAME_BYTES + 1: 1}
