@@ -61,6 +61,9 @@ _RESUME_AT = MAX_IN_FLIGHT // 2
 # A larger response is watched until the kernel has its last byte. A smaller one is sent by the end
 # of this turn of the event loop, unless its client does not read.
 WATCHED_BYTES = 64 << 10
+# A larger request may have thousands of elements, so it is decoded in one turn of the event loop
+# and handled in another. The size of a produce request says nothing about its elements.
+OWN_TURN_BYTES = 40 << 10
 _IN_MEMORY = frozenset({bytes, bytearray, memoryview})
 
 
@@ -138,6 +141,7 @@ class ClientConnection(FrameProtocol):
         self._receiving = shared.receiving
         self._received = 0  # bytes of the incomplete frame, as reported to ``_receiving``
         self._alone: asyncio.Task[Answer] | None = None  # see ``Request.run_alone``
+        self._postponed: Callable[[], None] | None = None  # handles a decoded request
         self._starved = False
         self._retired = False
         self._throttle = Throttle(shared.now)
@@ -233,20 +237,6 @@ class ClientConnection(FrameProtocol):
             self._received = self.partial_bytes
             self._receiving.on_received(self, self._received)
 
-    def on_frame(self, frame: memoryview) -> None:
-        try:
-            if self.login.session is not None and self.login.session.raw:
-                self.login.take_raw_token(
-                    token_of(frame), self._write_raw, self.abort, is_early=bool(self._slots)
-                )
-            else:
-                self._handle(frame)
-        except (ProtocolError, CloseConnectionError) as error:
-            self._close_for(error)
-        except Exception:  # a bug in a handler must cost one connection, not the node
-            _log.exception("closing the connection of %s: a request failed", self.peer)
-            self.abort()
-
     def _close_for(self, error: Exception) -> None:
         if self.transport is None:
             return
@@ -268,24 +258,62 @@ class ClientConnection(FrameProtocol):
 
     # -- requests
 
-    def _handle(self, frame: memoryview) -> None:
-        started = self._now()
-        header = read_request_header(frame)
-        session = self.login.session
-        principal = self.login.principal if session is None else session.principal
-        if header.client_id != self._client_id or principal != self._principal:
-            self._count_for(header.client_id, principal)
-        client = self._client
-        client.requests += 1
-        client.received_bytes += len(frame)
-        info = self._apis.get(header.api_key)
-        if info is None or not info.min_version <= header.api_version <= info.max_version:
-            self._refuse_version(header)
+    def on_frame(self, frame: memoryview) -> None:
+        session, size, started = self.login.session, len(frame), self._now()
+        try:
+            if session is not None and session.raw:
+                self.login.take_raw_token(
+                    token_of(frame), self._write_raw, self.abort, is_early=bool(self._slots)
+                )
+                return
+            header = read_request_header(frame)
+            principal = self.login.principal if session is None else session.principal
+            if header.client_id != self._client_id or principal != self._principal:
+                self._count_for(header.client_id, principal)
+            self._client.requests += 1
+            self._client.received_bytes += size
+            info = self._apis.get(header.api_key)
+            if info is None or not info.min_version <= header.api_version <= info.max_version:
+                self._refuse_version(header)
+                return
+            if session is not None:
+                session.check_allowed(header.api_key, started)
+            self.has_asked = True
+            message = decode_request(header, frame, self._read_fetch_items)
+            if size > OWN_TURN_BYTES and header.api_key != ApiKey.PRODUCE:
+                self._postpone(partial(self._handle, header, message, size, started))
+            else:
+                self._handle(header, message, size, started)
+        except Exception as error:
+            self._on_failed(error)
+
+    def _postpone(self, handle: Callable[[], None]) -> None:
+        """Handle a request once other sockets have been read. Later requests wait behind it."""
+        self._postponed = handle
+        self._hold()
+        self._time_slice.after_others(
+            self._handle_postponed, is_patient=self.is_patient, line=self.line
+        )
+
+    def _handle_postponed(self) -> None:
+        handle, self._postponed = self._postponed, None
+        if handle is None or self._closed:
             return
-        if session is not None:
-            session.check_allowed(header.api_key, started)
-        self.has_asked = True
-        message = decode_request(header, frame, self._read_fetch_items)
+        try:
+            handle()
+        except Exception as error:
+            self._on_failed(error)
+        self._release()
+
+    def _on_failed(self, error: Exception) -> None:
+        if isinstance(error, ProtocolError | CloseConnectionError):
+            self._close_for(error)
+        else:  # a bug in a handler must cost one connection, not the node
+            _log.error("closing the connection of %s: a request failed", self.peer, exc_info=error)
+            self.abort()
+
+    def _handle(self, header: RequestHeader, message: Message, size: int, started: float) -> None:
+        session = self.login.session
         if session is None and header.api_key == ApiKey.SASL_HANDSHAKE:
             session = self.login.meet_broker(message, self.peer)
         fields = (
@@ -295,7 +323,7 @@ class ClientConnection(FrameProtocol):
             header.client_id,
             self.peer,
             session,
-            principal if session is None else session.principal,
+            self._principal if session is None else session.principal,
             self.listener,
             self._close_for,
             self._has_ready_response,
@@ -312,14 +340,14 @@ class ClientConnection(FrameProtocol):
         if authorizer is not None:
             handler = partial(answer_within, authorizer, handler)
         if self._quotas.active:
-            answer = self._metering.answer(handler, request, len(frame), self)
+            answer = self._metering.answer(handler, request, size, self)
         else:
             answer = handler(request)
         slot.returned = slot.ready = self._now()
         if isinstance(message, ProduceRequest):
             if message.topic_data:  # different applications often have the same default client id
                 self.line = message.topic_data[0].name or message.topic_data[0].topic_id
-            self._await_room(message, len(frame))
+            self._await_room(message, size)
         if answer is None:
             accounting.finished(slot, slot.ready, self._sender)
             return  # acks=0: no response
@@ -567,6 +595,7 @@ class ClientConnection(FrameProtocol):
             self.paused
             or self._queued_bytes
             or self._alone is not None
+            or self._postponed is not None
             or self._starved
             or self._large is not None
             or self._encoding is not None

@@ -67,6 +67,15 @@ class TimeSlice:
         patient = self._busy if had_some else self._quiet
         (patient if is_patient else self._urgent).setdefault(line, deque()).append(go_on)
 
+    def after_others(self, go_on: Callable[[], None], *, is_patient: bool, line: Hashable) -> None:
+        """Like ``rest``, but the loop first looks for input, however much time is left."""
+
+        def get_in_line() -> None:
+            self.is_over(had_some=True)  # begins a slice, whose end serves the lines
+            self.rest(go_on, had_some=True, is_patient=is_patient, line=line)
+
+        self._loop.call_soon(get_in_line)
+
     def _end(self) -> None:
         self._began = False
         if self._urgent:

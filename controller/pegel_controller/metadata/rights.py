@@ -36,11 +36,10 @@ def record_of(key: str, *, removed: bool = False) -> ConfigRecord:
 def key_of(rule: Rule) -> str:
     """Readable, since events show it: ``allow User:alice read topic literal orders *``."""
     form = _key_form(rule.permission, rule.operation, rule.resource, rule.pattern)
-    return form.format(*[_quoted(word) for word in (rule.principal, rule.name, rule.host)])
-
-
-def _quoted(word: str) -> str:
-    return word if _is_plain(word) else quote(word, _PLAIN)  # quoting is slow
+    words = rule.principal, rule.name, rule.host
+    if _is_plain("".join(words)):  # quoting is slow
+        return form.format(*words)
+    return form.format(*[quote(word, _PLAIN) for word in words])
 
 
 @cache

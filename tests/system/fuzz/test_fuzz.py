@@ -19,7 +19,7 @@ from dev.fuzz.campaign import FuzzError, run_life, shrink
 from dev.fuzz.lives import Turn, again, life, lives
 from dev.fuzz.targets import TARGETS, BrokerTarget, ControllerTarget, HttpTarget
 from pegel.protocol.framing import FrameProtocol
-from pegel_broker.network.connection import ClientConnection
+from pegel_broker.network import connection
 
 FRAMES = 1_500
 CORPUS = [
@@ -73,13 +73,13 @@ async def test_known_harmful_frames_do_no_harm() -> None:
 
 @pytest.mark.long
 def test_a_broken_handler_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
-    def handle(self: ClientConnection, frame: memoryview) -> None:
+    def handle(frame):
         if len(frame) > 40 and frame[30] == 0:
             raise ZeroDivisionError
-        honest(self, frame)
+        return honest(frame)
 
-    honest = ClientConnection._handle
-    monkeypatch.setattr(ClientConnection, "_handle", handle)
+    honest = connection.read_request_header
+    monkeypatch.setattr(connection, "read_request_header", handle)
     for seed in range(20):
         with pytest.raises(FuzzError, match="ZeroDivisionError") as failed:
             run_life("broker", seed, 300)
@@ -123,16 +123,17 @@ def test_a_frame_that_hangs_is_interrupted_and_can_be_repeated_with_one_command(
             except Exception:  # like code that must survive any input
                 continue
 
-    def handle(self: ClientConnection, frame: memoryview) -> None:
-        if len(frame) <= 40 or frame[30] != 0:
-            honest(self, frame)
-        elif where == "in a task":
-            self.hanging = asyncio.get_running_loop().create_task(hang())  # type: ignore[attr-defined]
-        else:
-            hang().send(None)
+    def handle(frame):
+        if len(frame) > 40 and frame[30] == 0:
+            if where == "in a task":
+                tasks.append(asyncio.get_running_loop().create_task(hang()))
+            else:
+                hang().send(None)
+        return honest(frame)
 
-    honest = ClientConnection._handle
-    monkeypatch.setattr(ClientConnection, "_handle", handle)
+    tasks = []
+    honest = connection.read_request_header
+    monkeypatch.setattr(connection, "read_request_header", handle)
     monkeypatch.setattr(limits, "FRAME_CPU_SECONDS_MAX", 0.25)
     lived = life(Turn("broker", 0))
     assert lived.figures is None
@@ -147,15 +148,15 @@ def test_a_frame_that_hangs_is_interrupted_and_can_be_repeated_with_one_command(
 def test_memory_kept_over_a_life_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     """Too little for each frame to exceed the limit of a single one."""
 
-    def handle(self: ClientConnection, frame: memoryview) -> None:
+    def handle(frame):
         # From the system: the process may still have hundreds of megabytes that other tests freed.
         kept.append(mmap.mmap(-1, 200_000))
         kept[-1].write(bytes(200_000))
-        honest(self, frame)
+        return honest(frame)
 
     kept: list[mmap.mmap] = []
-    honest = ClientConnection._handle
-    monkeypatch.setattr(ClientConnection, "_handle", handle)
+    honest = connection.read_request_header
+    monkeypatch.setattr(connection, "read_request_header", handle)
     with pytest.raises(FuzzError, match="grew by"):
         run_life("broker", 0, 1_000)
 

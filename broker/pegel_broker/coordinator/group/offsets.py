@@ -65,6 +65,9 @@ class _TopicOffsets:
         for row, partition in enumerate(self.partitions):
             yield partition, self._read(row, partition)
 
+    def __contains__(self, partition: int) -> bool:
+        return self._find(partition)[1]
+
     def _find(self, partition: int) -> tuple[int, bool]:
         """Return the row at which the partition belongs, and whether the row already exists."""
         row = bisect_left(self.partitions, partition)
@@ -75,17 +78,20 @@ class _TopicOffsets:
             self._rows, row * _ROW.size
         )
         metadata, stale_up_to = self._rare.get(partition, ("", -1))
-        return CommittedOffset(
-            offset=offset,
-            leader_epoch=epoch,
-            metadata=metadata,
-            commit_timestamp=committed,
-            expire_timestamp=expires,
-            topic_id=uuid_of(topic_id),
-            reached_timestamp=reached,
-            log_epoch=log_epoch,
-            stale_up_to=stale_up_to,
+        fields = (
+            offset,
+            epoch,
+            metadata,
+            committed,
+            expires,
+            uuid_of(topic_id),
+            reached,
+            log_epoch,
+            stale_up_to,
         )
+        return tuple.__new__(
+            CommittedOffset, fields
+        )  # The constructor takes several times as long.
 
     def get(self, partition: int) -> CommittedOffset | None:
         row, is_there = self._find(partition)
@@ -237,7 +243,7 @@ class OffsetTable:
 
     def is_known(self, topic: str, partition: int) -> bool:
         """Whether the partition has an offset that is committed or in an open transaction."""
-        return self.get(topic, partition) is not None or self.is_open(topic, partition)
+        return partition in self._by_topic.get(topic, ()) or self.is_open(topic, partition)
 
     def all_of(self, topic: str, partition: int) -> list[CommittedOffset]:
         """Return the committed offset, and the offsets in open transactions that may replace it."""

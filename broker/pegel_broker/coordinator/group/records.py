@@ -115,21 +115,21 @@ class GroupRecord(NamedTuple):
 def offset_record(
     group: str, topic: str, partition: int, value: OffsetCommitValue | None
 ) -> Record:
-    key = OffsetCommitKey(group=group, topic=topic, partition=partition)
     encoded = offset = None
     if value is not None:
         expires = value.expire_timestamp != NO_EXPIRY
-        offset = CommittedOffset(
-            offset=value.offset,
-            leader_epoch=value.leader_epoch,
-            metadata=value.metadata,
-            commit_timestamp=value.commit_timestamp,
-            expire_timestamp=value.expire_timestamp,
-            topic_id=value.topic_id,
-            reached_timestamp=value.commit_timestamp,
-            log_epoch=value.log_epoch,
-            stale_up_to=-1 if expires else value.stale_up_to,
+        fields = (
+            value.offset,
+            value.leader_epoch,
+            value.metadata,
+            value.commit_timestamp,
+            value.expire_timestamp,
+            value.topic_id,
+            value.commit_timestamp,
+            value.log_epoch,
+            -1 if expires else value.stale_up_to,
         )
+        offset = CommittedOffset._make(fields)  # Keyword arguments take several times as long.
         # The only record version that can store an expiration time cannot store a leader epoch.
         # Nothing is lost, because requests with a retention time have no leader epoch either.
         assert not expires or value.leader_epoch == -1
@@ -139,8 +139,15 @@ def offset_record(
             encoded += value.topic_id.bytes
             if value.log_epoch >= 0:
                 encoded += _INT32.pack(value.log_epoch)
-    encoded_key = encode(key, OFFSET_COMMIT_KEY_VERSION, flexible=False)
-    return Record(encoded_key, encoded, OffsetRecord(group, topic, partition, offset))
+    key = _offset_key_prefix(group, topic) + _INT32.pack(partition)
+    return Record(key, encoded, OffsetRecord(group, topic, partition, offset))
+
+
+@lru_cache(maxsize=1)  # Requests list their partitions by topic.
+def _offset_key_prefix(group: str, topic: str) -> bytes:
+    """Return the key of an offset without its last field, the partition."""
+    key = OffsetCommitKey(group=group, topic=topic)
+    return encode(key, OFFSET_COMMIT_KEY_VERSION, flexible=False)[: -_INT32.size]
 
 
 def group_record(group: str, value: GroupMetadataValue | None) -> Record:

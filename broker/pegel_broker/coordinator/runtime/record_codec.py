@@ -28,8 +28,7 @@ def is_too_long(text: str) -> bool:
 
 
 def encode(message: Struct, version: int, *, flexible: bool) -> bytes:
-    writer = Writer()
-    writer.buffer += _INT16.pack(version)
+    writer = Writer(_INT16.pack(version))
     struct_codec(type(message), version, flexible).encode(message, writer)
     return writer.joined()
 

@@ -66,6 +66,9 @@ LONG_WRITE, LONG_WRITE_FOR_LOG, LONG_WRITE_PAUSES = 0.002, 0.0002, 50
 # Up to this many seconds without a slow write count towards the next pause. On a busy host, a
 # single write is often slow only because another process got the processor.
 PAUSE_CREDIT = 1.0
+# The logs of a write acknowledge their records in one turn of the event loop, which takes about
+# 10 ms for this many. Further logs come first in the next write.
+LOGS_PER_WRITE = 1_000
 
 
 class WriteBatch:
@@ -370,7 +373,7 @@ class LogDirectory:
             self._write(at_once=self._may_write_at_once(self.clock.monotonic()))
 
     def _write(self, *, at_once: bool) -> None:
-        """Write the pending appends of all logs.
+        """Write the pending appends of the logs that have waited longest.
 
         If ``at_once`` is true and the write is small, it is done on the event loop. Otherwise it
         goes to the write queue.
@@ -379,10 +382,13 @@ class LogDirectory:
             return
         logs, self._dirty = self._dirty, {}
         batches: list[WriteBatch] = []
+        room = LOGS_PER_WRITE
         for log in logs:
-            batch = log.take_writes()
-            if batch is not None:
+            if not room:
+                self._dirty[log] = None
+            elif (batch := log.take_writes()) is not None:
                 batches.append(batch)
+                room -= 1
         if not batches:
             return
         now = self.clock.monotonic()

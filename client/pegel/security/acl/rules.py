@@ -162,6 +162,8 @@ class Filter(NamedTuple):
         return self.pattern in (Pattern.ANY, rule.pattern) and self.name in (None, rule.name)
 
 
+_PATTERNS_OF_RULES = frozenset({Pattern.LITERAL, Pattern.PREFIXED})
+_PERMISSIONS_OF_RULES = frozenset({Permission.DENY, Permission.ALLOW})
 _OPERATIONS_OF_RULES = frozenset(Operation) - {Operation.ANY}
 
 
@@ -169,11 +171,11 @@ def problem_of(rule: Rule) -> str:
     """Why a rule cannot be added, or ""."""
     if rule.resource not in OPERATIONS:
         return f"Invalid resourceType {_called(Resource, rule.resource)}"
-    if rule.pattern not in (Pattern.LITERAL, Pattern.PREFIXED):
+    if rule.pattern not in _PATTERNS_OF_RULES:
         return f"Invalid patternType {_called(Pattern, rule.pattern)}"
     if rule.operation not in _OPERATIONS_OF_RULES:
         return f"Invalid operation {_called(Operation, rule.operation)}"
-    if rule.permission not in (Permission.DENY, Permission.ALLOW):
+    if rule.permission not in _PERMISSIONS_OF_RULES:
         return f"Invalid permissionType {_called(Permission, rule.permission)}"
     if not rule.name:
         return "Give the resource a name"

@@ -29,10 +29,11 @@ from pegel_broker.coordinator.runtime.effects import Effects, Moment
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.turns import WRITES_PER_TURN
+from pegel_broker.handlers.turns import ELEMENTS_PER_TURN, WRITES_PER_TURN
 
 # With the moment, the key, the partition's part of the request, and who waits.
 Operation = Callable[[ShareStateShard, Moment, SharePartitionKey, Any, object], Effects]
+_REFUSED = StateResult(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
 
 
 async def _each(
@@ -43,24 +44,22 @@ async def _each(
 ) -> list[Any]:
     """Run the operation for every partition of the request, and collect the results in order."""
     message: Any = request.message
-    asked = [
-        (topic.topic_id, p, SharePartitionKey(message.group_id, topic.topic_id, p.partition))
-        for topic in message.topics
-        for p in topic.partitions
-    ]
-    if request.is_for_brokers:
-        handles = []
-        for number, (_, p, key) in enumerate(asked, 1):
-            handles.append(_ask(request.broker, key, operation, p))
-            if number % WRITES_PER_TURN == 0:
+    is_allowed = request.is_for_brokers
+    asked = []
+    for topic in message.topics:
+        for p in topic.partitions:
+            key = SharePartitionKey(message.group_id, topic.topic_id, p.partition)
+            handle = _ask(request.broker, key, operation, p) if is_allowed else None
+            asked.append((topic.topic_id, p, handle))
+            if len(asked) % WRITES_PER_TURN == 0:
                 await asyncio.sleep(0)
-        answers = [await handle for handle in handles]
-    else:
-        answers = [StateResult(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)] * len(asked)
-    return [
-        topic_result(topic_id=topic_id, partitions=[partition_result(p, answer)])
-        for (topic_id, p, _), answer in zip(asked, answers, strict=True)
-    ]
+    results = []
+    for topic_id, p, handle in asked:
+        answer = _REFUSED if handle is None else await handle
+        results.append(topic_result(topic_id=topic_id, partitions=[partition_result(p, answer)]))
+        if len(results) % ELEMENTS_PER_TURN == 0:
+            await asyncio.sleep(0)
+    return results
 
 
 def _ask(

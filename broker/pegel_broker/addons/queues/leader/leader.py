@@ -138,7 +138,7 @@ class ShareLeader:
         self._fetched_at = self._now()
         self._watcher = _Watcher(self._serve_soon)
         replica.watchers[self._watcher] = 0
-        self._loading = asyncio.create_task(self._load(), name=f"load share state of {key}")
+        self._loading = asyncio.create_task(self._load(), name="load share state")
 
     @property
     def is_current(self) -> bool:
