@@ -66,13 +66,10 @@ def test_the_pages_include_every_table():
 
 def test_the_result_file_has_five_rounds_of_whole_tables_from_a_quiet_machine():
     result = Result.read()
-    (applications,) = (run for run in result.runs if "services-p50" in run.figures)
-    # The wide load has never been measured on a Python without optimizations.
-    expected = {key for key in BY_KEY if applications.python_optimized or "wide" not in key}
-    assert result.figures.keys() == expected
+    assert result.figures.keys() == BY_KEY.keys()
     for run in result.runs:
         for table in TABLES.values():
-            assert len({f.key in run.figures for f in table if f.key in expected}) == 1
+            assert len({f.key in run.figures for f in table}) == 1
         assert run.rounds >= 5
         lengths = {len(values) for rounds in run.figures.values() for values in rounds.values()}
         assert lengths == {run.rounds}
