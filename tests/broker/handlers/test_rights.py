@@ -597,6 +597,21 @@ async def test_a_topic_that_a_user_cannot_describe_looks_nonexistent() -> None:
         assert {t.name: t.error_code for t in seen.topics} == {"orders": 0, "none": TOPIC}
 
 
+async def test_a_request_for_thousands_of_topics_reveals_no_more() -> None:
+    async with running_node(**RIGHTS) as node:
+        admin, alice = await connected(node, "admin"), await connected(node, "alice")
+        await prepare(node, admin)
+        await allow(admin, on(O.DESCRIBE, R.TOPIC, "7"))
+        names = ["orders", *map(str, range(2_500))]
+        topics = [part("metadata", "MetadataRequestTopic", name=name) for name in names]
+        its_id = node.topic_id("orders")
+        topics.append(part("metadata", "MetadataRequestTopic", name=None, topic_id=its_id))
+        request = m.REQUESTS[ApiKey.METADATA](topics=topics, allow_auto_topic_creation=False)
+        answer = await alice.ask(request, 12, RESPONSES[ApiKey.METADATA])
+    told = {topic.name: topic.error_code for topic in answer.topics}
+    assert told == dict.fromkeys([*names, None], TOPIC) | {"7": E.UNKNOWN_TOPIC_OR_PARTITION}
+
+
 async def test_a_missing_topic_is_auto_created_for_users_with_create_rights() -> None:
     async with running_node(**RIGHTS) as node:
         admin = await connected(node, "admin")

@@ -6,6 +6,7 @@ need.
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -26,6 +27,7 @@ from pegel_broker.handlers.context import Answer
 from pegel_broker.handlers.produce import is_transactional
 from pegel_broker.handlers.response_fields import OPERATIONS_NOT_ASKED, identity
 from pegel_broker.handlers.transaction_requests import why_none_joins
+from pegel_broker.handlers.turns import ELEMENTS_PER_TURN
 from pegel_controller.metadata.image import INTERNAL_TOPICS
 
 _O, _R = Operation, Resource
@@ -38,11 +40,35 @@ Special = Callable[[AuthorizedRequest], Answer]
 
 def metadata(asking: AuthorizedRequest) -> Answer:
     """Omit topics that the client may not describe; requesting one reveals nothing about it."""
+    if len(asking.message.topics or ()) > ELEMENTS_PER_TURN:
+        return _metadata_of_many(asking)
+    return _metadata(asking, {})
+
+
+async def _metadata_of_many(asking: AuthorizedRequest) -> Message:
+    """Check names in turns. Ids are checked last, because their topics may be created meanwhile."""
+    checked = {}
+    for number, topic in enumerate(asking.message.topics, 1):
+        if topic.name:
+            checked[topic.name] = _may_describe(asking, topic)
+        if number % ELEMENTS_PER_TURN == 0:
+            await asyncio.sleep(0)
+    asking.image = asking.request.broker.image
+    answer = _metadata(asking, checked)
+    assert answer is not None
+    return answer if isinstance(answer, Message) else await answer
+
+
+def _metadata(asking: AuthorizedRequest, checked: Mapping[str, bool]) -> Answer:
     message = asking.message
     wants_all = message.topics is None or (asking.version == 0 and not message.topics)
     refusals: list[Any] = []
     if not wants_all:
-        refused = {id(t): t for t in message.topics if not _may_describe(asking, t)}
+        refused = {
+            id(t): t
+            for t in message.topics
+            if not (checked[t.name] if t.name in checked else _may_describe(asking, t))
+        }
         missing = [
             t
             for t in message.topics

@@ -79,6 +79,7 @@ class Checks:
         self._collector = Collector(_PATIENCE, clock.monotonic)
         self._seen: View | None = None  # the last view that the collector was given
         self._tell = tell
+        self._judging = asyncio.Lock()
         self._published: dict[str, object] = {}
         self._undecided: Problem | None = None
         self._settings_changed = asyncio.Event()
@@ -195,4 +196,6 @@ class Checks:
         with suppress(AuthorizationError):  # the page shows what its viewer may see
             await reading.take(self._collector, client)
         if self._collector.facts != before:
-            self.judge()
+            async with self._judging:  # A verdict on thousands of partitions needs its own turn.
+                await asyncio.sleep(0)
+                self.judge()

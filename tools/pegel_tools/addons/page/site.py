@@ -13,6 +13,7 @@ from pegel_tools.addons.page.answers import Answer
 from pegel_tools.addons.page.arguments import ArgumentError, Arguments
 from pegel_tools.addons.page.files import Files
 from pegel_tools.addons.page.guard import refusal
+from pegel_tools.addons.page.large_json import encode_in_turns
 from pegel_tools.addons.page.live import VIEWERS_MAX, Live
 from pegel_tools.addons.page.paths import BODY_MAX, ROOT, is_for_page
 from pegel_tools.addons.page.shared_client import Clients, NotAllowedError
@@ -88,7 +89,7 @@ class PageSite:
                 told = await found.answer(client, _arguments(asked))
                 if isinstance(told, Page):
                     return told._replace(headers=(*told.headers, *_NO_STORE))
-                return _json(told)
+                return Page(200, "application/json", await encode_in_turns(told), _NO_STORE)
         except NotAllowedError as error:
             return _json({"error": str(error)}, 403)
         except ValueError as error:  # an ArgumentError, or invalid arguments reported by the client
