@@ -121,7 +121,7 @@ def main(arguments: list[str]) -> int:
         unpack(commit, checkout)
         for package in [path.parent for path in checkout.glob("*/pegel*/__init__.py")]:
             shutil.rmtree(package)  # nothing may find the release's own source
-        selected = select(checkout, public_names(read(commit)))
+        selected = select(checkout, public_names(read()[commit]))
         if "--list" in arguments:
             print(*selected, sep="\n")
             return 0

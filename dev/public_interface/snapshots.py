@@ -1,4 +1,8 @@
-"""Writes the snapshot of each release: ``python -m dev.public_interface.snapshots [COMMIT]``."""
+"""Writes the snapshot of each release: ``python -m dev.public_interface.snapshots [COMMIT]``.
+
+One file holds all of them. For each release, it has only the entries that differ from the release
+before, and ``null`` for an entry that is gone.
+"""
 
 from __future__ import annotations
 
@@ -19,16 +23,53 @@ from typing import Any
 from pegel_bench.chaos.releases import RECENT, RELEASES
 
 ROOT = Path(__file__).resolve().parents[2]
-FOLDER = ROOT / "tests" / "repository" / "public_interface"
-# Those that began a format of the data directory, and the others.
+FILE = ROOT / "tests" / "repository" / "public_interface.json"
+# Oldest first: those that began a format of the data directory, and the others.
 COMMITS = (*RELEASES.values(), "15c36ce6", *RECENT)
 
 # By section and entry: what programs rely on.
 Interface = Mapping[str, Mapping[str, Any]]
 
 
-def read(commit: str) -> Interface:
-    return json.loads((FOLDER / f"{commit}.json").read_text())
+def read(file: Path = FILE) -> dict[str, Interface]:
+    """Returns the whole interface of each release, by commit."""
+    releases: dict[str, Interface] = {}
+    previous: Interface = {}
+    for commit, sections in json.loads(file.read_text()).items():
+        releases[commit] = previous = {
+            section: _with_changes(previous.get(section, {}), changes)
+            for section, changes in sections.items()
+        }
+    return releases
+
+
+def write(releases: Mapping[str, Interface], file: Path = FILE) -> None:
+    stored = {}
+    previous: Interface = {}
+    for commit, interface in releases.items():
+        stored[commit] = {
+            section: _changes(previous.get(section, {}), entries)
+            for section, entries in interface.items()
+        }
+        previous = interface
+    file.write_text(_text(stored, levels=3) + "\n")
+
+
+def _changes(before: Mapping[str, Any], now: Mapping[str, Any]) -> dict[str, Any]:
+    assert None not in now.values()
+    return {key: now.get(key) for key in sorted({*before, *now}) if before.get(key) != now.get(key)}
+
+
+def _with_changes(before: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in {**before, **changes}.items() if value is not None}
+
+
+def _text(value: Any, levels: int) -> str:
+    """Returns JSON in which each key of the outer ``levels`` begins a line."""
+    if not levels or not value:
+        return json.dumps(value)
+    lines = (f"{json.dumps(key)}: {_text(inner, levels - 1)}" for key, inner in value.items())
+    return "{\n" + ",\n".join(lines) + "\n}"
 
 
 def describe(checkout: Path, places: Iterable[str] = (), path: Iterable[Path] = ()) -> Interface:
@@ -71,23 +112,16 @@ def _is_installed(requirement: str) -> bool:
     return any(distributions(name=re.split(r"[^\w-]", requirement)[0]))
 
 
-def _text(interface: Interface) -> str:
-    """JSON with one entry on each line."""
-    sections = []
-    for section, entries in interface.items():
-        lines = (f"{json.dumps(key)}: {json.dumps(entries[key])}" for key in sorted(entries))
-        sections.append(f"{json.dumps(section)}: {{\n" + ",\n".join(lines) + "\n}")
-    return "{\n" + ",\n".join(sections) + "\n}\n"
-
-
 def main() -> None:
+    releases = read()
     for commit in sys.argv[1:] or COMMITS:
         with TemporaryDirectory() as folder:
             checkout = Path(folder)
             unpack(commit, checkout)
             interface = describe(checkout, path=_install(checkout))
-        (FOLDER / f"{commit}.json").write_text(_text(interface))
+        releases[commit] = interface
         print(commit, ", ".join(f"{len(entries)} {name}" for name, entries in interface.items()))
+    write(releases)
 
 
 if __name__ == "__main__":

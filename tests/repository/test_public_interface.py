@@ -43,7 +43,8 @@ HARMLESS = {
 
 @pytest.mark.process
 def test_programs_written_for_a_release_keep_working() -> None:
-    releases = {commit: read(commit) for commit in COMMITS}
+    releases = read()
+    assert set(releases) == set(COMMITS)
     places = {
         f"{module}:{name.partition('.')[0]}"
         for release in releases.values()

@@ -13,7 +13,7 @@ import pytest
 
 import pegel
 from dev.public_interface.declared import source_files
-from dev.public_interface.snapshots import COMMITS, ROOT, read
+from dev.public_interface.snapshots import ROOT, read
 from pegel import _aliases
 
 # Internal modules and folders without a successor.
@@ -45,7 +45,7 @@ NAMES = {
 
 
 def _released(section: str) -> list[str]:
-    return sorted({name for commit in COMMITS for name in read(commit)[section]})
+    return sorted({name for release in read().values() for name in release[section]})
 
 
 def _python(*arguments: str) -> str:
