@@ -13,7 +13,7 @@ REAL := (java or prometheus or browser)
 MIRROR_MAKER_TESTS := tests/system/interop/test_java_mirror.py
 QUICK_TESTS := tests/controller/raft tests/controller/control tests/controller/metadata tests/broker/log \
 	tests/broker/replication tests/broker/coordinator tests/client/protocol tests/system/simulation/test_scripted.py
-QUICK_MARKERS := not (process or long or java or prometheus or browser or monitoring)
+QUICK_MARKERS := not (process or long or nightly or java or prometheus or browser or monitoring)
 # pytest exits with 5 if it has selected no test.
 QUICK_HINT = { code=$$?; test $$code != 5 || echo "No quick test matches. Slower tests run with: make test"; exit $$code; }
 
@@ -137,8 +137,8 @@ WITH_PROGRAMS = $(BIN)/python -m dev.install_programs java prometheus browser \
 	&& $(PYTEST) -n 2 -m '$(1) and $(REAL) and not monitoring' --ignore $(MIRROR_MAKER_TESTS)
 
 test-ci: $(STAMP) $(VENV)/.compiled ## run the second tier: more cases, the compiled build, upgrades and real programs (needs Java, Maven and Chromium)
-	$(call WITHOUT_PROGRAMS,ci)
-	$(call WITH_PROGRAMS,ci)
+	$(call WITHOUT_PROGRAMS,ci and not nightly)
+	$(call WITH_PROGRAMS,ci and not nightly)
 
 test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: the slowest tests, those of the last release, and new seeds (also needs Go and npm)
 	$(call WITHOUT_PROGRAMS,nightly)

@@ -15,7 +15,9 @@ from typing import Any
 import pytest
 
 # Each of these markers implies that the test may start processes.
-MARKERS = frozenset({"process", "interop", "java", "prometheus", "browser", "monitoring", "long"})
+MARKERS = frozenset(
+    {"process", "interop", "java", "prometheus", "browser", "monitoring", "long", "nightly"}
+)
 
 
 def _is_importing() -> bool:

@@ -1,51 +1,40 @@
-"""A pytest plugin that gives tests of the later tiers the marker ``ci`` or ``nightly``.
+"""Helpers that give some cases of a test the marker of a later tier, ``ci`` or ``nightly``.
 
-A test's own markers decide between ``make test`` and CI, and ``tests/tiers.toml`` moves costly
-tests to the next tier. So each test is in exactly one tier.
+As a pytest plugin, it adds ``ci`` where another marker implies it.
 """
 
 from __future__ import annotations
 
-import re
-import tomllib
-from collections import Counter
-from collections.abc import Mapping
-from pathlib import Path
+from collections.abc import Collection, Sequence
 
 import pytest
 
-TABLE = Path(__file__).resolve().parents[2] / "tests" / "tiers.toml"
-_BEYOND_MAKE_TEST = frozenset({"long", "java", "prometheus", "browser", "monitoring"})
+_IMPLY_CI = frozenset({"long", "java", "prometheus", "browser", "monitoring"})
 
 
-class Moves:
-    """One section of the table."""
+def quick_first(seeds: Sequence[object], quick: int, ci: int | None = None) -> list[object]:
+    """Divides seeds among the tiers, for ``parametrize``.
 
-    def __init__(self, entries: Mapping[str, int | str]) -> None:
-        self._entries = entries
-        longest_first = sorted(entries, key=len, reverse=True)
-        self._prefix = re.compile("|".join(map(re.escape, longest_first)))
-        self._cases: Counter[str] = Counter()
-
-    def takes(self, test_id: str) -> bool:
-        """Whether a test moves to this tier. Call it once for each test, in order."""
-        test_id = test_id.removeprefix("tests/")
-        if (prefix := self._prefix.match(test_id)) is None:
-            return False
-        staying = self._entries[prefix[0]]
-        if isinstance(staying, str):
-            return re.search(staying, test_id[prefix.end() :]) is None
-        function = test_id.partition("[")[0]
-        self._cases[function] += 1
-        return self._cases[function] > staying
+    ``make test`` runs the first ``quick`` seeds, CI the next ``ci`` (by default, all others), and
+    the nightly run the rest.
+    """
+    end_of_ci = len(seeds) if ci is None else quick + ci
+    return [
+        *seeds[:quick],
+        *(pytest.param(seed, marks=pytest.mark.ci) for seed in seeds[quick:end_of_ci]),
+        *(pytest.param(seed, marks=pytest.mark.nightly) for seed in seeds[end_of_ci:]),
+    ]
 
 
-@pytest.hookimpl(tryfirst=True)  # before `-m` selects
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    table = tomllib.loads(TABLE.read_text())
-    to_ci, to_nightly = Moves(table["ci"]), Moves(table["nightly"])
-    for item in items:
-        if not _BEYOND_MAKE_TEST.isdisjoint(marker.name for marker in item.iter_markers()):
-            item.add_marker("nightly" if to_nightly.takes(item.nodeid) else "ci")
-        elif to_ci.takes(item.nodeid):
-            item.add_marker("ci")
+def marked(
+    cases: Collection[object], tier: pytest.MarkDecorator, *, except_for: Collection[object]
+) -> list[object]:
+    """Gives all cases but the named ones the marker ``tier``, for ``parametrize``."""
+    if unknown := [case for case in except_for if case not in cases]:
+        raise ValueError(f"{unknown} are not among the cases")
+    return [case if case in except_for else pytest.param(case, marks=tier) for case in cases]
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    if not _IMPLY_CI.isdisjoint(marker.name for marker in item.iter_markers()):
+        item.add_marker("ci")

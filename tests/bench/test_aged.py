@@ -81,7 +81,7 @@ def test_a_segment_that_compaction_renames_is_counted_once(tmp_path: Path) -> No
     assert (gauge.written_bytes, [records for records, _ in gauge.passes]) == (60, [7])
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.process
 @pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
 def test_a_small_aged_cluster_loses_nothing_and_reads_little() -> None:

@@ -68,7 +68,7 @@ def test_options_that_would_be_ignored_are_refused(arguments, message):
     assert message in result.output
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.parametrize("acks", ["0", "1", "all"])
 async def test_a_dropped_record_is_lost_with_each_ack_mode(acks):
     def drop(broker, message, version):

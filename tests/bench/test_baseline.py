@@ -110,7 +110,7 @@ def test_each_goal_refers_to_a_metric_of_its_workload() -> None:
             assert each.figure in shown, (section.name, each.figure)
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 async def test_a_row_with_an_existing_cluster_is_measured_and_evaluated(tmp_path: Path) -> None:
     async with FakeCluster() as cluster:
         file = tmp_path / "tables.md"

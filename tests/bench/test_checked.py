@@ -21,7 +21,7 @@ from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.spec import LoadResult, LoadSpec
 from tests.bench.running import bench, finished, honest
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.nightly
 
 
 class Alone:

@@ -47,7 +47,7 @@ def test_a_single_crowd_can_be_selected(
     assert {k: v for k, v in found.items() if v} == {k: v for k, v in measured.items() if v}
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.process
 async def test_ctrl_c_ends_a_crowd_of_partitions_at_once_with_a_message() -> None:
     # Each number takes seconds: even a test that stood still for a while interrupts the first.
@@ -64,7 +64,7 @@ async def test_ctrl_c_ends_a_crowd_of_partitions_at_once_with_a_message() -> Non
     assert err == "pegel: interrupted: the results above are partial\n"
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.process
 def test_crowds_of_clients_groups_and_partitions() -> None:
     clients, groups, partitions = rows_of(
@@ -90,7 +90,7 @@ def test_crowds_of_clients_groups_and_partitions() -> None:
     assert {"written_s", "metadata_ms", "gap_ms", "back_s"} <= partitions["figures"].keys()
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.process
 def test_every_client_library_writes_and_reads_everything() -> None:
     with LocalCluster(brokers=1) as cluster:

@@ -13,6 +13,7 @@ import pytest
 
 import pegel
 from dev.support.certificates import ALICE, AUTHORITY, NODE
+from dev.support.tiers import marked
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from pegel_bench.disk_space import free_bytes
@@ -73,9 +74,14 @@ def test_an_applications_load_is_announced_measured_and_removed(cluster, client,
     "load",
     [
         "throughput --acks 0,all --batch-bytes 20000 --client raw",
-        "throughput --acks 0,all --batch-bytes 20000 --client pegel,librdkafka",
-        "latency --mode open --acks all --rate 1000",
-        "transactions --records 10 --producers 2 --megabytes 0",
+        pytest.param(
+            "throughput --acks 0,all --batch-bytes 20000 --client pegel,librdkafka",
+            marks=pytest.mark.nightly,
+        ),
+        pytest.param("latency --mode open --acks all --rate 1000", marks=pytest.mark.nightly),
+        pytest.param(
+            "transactions --records 10 --producers 2 --megabytes 0", marks=pytest.mark.nightly
+        ),
     ],
 )
 def test_a_long_load_ends_with_its_budget(client, load):
@@ -107,7 +113,9 @@ def test_deleted_records_are_not_lost_but_those_beyond_the_end_are(cluster, clie
     assert verdict == LedgerVerdict(checked=12, lost=2, deleted=4, beyond_end=2)
 
 
-@pytest.mark.parametrize("signals", ["HUP", "QUIT", "ABRT", "HUP TERM"])
+@pytest.mark.parametrize(
+    "signals", marked(["HUP", "QUIT", "ABRT", "HUP TERM"], pytest.mark.nightly, except_for=["HUP"])
+)
 def test_a_signal_leaves_no_topic(client, signals):
     command = [
         *BENCH,

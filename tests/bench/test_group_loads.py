@@ -16,7 +16,7 @@ def test_each_member_needs_a_partition() -> None:
     assert "each member needs a partition" in result.output
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.process
 def test_one_more_member_and_many_workers() -> None:
     with LocalCluster(brokers=1) as cluster:

@@ -8,7 +8,7 @@ import pytest
 
 
 @pytest.mark.process
-@pytest.mark.long
+@pytest.mark.nightly
 def test_each_fault_gets_a_row_with_all_records():
     command = [sys.executable, "-m", "pegel", "bench", "impaired", "--seconds", "3", "--json"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -10,7 +10,7 @@ import pytest
 
 from pegel_bench.kafka import VERSION
 
-pytestmark = [pytest.mark.java, pytest.mark.process]
+pytestmark = [pytest.mark.java, pytest.mark.process, pytest.mark.nightly]
 
 
 def test_one_command_measures_both_alternately() -> None:

@@ -23,7 +23,7 @@ from pegel_bench.targets import Target
 from tests.bench.reports import report
 from tests.bench.running import bench, finished, honest, row_of
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.nightly
 BRIEF = "--acks 1 --partitions 1 --rate 20 --seconds 0.2 --warm-up 0"
 
 

@@ -12,7 +12,7 @@ import pytest
 from pegel.testing import LocalCluster
 from tests.bench.running import bench, finished
 
-pytestmark = [pytest.mark.long, pytest.mark.process]
+pytestmark = [pytest.mark.nightly, pytest.mark.process]
 
 
 def test_topics_are_changed_while_other_programs_write(tmp_path: Path) -> None:

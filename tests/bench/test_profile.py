@@ -88,7 +88,7 @@ def test_modes_and_roles_are_side_by_side(tmp_path: Path) -> None:
     assert "acks=1, followers: 1.0 µs" in (tmp_path / "flames.svg").read_text()
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_a_cluster_reports_its_work_for_a_record() -> None:
     said: list[str] = []
     load = LoadSpec(bootstrap="", topic="", seconds=1.0, in_flight=1)

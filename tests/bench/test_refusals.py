@@ -16,7 +16,7 @@ from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.schema import Message
 from tests.bench.running import bench, finished, honest, row_of
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.nightly
 
 
 def stalls_then_refuses(cluster: FakeCluster, count: int, *others: ApiKey) -> None:

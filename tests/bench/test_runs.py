@@ -41,7 +41,7 @@ async def stalled_for_a_second(cluster: FakeCluster) -> AsyncIterator[None]:
         connection.resume_reading()
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.parametrize("client", ["raw", "pegel"])
 async def test_a_pause_of_a_second_counts_for_all_requests_due_in_it(client: str) -> None:
     """No coordinated omission: 100 requests were due, and half of them were at least half a
@@ -80,7 +80,7 @@ async def test_a_pause_of_a_second_counts_for_all_requests_due_in_it(client: str
         assert min(late) <= 100 - 100 * 45 / 300
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 async def test_our_client_sends_no_batches_above_the_brokers_limit() -> None:
     async with FakeCluster() as cluster:
         process = await bench(
@@ -109,6 +109,7 @@ async def test_our_client_sends_no_batches_above_the_brokers_limit() -> None:
         assert 900_000 < max(sent) <= 1_000_000
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_a_lost_acknowledged_record_fails_the_run() -> None:
     def lie(broker: FakeBroker, message: Message, version: int) -> Message | None:
@@ -143,6 +144,7 @@ async def test_a_lost_acknowledged_record_fails_the_run() -> None:
         assert "LOST" in out
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_a_batch_with_other_content_counts_as_lost() -> None:
     def swap(broker: FakeBroker, message: Message, version: int) -> Message | None:
@@ -190,6 +192,7 @@ async def test_without_a_command_the_ack_modes_are_compared() -> None:
         assert "Every acknowledged record was found in the log." in out
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_an_unreachable_bootstrap_address() -> None:
     async with FakeCluster() as cluster:
@@ -202,6 +205,7 @@ async def test_an_unreachable_bootstrap_address() -> None:
         assert "Traceback" not in out + err
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("arguments", "complaint"),
     [
@@ -236,6 +240,7 @@ def test_usage_errors_are_reported_before_anything_starts(
     assert not done.stdout
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_failover_rejects_a_cluster_that_it_cannot_kill() -> None:
     async with FakeCluster() as cluster:
@@ -245,6 +250,7 @@ async def test_failover_rejects_a_cluster_that_it_cannot_kill() -> None:
         assert not cluster.topics
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_a_metrics_port_in_use_is_reported_in_one_line() -> None:
     async with FakeCluster() as cluster:
@@ -259,6 +265,7 @@ async def test_a_metrics_port_in_use_is_reported_in_one_line() -> None:
         assert err.count("\n") == 1
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_one_request_at_a_time_whatever_the_number_of_connections() -> None:
     async with FakeCluster() as cluster:
@@ -300,7 +307,7 @@ async def test_one_request_at_a_time_whatever_the_number_of_connections() -> Non
         assert most == 1
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 async def test_an_unreachable_rate_is_reported() -> None:
     async with FakeCluster() as cluster:
         process = await bench(
@@ -326,7 +333,7 @@ async def test_an_unreachable_rate_is_reported() -> None:
         assert "latencies include the wait for the load generator itself" in out
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 async def test_ctrl_c_prints_partial_results_and_deletes_the_topic(number: signal.Signals) -> None:
     async with FakeCluster() as cluster:
@@ -354,7 +361,7 @@ async def test_ctrl_c_prints_partial_results_and_deletes_the_topic(number: signa
         assert not cluster.topics
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 async def test_two_targets_alternate_and_the_files_contain_every_round(tmp_path: Path) -> None:
     async with FakeCluster() as one, FakeCluster() as other:
         process = await bench(
@@ -426,7 +433,7 @@ async def test_two_targets_alternate_and_the_files_contain_every_round(tmp_path:
     assert "<script" not in page
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 async def test_several_load_generators_divide_the_partitions() -> None:
     async with FakeCluster() as cluster:
         process = await bench(

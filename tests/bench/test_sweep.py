@@ -15,7 +15,7 @@ from pegel.testing import LocalCluster
 from pegel_bench.load.spec import TOPIC_PREFIX
 from tests.bench.running import bench, finished
 
-pytestmark = [pytest.mark.long, pytest.mark.process]
+pytestmark = [pytest.mark.nightly, pytest.mark.process]
 
 VALUES = (1, 6)
 

@@ -10,7 +10,7 @@ import pytest
 from pegel.testing import LocalCluster
 from tests.bench.running import bench, finished
 
-pytestmark = [pytest.mark.long, pytest.mark.process]
+pytestmark = [pytest.mark.nightly, pytest.mark.process]
 
 
 def test_transactions_of_several_sizes_and_producers() -> None:

@@ -18,6 +18,7 @@ import pytest
 
 import pegel
 from dev.support.node import free_port
+from dev.support.tiers import marked
 from pegel_bench.chaos.lan import why_not
 from pegel_broker.config.server_properties import node_config
 from pegel_controller.config import broker_key
@@ -257,13 +258,19 @@ def _up(file: Path, root: Path) -> set[str]:
 @pytest.mark.process
 @pytest.mark.long
 @pytest.mark.skipif(bool(why_not()), reason=why_not())
-@pytest.mark.parametrize("file", sorted(FOLDER.glob("*.yml")), ids=lambda file: file.stem)
+@pytest.mark.parametrize(
+    "file",
+    marked(
+        sorted(FOLDER.glob("*.yml")), pytest.mark.nightly, except_for=[FOLDER / "three-nodes.yml"]
+    ),
+    ids=lambda file: file.stem,
+)
 def test_compose_files_run_unchanged(file: Path, tmp_path: Path) -> None:
     _up(file, tmp_path / "run")
 
 
 @pytest.mark.process
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.skipif(bool(why_not()), reason=why_not())
 @pytest.mark.parametrize("file", sorted(CONVENTIONS.glob("*.yml")), ids=lambda file: file.stem)
 def test_files_for_other_images_run_and_keep_their_records(file: Path, tmp_path: Path) -> None:

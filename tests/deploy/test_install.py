@@ -49,6 +49,7 @@ def _add(file: Path, line: str) -> None:
     file.write_text(f"{file.read_text()}{line}\n")
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("listening", [set(), {"h2"}])
 def test_the_first_hosts_do_not_wait_for_the_others(empty: FakeHost, listening: set[str]) -> None:
     empty.listening, empty.pages = listening, [None, "it is starting"]
@@ -57,6 +58,7 @@ def test_the_first_hosts_do_not_wait_for_the_others(empty: FakeHost, listening: 
     assert (empty.root / "usr/local/bin/pegel").readlink() == empty.root / "opt/pegel/bin/pegel"
 
 
+@pytest.mark.ci
 def test_a_node_that_has_only_its_identity_waits_for_the_last_host(host: FakeHost) -> None:
     (host.root / "var/lib/pegel/log/orders-0").rmdir()
     host.listening, host.pages = {"h2"}, ["waiting for controller 3"]
@@ -64,6 +66,7 @@ def test_a_node_that_has_only_its_identity_waits_for_the_last_host(host: FakeHos
     assert host.said.endswith("h3: install there next\n")
 
 
+@pytest.mark.ci
 def test_it_returns_when_the_replicas_are_in_sync(host: FakeHost) -> None:
     _plan(host, setting="log.retention.hours=48\nssl.key.password=hunter2")
     host.pages = [None, "2 replicas not in sync", "1 replica not in sync", ""]
@@ -73,6 +76,7 @@ def test_it_returns_when_the_replicas_are_in_sync(host: FakeHost) -> None:
     assert "hunter2" not in host.said
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("service", ["registry", "mirror"])
 def test_a_release_without_the_command_of_a_service_is_refused(
     host: FakeHost, service: str
@@ -83,12 +87,14 @@ def test_a_release_without_the_command_of_a_service_is_refused(
     assert f"has no `pegel {service}`, which this host runs" in host.refusal()
 
 
+@pytest.mark.ci
 def test_a_mirror_that_is_turned_off_needs_no_command(host: FakeHost) -> None:
     (host.root / "etc/pegel/mirror.toml").touch()
     host.lacking, host.mirror_runs, host.mirror_is_enabled = {"mirror"}, False, False
     assert host.install() == ""
 
 
+@pytest.mark.ci
 def test_a_mirror_that_does_not_come_back_fails_the_installation(host: FakeHost) -> None:
     (host.root / "etc/pegel/mirror.toml").touch()
     _plan(host, setting="log.retention.hours=48")
@@ -99,6 +105,7 @@ def test_a_mirror_that_does_not_come_back_fails_the_installation(host: FakeHost)
     assert host.install() == ""
 
 
+@pytest.mark.ci
 def test_a_mirror_that_was_stopped_before_is_only_named(host: FakeHost) -> None:
     (host.root / "etc/pegel/mirror.toml").touch()
     _plan(host, setting="log.retention.hours=48")
@@ -107,6 +114,7 @@ def test_a_mirror_that_was_stopped_before_is_only_named(host: FakeHost) -> None:
     assert "stays stopped" in host.said
 
 
+@pytest.mark.ci
 def test_a_second_run_restarts_the_services_that_the_first_did_not_reach(host: FakeHost) -> None:
     (host.root / "etc/pegel/mirror.toml").touch()
     _plan(host, "--registry")
@@ -118,6 +126,7 @@ def test_a_second_run_restarts_the_services_that_the_first_did_not_reach(host: F
         assert host.registry_restarts == 1
 
 
+@pytest.mark.ci
 def test_a_second_run_restarts_nothing_and_goes_on_waiting(host: FakeHost) -> None:
     host.pages = ["1 replica not in sync"]
     assert "no other host may stop" in host.install()
@@ -126,6 +135,7 @@ def test_a_second_run_restarts_nothing_and_goes_on_waiting(host: FakeHost) -> No
     assert host.restarts == ["pegel"]
 
 
+@pytest.mark.ci
 def test_a_process_that_somebody_else_started_is_restarted(host: FakeHost) -> None:
     """The install.sh of an earlier release may have done that, with another package."""
     host.restarts.append("pegel")
@@ -133,12 +143,14 @@ def test_a_process_that_somebody_else_started_is_restarted(host: FakeHost) -> No
     assert len(host.restarts) == 3
 
 
+@pytest.mark.ci
 def test_a_node_that_cannot_start_is_never_a_success(host: FakeHost) -> None:
     host.crashes, host.listening = True, set()
     for _ in range(2):
         assert "node 1 failed" in host.install()
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("line", "problem"),
     [
@@ -156,10 +168,12 @@ def test_a_mistake_stops_no_node(host: FakeHost, line: str, problem: str) -> Non
     assert problem in host.refusal()
 
 
+@pytest.mark.ci
 def test_the_files_of_another_host_are_refused(empty: FakeHost) -> None:
     assert "these files are for h2, and this is h1" in empty.refusal("h2")
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("by_last_release", [False, True])
 def test_settings_that_were_added_on_the_host_are_not_lost(
     host: FakeHost, by_last_release: bool
@@ -188,6 +202,7 @@ def test_a_node_stops_only_if_the_cluster_can_spare_it(host: FakeHost) -> None:
     assert host.restarts == ["pegel", "pegel", "pegel", "pegel@2"]
 
 
+@pytest.mark.ci
 def test_a_new_retention_reaches_the_second_host_too(host: FakeHost) -> None:
     """The first host has made the cluster degraded. With a topic of one replica, no node could
     fail unnoticed, but that was so while it was healthy as well."""
@@ -201,6 +216,7 @@ def test_a_new_retention_reaches_the_second_host_too(host: FakeHost) -> None:
     assert host.install() == ""
 
 
+@pytest.mark.ci
 def test_no_step_of_replacing_the_authority_can_be_left_out(host: FakeHost) -> None:
     for planned, missed in (["trust-new", "use-new"], "authority.pem"), (["drop-old"], "node.pem"):
         for step in planned:

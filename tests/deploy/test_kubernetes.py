@@ -142,6 +142,7 @@ def test_options_stay_until_they_are_given_again(tmp_path: Path) -> None:
     assert claim["spec"]["storageClassName"] == "fast"
 
 
+@pytest.mark.ci
 @pytest.mark.process
 @pytest.mark.skipif(bool(missing(RELEASES["format-3"])), reason="needs the project's history")
 def test_a_folder_of_the_last_release_keeps_its_options(tmp_path: Path) -> None:
@@ -216,7 +217,7 @@ def test_files_that_cannot_be_written_are_reported_and_written_later(tmp_path: P
 
 
 @pytest.mark.process
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.skipif(bool(why_not()), reason=why_not())
 def test_pods_survive_a_rolling_restart_and_another_joins(tmp_path: Path) -> None:
     assert _plan(tmp_path / "plan") == ""

@@ -20,6 +20,7 @@ from click.testing import CliRunner
 from cryptography import x509
 
 import pegel
+from dev.support.tiers import marked
 from dev.support.waiting import wait_until
 from pegel.runtime.certificates import certificates_in
 from pegel.runtime.version import current_version
@@ -165,7 +166,9 @@ def test_systemd_does_not_wait_for_a_release_that_never_says_it_is_ready(tmp_pat
             assert kind == "notify" or "NotifyAccess=main" in lines
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "latin-1"])
+@pytest.mark.parametrize(
+    "encoding", marked(["utf-8-sig", "utf-16", "latin-1"], pytest.mark.ci, except_for=["utf-8-sig"])
+)
 def test_custom_settings_are_kept_however_an_editor_saved_them(
     tmp_path: Path, encoding: str
 ) -> None:

@@ -59,7 +59,7 @@ def output(tmp_path: Path) -> Path:
     return tmp_path / "plan"
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", pytest.param("utf-16", marks=pytest.mark.ci)])
 def test_added_brokers_get_the_settings_for_all_hosts(output: Path, encoding: str) -> None:
     (output / SHARED).write_bytes("# für immer\r\nlog.retention.hours = -1".encode(encoding))
     _plan(output, *HOSTS, "h4", "--brokers=2", "--sync")
@@ -70,6 +70,7 @@ def test_added_brokers_get_the_settings_for_all_hosts(output: Path, encoding: st
     assert _values(output, "log.retention.hours") == [None] * 8
 
 
+@pytest.mark.ci
 @pytest.mark.process
 @pytest.mark.skipif(bool(missing(RELEASES["format-3"])), reason="needs the project's history")
 def test_a_folder_of_the_last_release_keeps_its_options_and_settings(tmp_path: Path) -> None:

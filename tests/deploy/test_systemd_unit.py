@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.tiers import marked
 from pegel_deploy.plan import unit_of_further_brokers
 
 pytestmark = pytest.mark.process
@@ -20,7 +21,14 @@ EXPOSURE_MAX = 20
 
 
 @pytest.mark.skipif(TOOL is None, reason="needs systemd-analyze")
-@pytest.mark.parametrize("name", ["pegel.service", "pegel@2.service", "pegel-mirror.service"])
+@pytest.mark.parametrize(
+    "name",
+    marked(
+        ["pegel.service", "pegel@2.service", "pegel-mirror.service"],
+        pytest.mark.ci,
+        except_for=["pegel.service"],
+    ),
+)
 def test_systemd_accepts_the_unit(name: str, tmp_path: Path) -> None:
     assert TOOL is not None
     unit = tmp_path / name

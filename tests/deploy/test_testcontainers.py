@@ -13,6 +13,7 @@ import pytest
 
 import pegel
 from dev.support.node import free_port
+from dev.support.tiers import marked
 
 IMAGE = Path(__file__).resolve().parents[2] / "deploy/image"
 COMMON = {
@@ -78,7 +79,7 @@ MODULES = {
 
 
 @pytest.mark.process
-@pytest.mark.parametrize("module", MODULES)
+@pytest.mark.parametrize("module", marked(MODULES, pytest.mark.ci, except_for=["java"]))
 def test_a_module_starts_the_image(module: str, tmp_path: Path) -> None:
     """The script runs on the files of the image, in a folder in place of the root directory."""
     environment, ready, script = MODULES[module]

@@ -59,6 +59,7 @@ services:
 """
 
 
+@pytest.mark.nightly
 @pytest.mark.java
 @pytest.mark.process
 @pytest.mark.skipif(bool(why_not()), reason=why_not())

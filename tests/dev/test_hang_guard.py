@@ -15,6 +15,7 @@ def test_hangs_while_cleaning_up():
 """
 
 
+@pytest.mark.ci
 @pytest.mark.process
 def test_a_test_that_outlasts_its_timeout_is_named_and_ended(tmp_path):
     (tmp_path / "test_some.py").write_text(HANGING)

@@ -9,6 +9,7 @@ from collections.abc import Iterable
 import pytest
 
 from dev.support.linearizability import NEVER, UNKNOWN, Model, Operation, check
+from dev.support.tiers import quick_first
 
 
 def _register(state: int, operation: Operation) -> Iterable[int]:
@@ -111,7 +112,7 @@ def test_objects_are_checked_separately() -> None:
     assert not check(model, history).linearizable
 
 
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", quick_first(range(60), quick=6))
 def test_it_agrees_with_an_exhaustive_search(seed: int) -> None:
     r = random.Random(seed)
     history = []

@@ -16,7 +16,7 @@ from dev.support.processes import WAIT
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 OFFLINE = 'pegel_log_dir_offline{dir="'
 
 

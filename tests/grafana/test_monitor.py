@@ -220,6 +220,7 @@ def test_grafana_gets_its_own_files_and_finds_its_bundled_plugins(tmp_path):
     assert Path(variables["GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH"]).is_file()
 
 
+@pytest.mark.nightly
 @pytest.mark.process
 @pytest.mark.prometheus
 def test_a_grafana_that_fails_does_not_end_prometheus(tmp_path, monkeypatch):

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import click
+import pytest
 
 from pegel_tools.cli.main import pegel
 from tests.repository.sources import ROOT, nodes
@@ -58,6 +59,7 @@ def _wrong(words: list[str]) -> str:
     return ""
 
 
+@pytest.mark.ci
 def test_every_suggested_command_exists() -> None:
     wrong, seen = [], 0
     for path in [*SOURCES, *PAGES]:

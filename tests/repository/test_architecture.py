@@ -11,6 +11,8 @@ import pytest
 
 from tests.repository.sources import ROOT, nodes
 
+pytestmark = pytest.mark.ci
+
 SOURCES = ("client", "tools", "controller", "broker", "bench", "deploy", "dev", "tests")
 _IDENTIFIER = re.compile(r"[A-Za-z_]\w*")
 _PATH = re.compile(r"[\w.-]*/[\w./-]*")

@@ -11,6 +11,8 @@ import uvloop
 from dev.support.steady_time import SteadyLoop, steady_time
 from tests.repository.sources import ROOT
 
+pytestmark = pytest.mark.ci
+
 __all__ = ["steady_time"]
 
 FAILING = """

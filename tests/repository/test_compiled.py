@@ -98,7 +98,7 @@ def test_a_compiled_wheel_reads_and_writes_the_same_records(tmp_path: Path) -> N
     digests = ("-m", "dev.simulation.cluster", "--digest", *seeds)
     assert compiled(*digests) == _python(*digests)
 
-    for paths, left_out in (_CORE, "ci or nightly"), (_RECORDS, "long or java"):
+    for paths, left_out in (_CORE, "ci or nightly"), (_RECORDS, "long or nightly or java"):
         options = (
             "-q",
             "-p",

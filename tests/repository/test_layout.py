@@ -5,7 +5,11 @@ from __future__ import annotations
 import ast
 import re
 
+import pytest
+
 from tests.repository.sources import ROOT, files, nodes
+
+pytestmark = pytest.mark.ci
 
 # Tests of all packages together, and of the rules for the repository.
 ACROSS_FOLDERS = {"system", "repository"}

@@ -41,7 +41,7 @@ import pegel_bench.bench
 """
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_every_lower_bound_works(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PEGEL_COMPILE", "0")
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]

@@ -14,6 +14,8 @@ import pytest
 from pegel_tools.cli import value_types
 from pegel_tools.cli.main import pegel
 
+pytestmark = pytest.mark.ci
+
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [
     *(ROOT / f"{name}.md" for name in ("README", "ARCHITECTURE", "CONTRIBUTING", "SECURITY")),

@@ -79,6 +79,7 @@ def wheels(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     return found
 
 
+@pytest.mark.ci
 def test_links_stay_within_the_checkout() -> None:
     """`python -m build` and pip refuse an sdist with other links."""
     links = [path for path in (ROOT / "deploy").rglob("*") if path.is_symlink()]
@@ -88,7 +89,7 @@ def test_links_stay_within_the_checkout() -> None:
         assert link.resolve(strict=True).is_relative_to(ROOT), link
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_all_sources_lead_to_the_same_package(wheels: dict[str, Path]) -> None:
     assert len({wheel.name for wheel in wheels.values()}) == 1
     contents = [
@@ -98,7 +99,7 @@ def test_all_sources_lead_to_the_same_package(wheels: dict[str, Path]) -> None:
     assert contents[0] == contents[1] == contents[2]
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.process
 @pytest.mark.parametrize("version", pythons())
 def test_an_installed_package_has_everything(

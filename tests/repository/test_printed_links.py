@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.ci
+
 ROOT = Path(__file__).resolve().parents[2]
 _SHIPPED = ("client", "tools", "controller", "broker", "bench", "deploy", "grafana")
 _ALERTS = """

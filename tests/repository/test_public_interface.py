@@ -14,6 +14,8 @@ from dev.public_interface.compare import breaks
 from dev.public_interface.python_api import DOCUMENTED_MODULES
 from dev.public_interface.snapshots import COMMITS, ROOT, describe, read
 
+pytestmark = pytest.mark.ci
+
 # Differences that break no program, by the reason.
 HARMLESS = {
     "the first address is still tried": [

@@ -16,6 +16,8 @@ from dev.public_interface.declared import source_files
 from dev.public_interface.snapshots import ROOT, read
 from pegel import _aliases
 
+pytestmark = pytest.mark.ci
+
 # Internal modules and folders without a successor.
 REMOVED = (
     "pegel.producer.loan",

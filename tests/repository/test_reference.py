@@ -11,6 +11,8 @@ import pegel
 from dev.manual import commands, python_api, site
 from dev.manual.prose import paragraphs
 
+pytestmark = pytest.mark.ci
+
 REFERENCE = site.DOCS / "reference"
 
 

@@ -17,6 +17,8 @@ import pytest
 
 from tests.repository.sources import ROOT, files, nodes
 
+pytestmark = pytest.mark.ci
+
 SOURCES = {
     "pegel": ROOT / "client" / "pegel",
     "pegel_tools": ROOT / "tools" / "pegel_tools",

@@ -3,7 +3,11 @@
 import re
 from pathlib import Path
 
+import pytest
+
 from pegel_broker.replication.partition import standing
+
+pytestmark = pytest.mark.ci
 
 ROOT = Path(__file__).resolve().parents[2]
 

@@ -1,14 +1,16 @@
-"""The table of tiers names tests that exist, and CI notices a test that is skipped."""
+"""Cases get the markers of their tiers, and CI notices a test that is skipped."""
 
 import os
 import subprocess
 import sys
-import tomllib
 
 import pytest
 
 from dev.support.skip_guard import VARIABLE
-from dev.support.tiers import TABLE, Moves
+from dev.support.tiers import marked, quick_first
+from tests.repository.sources import ROOT
+
+pytestmark = pytest.mark.ci
 
 SKIPPING = """
 import pytest
@@ -25,19 +27,18 @@ def test_known_failure():
 """
 
 
-def test_each_entry_of_the_table_names_a_test() -> None:
-    files = {str(path.relative_to(TABLE.parent)): path for path in TABLE.parent.rglob("test_*.py")}
-    for entries in tomllib.loads(TABLE.read_text()).values():
-        for entry in entries:
-            file, _, function = entry.partition("::")
-            texts = (path.read_text() for name, path in files.items() if name.startswith(file))
-            assert any(f"def {function}" in text for text in texts), f"update {entry} in {TABLE}"
+def test_each_seed_is_in_one_tier() -> None:
+    in_ci = [pytest.param(seed, marks=pytest.mark.ci) for seed in (1, 2)]
+    at_night = pytest.param(3, marks=pytest.mark.nightly)
+    assert quick_first(range(3), quick=1) == [0, *in_ci]
+    assert quick_first(range(4), quick=1, ci=2) == [0, *in_ci, at_night]
 
 
-def test_the_longest_entry_says_what_stays() -> None:
-    moves = Moves({"a/": 1, "a/b.py": "quick"})
-    tests = ["a/a.py::f[1]", "a/a.py::f[2]", "a/a.py::g", "a/b.py::f", "a/b.py::quick", "c.py::f"]
-    assert [test for test in tests if moves.takes(f"tests/{test}")] == ["a/a.py::f[2]", "a/b.py::f"]
+def test_a_case_stays_by_its_name() -> None:
+    cases = marked(["a", "b"], pytest.mark.ci, except_for=["b"])
+    assert cases == [pytest.param("a", marks=pytest.mark.ci), "b"]
+    with pytest.raises(ValueError, match="renamed"):
+        marked(["a", "b"], pytest.mark.ci, except_for=["renamed"])
 
 
 @pytest.mark.process
@@ -47,7 +48,7 @@ def test_an_unexpected_skip_is_a_failure(tmp_path) -> None:
     options = ["-q", "-p", "dev.support.skip_guard", "--continue-on-collection-errors"]
     done = subprocess.run(
         [sys.executable, "-m", "pytest", *options, tmp_path],
-        cwd=TABLE.parents[1],
+        cwd=ROOT,
         env=os.environ | {VARIABLE: "1"},
         capture_output=True,
         text=True,

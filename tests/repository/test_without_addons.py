@@ -139,6 +139,7 @@ def _python(core: Path, *arguments: str) -> str:
     return done.stdout
 
 
+@pytest.mark.ci
 def test_only_the_lines_of_addons_are_removed() -> None:
     before = """
         from shop.addons.gifts import Gift, wrapped
@@ -192,7 +193,7 @@ def test_every_module_of_the_core_can_be_imported(core: Path) -> None:
     assert [path for path in found if not Path(path).is_relative_to(core)] == []
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.process
 def test_the_demo_passes_without_addons(core: Path) -> None:
     """Its exit code is 0 only if nothing was lost, duplicated or reordered."""
@@ -208,7 +209,7 @@ print(json.dumps(list(advertised())))
 """
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_the_apis_of_addons_are_not_advertised(core: Path) -> None:
     keys = set(json.loads(_python(core, "-c", _ADVERTISED)))
     assert {ApiKey.PRODUCE, ApiKey.FETCH, ApiKey.CONSUMER_GROUP_HEARTBEAT} <= keys
@@ -226,7 +227,7 @@ def _cluster(directory: Path) -> Iterator[tuple[LocalCluster, pegel.Client]]:
         yield cluster, client
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.process
 def test_the_progress_of_a_queue_survives_a_run_without_addons(
     core: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -63,6 +63,7 @@ def test_host_faults_require_hosts() -> None:
     assert "there is no fault 'pulled-cable' here (with --hosts it exists)" in found.output
 
 
+@pytest.mark.ci
 @pytest.mark.process
 @pytest.mark.skipif(bool(why_not()), reason=why_not())
 def test_hosts_can_be_disconnected_from_each_other() -> None:

@@ -60,7 +60,7 @@ def test_abandoned_transactions_end() -> None:
     assert copying.failed == ""
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_a_second_ctrl_c_leaves_no_process_behind() -> None:
     """It comes while the first one ends the clients, so some of them go on."""
     program = """

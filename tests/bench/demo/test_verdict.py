@@ -45,7 +45,7 @@ def test_a_file_that_was_not_read_is_lost() -> None:
     assert compare({b"h.py": [b"x", b"y"]}, {}).lost == 2
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_the_corpus_is_the_standard_library_up_to_the_limit() -> None:
     files = list(standard_library(limit_lines=5_000))
     assert sum(len(f.lines) for f in files) == 5_000

@@ -491,6 +491,7 @@ async def test_many_groups_are_deleted_a_few_at_a_time(monkeypatch: pytest.Monke
     assert max(deleted_in.values()) == 2
 
 
+@pytest.mark.ci
 async def test_a_thousand_groups_can_be_listed_and_described() -> None:
     names = [f"group-{n:04}" for n in range(1_000)]
     async with node_with_coordinator() as (_, client):

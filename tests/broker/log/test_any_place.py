@@ -8,7 +8,7 @@ from random import Random
 import pytest
 
 from dev.support.logs import NOW, TOPIC_ID, Harness, config, drain, read, settle
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel.protocol.record_batch.batch import iter_batches, read_header
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
@@ -158,7 +158,7 @@ class History:
             assert (found and found[:2]) == next((r for r in records if r[1] >= wanted), None)
 
 
-@pytest.mark.parametrize("seed", quick_first(range(100), 12))
+@pytest.mark.parametrize("seed", quick_first(range(100), quick=3, ci=14))
 async def test_reads_and_lookups_match_the_content(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -14,6 +14,7 @@ import pytest
 from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, config, drain, read_all, settle
 from dev.support.memory_disk import MemoryDisk
 from dev.support.node import TIMEOUT, produce, records, running_node
+from dev.support.tiers import marked
 from pegel.protocol.record_batch.batch import (
     HEADER_SIZE,
     compute_crc,
@@ -116,7 +117,14 @@ async def test_compaction_waits_for_more_urgent_work(monkeypatch: pytest.MonkeyP
     assert log.cleaned_offset == log.segments[-1].base_offset
 
 
-@pytest.mark.parametrize("codec", [Codec.NONE, Codec.GZIP, Codec.LZ4, Codec.ZSTD, Codec.SNAPPY])
+@pytest.mark.parametrize(
+    "codec",
+    marked(
+        [Codec.NONE, Codec.GZIP, Codec.LZ4, Codec.ZSTD, Codec.SNAPPY],
+        pytest.mark.ci,
+        except_for=[Codec.NONE, Codec.GZIP],
+    ),
+)
 async def test_the_newest_record_of_each_key_remains_at_its_offset(codec: Codec) -> None:
     h = Harness()
     manager = await h.manager(_compacted())

@@ -16,6 +16,7 @@ import pytest
 from dev.support.compaction_history import records_of
 from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, config, drain, read_all, settle
 from dev.support.memory_disk import MemoryFile
+from dev.support.tiers import quick_first
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_broker.log import PartitionLog
 from pegel_broker.log.checkpoint_files import RECOVERY_POINT_FILE
@@ -302,7 +303,7 @@ async def test_memory_is_held_only_during_a_pass(monkeypatch: pytest.MonkeyPatch
 
 
 @pytest.mark.parametrize("collides", [False, True])
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", quick_first(range(10), quick=3))
 def test_the_table_agrees_with_a_dict_until_it_is_full(
     seed: int, collides: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:

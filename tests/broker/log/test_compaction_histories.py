@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from dev.support.compaction_history import History
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 
 
-@pytest.mark.parametrize("seed", quick_first(range(48), 16))
+@pytest.mark.parametrize("seed", quick_first(range(48), quick=4, ci=17))
 async def test_the_newest_values_survive_any_history(seed: int) -> None:
     await History(seed).run(150)

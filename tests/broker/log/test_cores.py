@@ -7,6 +7,7 @@ import uuid
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import BatchHeader
 from pegel_broker.log import LogError, checkpoint_files
@@ -108,7 +109,7 @@ def test_inactive_producers_expire() -> None:
     assert table.check(_header(77)) is None
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", quick_first(range(20), quick=6))
 def test_an_index_lookup_finds_the_same_as_a_linear_scan(seed: int) -> None:
     rng = random.Random(seed)
     index = SegmentIndex()

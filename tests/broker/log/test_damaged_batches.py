@@ -19,7 +19,7 @@ from kio.serial.readers import (
 )
 
 from dev.support.logs import NOW, Harness, config, read_all
-from dev.support.seeds import quick_first
+from dev.support.tiers import marked, quick_first
 from dev.support.unreadable_batches import with_payload
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import Codec, decode_batch, encode_batch, read_header
@@ -132,8 +132,8 @@ def _sent(r, codec):
     return with_payload(batch, payload, attributes=codec, **fields), where < 6
 
 
-@pytest.mark.parametrize("seed", quick_first(range(10), 1))
-@pytest.mark.parametrize("codec", Codec)
+@pytest.mark.parametrize("seed", quick_first(range(10), quick=1, ci=1))
+@pytest.mark.parametrize("codec", marked(Codec, pytest.mark.ci, except_for=[Codec.NONE]))
 async def test_what_a_log_accepts_can_be_read(codec, seed):
     r, verdicts = Random(seed), Counter()
     manager = await Harness().manager()

@@ -6,6 +6,7 @@ import random
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.runtime.reserved_space import reserve_of
 from pegel_broker.log.directory.disk_reserve import DiskReserve
 
@@ -86,7 +87,7 @@ def test_the_reserve_depends_on_the_size_of_the_disk(
     assert found == (reserve // 50 if reserve == total else reserve)
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", quick_first(range(20), quick=6))
 def test_clients_never_take_the_reserve(seed: int) -> None:
     """Whatever other programs write and delete, at a check of the free space or between two."""
     r = random.Random(seed)

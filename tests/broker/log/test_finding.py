@@ -7,6 +7,7 @@ import random
 import pytest
 
 from dev.support.logs import batch
+from dev.support.tiers import quick_first
 from pegel_broker.log.segments.reading import MisreadError, find_batches
 
 
@@ -25,7 +26,7 @@ def _segment(choose: random.Random) -> tuple[bytes, list[tuple[int, int, int, in
     return data, places
 
 
-@pytest.mark.parametrize("seed", range(300))
+@pytest.mark.parametrize("seed", quick_first(range(300), quick=6))
 def test_all_batches_within_the_limit_are_found(seed: int) -> None:
     choose = random.Random(seed)
     data, places = _segment(choose)

@@ -6,6 +6,7 @@ from random import Random
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel_broker.log.producers.last_stable_offset import OpenTransactions
 
 
@@ -26,7 +27,7 @@ def test_a_transaction_is_unstable_until_its_marker_is_committed() -> None:
     assert (unstable.first_offset, len(unstable)) == (None, 0)
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", quick_first(range(20), quick=6))
 def test_it_is_the_first_offset_of_any_transaction_without_a_committed_marker(seed: int) -> None:
     random, unstable = Random(seed), OpenTransactions({})
     markers: dict[int, int | None] = {}  # by first offset

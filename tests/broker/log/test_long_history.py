@@ -23,6 +23,7 @@ from dev.support.logs import (
     settle,
 )
 from dev.support.memory_disk import MemoryDisk, MemoryFile
+from dev.support.tiers import marked
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_broker.log.directory import checkpointing, log_directory, save_turns
@@ -122,7 +123,7 @@ def assert_flat(small, large):
     assert large.bytes <= 1.5 * small.bytes, (small, large)
 
 
-@pytest.mark.parametrize("append", HISTORIES)
+@pytest.mark.parametrize("append", marked(HISTORIES, pytest.mark.ci, except_for=[plain]))
 def test_recovery_after_a_kill_reads_only_the_tail(append):
     async def measure(count):
         harness, log = await aged(append, count)
@@ -140,7 +141,7 @@ def test_recovery_after_a_kill_reads_only_the_tail(append):
     assert_flat(*at_n_and_ten_n(measure))
 
 
-@pytest.mark.parametrize("append", HISTORIES)
+@pytest.mark.parametrize("append", marked(HISTORIES, pytest.mark.ci, except_for=[plain]))
 def test_a_truncation_reads_only_the_tail(append):
     async def measure(count):
         _, log = await aged(append, count)

@@ -17,7 +17,7 @@ from dev.support.logs import (
     read_all,
     settle,
 )
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel.protocol.record_batch.batch import read_header
 from pegel_broker.log import LogManager, PartitionLog
 
@@ -116,7 +116,7 @@ async def _step(
     return manager, log
 
 
-@pytest.mark.parametrize("seed", quick_first(range(60), 30))
+@pytest.mark.parametrize("seed", quick_first(range(60), quick=6, ci=29))
 async def test_the_log_matches_the_model(seed: int) -> None:
     rng = random.Random(seed)
     harness = Harness(seed=seed)

@@ -25,6 +25,7 @@ from dev.support.logs import (
     drain,
     read_all,
 )
+from dev.support.tiers import quick_first
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_broker.log import LogConfig, LogError, LogManager, PartitionLog, ReadResult
 from pegel_broker.log.compaction.cleaner import Cleaner
@@ -286,12 +287,12 @@ def _run(seed: int) -> None:
         runner.run(Overlaps(seed).run())
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", quick_first(range(8), quick=6))
 def test_concurrent_operations_keep_all_records(seed: int) -> None:
     _run(seed)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", range(100, 400))
+@pytest.mark.parametrize("seed", quick_first(range(100, 400), quick=0, ci=5))
 def test_many_more(seed: int) -> None:
     _run(seed)

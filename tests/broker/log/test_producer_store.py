@@ -9,6 +9,7 @@ import struct
 import crc32c
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel_broker.log import columns
 from pegel_broker.log.producers import snapshot_part
 from pegel_broker.log.producers.producer import ProducedBatch, Producer
@@ -40,7 +41,7 @@ def _change(producer, rng, offset):
     del producer.batches[:-5]
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", quick_first(range(20), quick=6))
 def test_the_store_matches_a_dictionary_in_whatever_order_it_is_packed(seed):
     rng = random.Random(seed)
     store, model, frozen = ProducerStore(), {}, []
@@ -107,7 +108,7 @@ def test_a_snapshot_of_kafka_need_not_be_sorted():
     assert (len(snapshot), snapshot.get(3)) == (4, None)
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", quick_first(range(10), quick=6))
 def test_columns_agree_with_a_loop(seed):
     rng = random.Random(seed)
     rows = [(rng.randint(-(2**40), 2**40), rng.randint(-3, 3)) for _ in range(rng.randrange(20))]

@@ -16,6 +16,7 @@ from dev.support.logs import (
     reopen,
     settle,
 )
+from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel_broker.log import LogError, PartitionLog
@@ -310,7 +311,7 @@ async def test_flush_messages_1_loses_nothing_in_a_power_failure() -> None:
     assert content.startswith(kept)
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", quick_first(range(20), quick=6))
 async def test_any_part_of_unsynced_files_may_survive_a_power_failure(seed: int) -> None:
     harness = Harness()
     manager = await harness.manager(config(segment_bytes=500))

@@ -17,9 +17,10 @@ from dev.support.logs import (
     drain,
     settle,
 )
+from dev.support.tiers import quick_first
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", quick_first(range(8), quick=6))
 async def test_a_timestamp_lookup_finds_the_same_as_a_linear_scan(seed: int) -> None:
     rng = random.Random(seed)
     harness = Harness()

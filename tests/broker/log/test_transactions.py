@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 import pytest
 
 from dev.support.logs import NOW, TOPIC_ID, Harness, admit, config, drain, settle
+from dev.support.tiers import quick_first
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.record_batch.control import EndMarker
 from pegel_broker.log import LogManager, PartitionLog
@@ -176,6 +177,6 @@ class Life:
             assert told == aborted
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", quick_first(range(20), quick=6))
 async def test_the_log_knows_open_and_aborted_transactions(seed: int) -> None:
     await Life(seed).run(100)

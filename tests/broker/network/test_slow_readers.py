@@ -107,8 +107,8 @@ async def _assert_nothing_is_held(node: NodeUnderTest) -> None:
     )
 
 
-@pytest.mark.parametrize("run_loop", [asyncio.run, uvloop.run])
-@pytest.mark.parametrize("cached", [True, False])
+@pytest.mark.parametrize("run_loop", [asyncio.run, pytest.param(uvloop.run, marks=pytest.mark.ci)])
+@pytest.mark.parametrize("cached", [True, pytest.param(False, marks=pytest.mark.ci)])
 def test_a_large_response_is_complete_and_in_order(
     run_loop: Callable[[Coroutine[None, None, None]], None], cached: bool
 ) -> None:
@@ -328,7 +328,7 @@ async def test_a_client_that_never_reads_its_response_is_closed_as_idle() -> Non
         await _assert_nothing_is_held(node)
 
 
-@pytest.mark.parametrize("asked", [1 << 30, 3 * BATCH_BYTES])
+@pytest.mark.parametrize("asked", [1 << 30, pytest.param(3 * BATCH_BYTES, marks=pytest.mark.ci)])
 async def test_the_broker_limits_a_response_but_the_first_batch_is_complete(asked: int) -> None:
     """As in Kafka: the smaller one of the request's max_bytes and the broker's fetch.max.bytes."""
     async with running_node(fetch_max_bytes=5 * BATCH_BYTES + 1_000) as node:

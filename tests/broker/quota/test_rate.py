@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel_broker.quota.rate import RateMeter, Windows, wait_until_within
 
 TEN_AND_ONE = Windows(11, 1.0)
@@ -40,7 +40,7 @@ def test_the_throttle_time_brings_the_rate_down_to_the_quota() -> None:
     assert wait_until_within(150, 190, elapsed) == 0
 
 
-@pytest.mark.parametrize("seed", quick_first(range(200), 20))
+@pytest.mark.parametrize("seed", quick_first(range(200), quick=4, ci=16))
 def test_the_average_covers_exactly_its_windows(seed: int) -> None:
     """Whenever bytes arrive: everything in the period counts, and nothing that is a window
     older."""
@@ -63,7 +63,7 @@ def test_the_average_covers_exactly_its_windows(seed: int) -> None:
         assert elapsed <= windows.span + windows.seconds + 1e-9 or windows.number == 1
 
 
-@pytest.mark.parametrize("seed", quick_first(range(100), 10))
+@pytest.mark.parametrize("seed", quick_first(range(100), quick=4, ci=6))
 def test_a_client_that_respects_throttle_times_stays_within_its_quota(seed: int) -> None:
     random = Random(seed)
     meter, limit, now, sent = RateMeter(TEN_AND_ONE), 1000.0, 0.0, 0

@@ -7,6 +7,7 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.leader.fetch_session import (
     FINAL_EPOCH,
@@ -148,7 +149,7 @@ def test_unused_sessions_make_room() -> None:
         assert (session in cache._sessions) == used
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", quick_first(range(40), quick=6))
 def test_increments_add_up_to_a_full_response(seed: int) -> None:
     """Random requests: the client merges increments, and must always have the server's state."""
     rng = random.Random(seed)

@@ -9,6 +9,7 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.protocol.codec import decode_request, encode_request, read_request_header
 from pegel.protocol.messages.fetch import FetchRequest
 from pegel_broker.log.leader_epochs import LeaderEpochs
@@ -142,7 +143,7 @@ def test_more_partitions_than_fit_are_spread_over_several_requests() -> None:
     assert forgotten == count
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", quick_first(range(20), quick=6))
 @pytest.mark.interpreted
 def test_the_session_ends_up_with_all_followed_partitions_that_are_ready(
     seed: int, monkeypatch: pytest.MonkeyPatch

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.partition.isr import ReplicaProgress
 from pegel_broker.replication.partition.partition import (
@@ -291,7 +292,7 @@ def test_responses_from_an_earlier_leadership_are_ignored() -> None:
     assert core.state.proposed == (1,)
 
 
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", quick_first(range(60), quick=6))
 def test_every_electable_replica_has_all_committed_records(seed: int) -> None:
     """A random leadership, checked against the controller's state at each step.
 

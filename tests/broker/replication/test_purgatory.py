@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel_broker.replication import purgatory as module
 from pegel_broker.replication.purgatory import DelayedOperation, Purgatory
 
@@ -114,7 +115,7 @@ def test_nothing_fires_after_close(loop: HandTurnedLoop) -> None:
     assert operation.timed_out_at == []
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", quick_first(range(30), quick=6))
 def test_random_operations(
     loop: HandTurnedLoop, seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:

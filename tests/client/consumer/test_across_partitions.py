@@ -7,6 +7,7 @@ from random import Random
 
 import pytest
 
+from dev.support.tiers import quick_first
 from tests.client.consumer.simulated import simulated
 
 
@@ -26,7 +27,7 @@ async def test_partitions_share_the_limit_and_the_next_call_commits_all(site):
     assert await site.offsets() == {0: 10, 1: 10, 2: 10}
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", quick_first(range(5), quick=1))
 @simulated
 async def test_any_mix_of_reads_returns_each_record_once_and_in_order(site, seed):
     r = Random(seed)

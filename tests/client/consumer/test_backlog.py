@@ -9,6 +9,7 @@ import pytest
 
 import pegel
 from dev.support.broker_session import HandClock
+from dev.support.tiers import marked
 from pegel.consumer.loop_turns import LoopTurns
 from tests.client.consumer.simulated import read, simulated
 from tests.client.sync.served import served
@@ -36,7 +37,9 @@ async def test_a_busy_member_with_a_hook_takes_partitions_over(site):
             assert await _reaches(consumer, b"theirs")
 
 
-@pytest.mark.parametrize("limit", ["none", "partition", "memory"])
+@pytest.mark.parametrize(
+    "limit", marked(["none", "partition", "memory"], pytest.mark.ci, except_for=["none"])
+)
 @simulated
 async def test_a_quiet_partition_is_read_beside_busy_ones(site, limit):
     await site.client.admin.grow_topic("orders", 12)

@@ -7,6 +7,7 @@ import random
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.consumer.completed_fetch import CompletedFetch
 from pegel.consumer.subscription import Subscription
 from pegel.protocol.messages.fetch import AbortedTransaction
@@ -87,7 +88,7 @@ class Log:
         return b"".join(data for _, data in found), aborted
 
 
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", quick_first(range(60), quick=6))
 def test_exactly_the_committed_records_are_returned(seed: int) -> None:
     rng = random.Random(seed)
     log = Log(rng)

@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from dev.support.tiers import marked
 from tests.client.consumer.group_members import T, connected, drain, fill
 from tests.client.consumer.simulated import read, simulated
 
@@ -208,7 +209,9 @@ async def test_programs_that_divide_the_partitions_read_no_old_records(site):
 
 
 @pytest.mark.parametrize("group", [None, "g"])
-@pytest.mark.parametrize("topic", ["orders", "^ord", None])
+@pytest.mark.parametrize(
+    "topic", marked(["orders", "^ord", None], pytest.mark.ci, except_for=["orders"])
+)
 @simulated
 async def test_calls_that_never_wait_are_enough_to_start(site, group, topic):
     await site.write(b"old")

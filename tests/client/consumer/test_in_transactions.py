@@ -9,6 +9,7 @@ from contextlib import suppress
 import pytest
 
 import pegel
+from dev.support.tiers import marked
 from pegel.runtime.caller import calling_thread
 from tests.client.consumer.simulated import read, simulated
 from tests.client.sync.served import served
@@ -27,7 +28,7 @@ async def test_the_first_transaction_includes_what_was_gathered_for_it(site):
         assert len(await read(consumer)) == 30
 
 
-@pytest.mark.parametrize("fails", [False, True])
+@pytest.mark.parametrize("fails", [False, pytest.param(True, marks=pytest.mark.ci)])
 @simulated
 async def test_without_a_transaction_only_a_clean_close_commits_what_was_held(site, fails):
     with suppress(ZeroDivisionError):
@@ -39,7 +40,12 @@ async def test_without_a_transaction_only_a_clean_close_commits_what_was_held(si
     assert await site.offsets() == dict.fromkeys(range(3), 0 if fails else 1)
 
 
-@pytest.mark.parametrize("reason", ["writes alone", "is closed", "stays idle"])
+@pytest.mark.parametrize(
+    "reason",
+    marked(
+        ["writes alone", "is closed", "stays idle"], pytest.mark.ci, except_for=["writes alone"]
+    ),
+)
 @simulated
 async def test_a_consumer_commits_beside_a_producer_that_is_not_meant_for_it(site, reason):
     producer = site.client.producer(transactional_id="x", transaction_timeout=5.0)
@@ -82,7 +88,14 @@ async def test_a_transaction_fails_if_another_member_got_what_was_gathered(site)
             assert len(moved + await read(first)) == 3
 
 
-@pytest.mark.parametrize("closes", ["client's block", "client", "consumer", "producer first"])
+@pytest.mark.parametrize(
+    "closes",
+    marked(
+        ["client's block", "client", "consumer", "producer first"],
+        pytest.mark.ci,
+        except_for=["client's block"],
+    ),
+)
 @simulated
 async def test_any_close_after_an_exception_keeps_what_was_gathered(site, closes):
     with suppress(ZeroDivisionError):
@@ -102,7 +115,7 @@ async def test_any_close_after_an_exception_keeps_what_was_gathered(site, closes
     assert await site.offsets() == {}
 
 
-@pytest.mark.parametrize("has_transacted", [False, True])
+@pytest.mark.parametrize("has_transacted", [False, pytest.param(True, marks=pytest.mark.ci)])
 @simulated
 async def test_a_rebalance_names_the_records_that_wait_for_a_transaction(
     site, caplog, has_transacted
@@ -119,7 +132,7 @@ async def test_a_rebalance_names_the_records_that_wait_for_a_transaction(
     assert ("a client of its own" in caplog.text) != has_transacted
 
 
-@pytest.mark.parametrize("fails", [False, True])
+@pytest.mark.parametrize("fails", [False, pytest.param(True, marks=pytest.mark.ci)])
 def test_the_synchronous_client_notices_an_exception_when_it_is_closed(fails):
     with served() as cluster:
         cluster.add_topic("t", 1)
@@ -135,7 +148,14 @@ def test_the_synchronous_client_notices_an_exception_when_it_is_closed(fails):
             assert len(client.admin.group_offsets("g")) == (0 if fails else 1)
 
 
-@pytest.mark.parametrize("reader", ["is cancelled", "raises", "still runs", "returns"])
+@pytest.mark.parametrize(
+    "reader",
+    marked(
+        ["is cancelled", "raises", "still runs", "returns"],
+        pytest.mark.ci,
+        except_for=["is cancelled"],
+    ),
+)
 @simulated
 async def test_a_close_commits_what_another_task_gathered_only_if_that_task_returned(site, reader):
     async def gather():

@@ -135,6 +135,7 @@ async def test_a_group_that_cannot_be_migrated_is_joined_with_its_own_protocol()
                 await consumer.next_batch()
 
 
+@pytest.mark.ci
 async def test_more_partitions_than_fit_into_a_heartbeat(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(codec.MORE_REQUEST_ELEMENTS, ApiKey.CONSUMER_GROUP_HEARTBEAT, 1)
     async with connected_to_new_brokers() as (cluster, client):

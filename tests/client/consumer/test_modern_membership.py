@@ -7,6 +7,7 @@ import uuid
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.consumer.group_protocol import NO_GENERATION
 from pegel.consumer.member_steps import Fail, Revoke, Take, UseClassic, Wait
 from pegel.consumer.modern_membership import Find, ModernMembership
@@ -128,7 +129,7 @@ def test_before_it_falls_back_a_member_gives_up_its_partitions() -> None:
     assert core.next_step() == UseClassic("too old")
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", quick_first(range(20), quick=6))
 def test_a_member_ends_up_with_its_last_assignment(seed: int) -> None:
     """Whatever arrives between two steps, or during one."""
     rng = random.Random(seed)

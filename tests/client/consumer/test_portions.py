@@ -25,6 +25,7 @@ def test_every_api_accepts_a_part_with_one_partition_per_topic() -> None:
     assert list(in_portions([])) == []
 
 
+@pytest.mark.ci
 async def test_a_client_with_more_partitions_than_fit_into_a_request(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -7,12 +7,15 @@ import asyncio
 import pytest
 
 import pegel
+from dev.support.tiers import marked
 from tests.client.consumer.simulated import read, simulated
 
 # With a full buffer, a consumer sends no fetch whose response could tell it of the deletion.
 LAGGING = {"offset_reset": "earliest", "max_records": 10, "prefetch_bytes": 1024}
 NEW = [b"new"] * 100
-protocols = pytest.mark.parametrize("protocol", ["consumer", "classic"])
+protocols = pytest.mark.parametrize(
+    "protocol", ["consumer", pytest.param("classic", marks=pytest.mark.ci)]
+)
 
 
 async def recreate(site):
@@ -28,7 +31,9 @@ async def read_as_next_owner(site):
 
 
 @protocols
-@pytest.mark.parametrize("commit", ["batch", "manual", "transaction"])
+@pytest.mark.parametrize(
+    "commit", marked(["batch", "manual", "transaction"], pytest.mark.ci, except_for=["batch"])
+)
 @simulated
 async def test_a_member_that_has_not_noticed_commits_nothing_for_the_new_topic(
     site, protocol, commit
@@ -64,7 +69,9 @@ async def test_a_lagging_member_reads_all_of_the_new_topic(site, protocol, caplo
     assert "'orders' was deleted, with any records in" in caplog.text
 
 
-@pytest.mark.parametrize("between", ["nothing", "commit", "seek"])
+@pytest.mark.parametrize(
+    "between", marked(["nothing", "commit", "seek"], pytest.mark.ci, except_for=["nothing"])
+)
 @simulated
 async def test_an_offset_that_the_program_kept_is_not_committed_for_the_new_topic(
     site, caplog, between
@@ -111,8 +118,10 @@ async def test_a_deletion_is_logged_once_with_the_position(site, caplog):
     assert caplog.text.count("from offset 50 on") == 1
 
 
-@pytest.mark.parametrize("kind", ["consumer", "classic", "partitions"])
-@pytest.mark.parametrize("commits", [False, True])
+@pytest.mark.parametrize(
+    "kind", marked(["consumer", "classic", "partitions"], pytest.mark.ci, except_for=["consumer"])
+)
+@pytest.mark.parametrize("commits", [False, pytest.param(True, marks=pytest.mark.ci)])
 @simulated
 async def test_a_new_consumer_of_a_client_that_knew_the_old_topic_keeps_its_offsets(
     site, kind, commits
@@ -151,8 +160,8 @@ async def test_a_transaction_with_nothing_but_old_offsets_commits(site):
     assert await read_as_next_owner(site) == []
 
 
-@pytest.mark.parametrize("protocol", ["consumer", "classic"])
-@pytest.mark.parametrize("in_transaction", [False, True])
+@pytest.mark.parametrize("protocol", ["consumer", pytest.param("classic", marks=pytest.mark.ci)])
+@pytest.mark.parametrize("in_transaction", [False, pytest.param(True, marks=pytest.mark.ci)])
 @simulated
 async def test_commits_leave_a_deleted_topic_out(site, protocol, in_transaction):
     await site.client.create_topic("offers", partitions=1)

@@ -11,7 +11,7 @@ import random
 import pytest
 
 from dev.support.fake_broker import FakeCluster
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel import AsyncClient, ConsumerRecord
 from pegel.consumer.cursor import Cursor
 from pegel.protocol.mypyc_support import Forwarded
@@ -33,7 +33,7 @@ def test_after_an_interrupt_no_record_is_skipped():
     assert cursor.reached == 1
 
 
-@pytest.mark.parametrize("seed", quick_first(range(20), 3))
+@pytest.mark.parametrize("seed", quick_first(range(20), quick=3, ci=2))
 async def test_readers_of_all_kinds_take_turns_and_get_each_record_once(seed):
     rng = random.Random(seed)
 

@@ -7,6 +7,7 @@ from random import Random
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.consumer.batch_sizing import BatchSizer
 from pegel.protocol.record_batch import Codec, encode_batch
 from tests.client.consumer.group_members import connected, fill
@@ -28,7 +29,7 @@ def test_a_fixed_cost_leads_to_full_batches(seconds):
     assert set(_sizes(lambda _: seconds)[12:]) == {1000}
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", quick_first(range(10), quick=6))
 def test_a_fixed_cost_that_varies_leads_to_large_batches(seed):
     rng = Random(seed)
     assert min(_sizes(lambda _: rng.uniform(1, 3), 200)[100:]) >= 500

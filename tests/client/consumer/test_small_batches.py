@@ -7,7 +7,7 @@ import random
 import pytest
 
 from dev.support.fake_broker import FakeCluster
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel import AsyncClient
 from pegel.consumer.batch_sizing import BatchSizer
 from pegel.consumer.completed_fetch import CompletedFetch
@@ -59,7 +59,7 @@ def read_all(data, start, most, wanted):
     return (records, state.position, error), sizes
 
 
-@pytest.mark.parametrize("seed", quick_first(range(40), 4))
+@pytest.mark.parametrize("seed", quick_first(range(40), quick=1, ci=5))
 def test_joined_batches_have_the_same_records_and_errors_as_single_ones(seed):
     rng = random.Random(seed)
     for _ in range(50):

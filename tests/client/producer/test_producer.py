@@ -9,6 +9,7 @@ import pytest
 
 from dev.support.fake_apis import HANDLERS
 from dev.support.fake_broker import FakeBroker, FakeCluster, Fault
+from dev.support.tiers import quick_first
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import (
@@ -130,8 +131,8 @@ async def test_later_calls_do_not_overtake_long_columns(is_known: bool) -> None:
     ("size", "options"),
     [
         (300, {"batch_bytes": 1000}),
-        (300, {"batch_bytes": 1000, "buffer_bytes": 2000}),
-        (45_000, {}),
+        pytest.param(300, {"batch_bytes": 1000, "buffer_bytes": 2000}, marks=pytest.mark.ci),
+        pytest.param(45_000, {}, marks=pytest.mark.ci),
     ],
     ids=["several batches", "more than the buffer holds", "several portions"],
 )
@@ -355,7 +356,7 @@ async def test_a_request_without_an_answer_is_sent_again_with_its_sequence() -> 
         assert len(cluster.requests(ProduceRequest)) == 2
 
 
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", quick_first(range(12), quick=6))
 async def test_any_weather_keeps_every_record_once_and_in_order(seed: int) -> None:
     """Five requests in flight, random faults: the log is what was sent."""
     rng = random.Random(seed)

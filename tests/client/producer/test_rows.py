@@ -17,6 +17,7 @@ from itertools import count
 import pytest
 
 from dev.support.fake_broker import FakeCluster
+from dev.support.tiers import quick_first
 from pegel.client import AsyncClient
 from pegel.errors import BrokerError, ClosedError
 from pegel.producer.batch import Delivery
@@ -61,7 +62,7 @@ def _log(cluster: FakeCluster, partition: int) -> list[Record]:
 
 
 @pytest.mark.parametrize("share", [0.05, 0.5])
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", quick_first(range(6), quick=3))
 async def test_whatever_is_between_them_records_are_written_in_the_order_of_the_calls(
     seed: int, share: float
 ) -> None:

@@ -6,6 +6,7 @@ import random
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.errors import PegelError, ProducerFencedError
 from pegel.producer.idempotence import ProducerIdentity
 from pegel.producer.transactions import (
@@ -81,7 +82,7 @@ def test_from_level_2_on_they_join_by_being_written_to_and_each_end_brings_an_ep
     assert (core.phase, core.identity) == (Phase.READY, ProducerIdentity(7, 4))
 
 
-@pytest.mark.parametrize("seed", range(200))
+@pytest.mark.parametrize("seed", quick_first(range(200), quick=6))
 def test_nothing_is_committed_that_lost_a_record(seed: int) -> None:
     """Whatever is refused, the end that is asked for fits what happened."""
     rng = random.Random(seed)

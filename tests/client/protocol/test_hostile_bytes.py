@@ -10,6 +10,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from dev.support.messages import all_messages, make, versions_of
+from dev.support.tiers import marked
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.codec import (
     MAX_REQUEST_ELEMENTS,
@@ -73,7 +74,15 @@ def test_any_bytes_after_a_good_header(cls: type[Message], data: st.DataObject) 
         pass
 
 
-@pytest.mark.parametrize("cls", all_messages(), ids=lambda cls: cls.__name__)
+MAIN_APIS = {ApiKey.PRODUCE, ApiKey.FETCH, ApiKey.LIST_OFFSETS}
+MAIN_MESSAGES = [cls for cls in all_messages() if cls.api_key in MAIN_APIS]
+
+
+@pytest.mark.parametrize(
+    "cls",
+    marked(all_messages(), pytest.mark.ci, except_for=MAIN_MESSAGES),
+    ids=lambda cls: cls.__name__,
+)
 def test_mutated_truncated_and_extended_messages(cls: type[Message]) -> None:
     rng = random.Random(cls.__name__)
     for version in versions_of(cls):

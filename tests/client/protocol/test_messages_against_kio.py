@@ -13,6 +13,7 @@ import pytest
 from kio.serial import entity_reader, entity_writer
 
 from dev.support.messages import NEWER_THAN_KIO, all_messages, fields_of, make, versions_of
+from dev.support.tiers import marked
 from pegel.protocol.api_keys import APIS, FIRST_OWN_KEY, NEWEST, ApiKey
 from pegel.protocol.codec import (
     decode_request,
@@ -87,7 +88,13 @@ def samples(cls: type[Message], version: int) -> list[Any]:
 KAFKAS = [cls for cls in all_messages() if cls.api_key < FIRST_OWN_KEY]
 
 
-@pytest.mark.parametrize("cls", KAFKAS, ids=lambda cls: cls.__name__)
+MAIN_APIS = {ApiKey.PRODUCE, ApiKey.FETCH, ApiKey.LIST_OFFSETS}
+MAIN_MESSAGES = [cls for cls in KAFKAS if cls.api_key in MAIN_APIS]
+
+
+@pytest.mark.parametrize(
+    "cls", marked(KAFKAS, pytest.mark.ci, except_for=MAIN_MESSAGES), ids=lambda cls: cls.__name__
+)
 def test_messages_have_the_same_bytes_as_in_kio(cls: type[Message]) -> None:
     for version in versions_of(cls):
         if version == NEWER_THAN_KIO.get(cls.api_key):

@@ -16,11 +16,21 @@ import pytest
 
 from dev.compatibility.releases import BOOTSTRAP_VARIABLE, RELEASES, Served, running
 from dev.support.processes import PATIENT
+from dev.support.tiers import marked
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from tests.client.suite.flavours import FLAVOURS, connect
 
 SYSTEMS = ["pegel", pytest.param("kafka", marks=pytest.mark.java)]
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """Against Apache Kafka, CI runs only the asyncio client.
+
+    A marker on one parameter cannot say this, because it depends on both system and flavour.
+    """
+    if item.get_closest_marker("java") and "kafka-asyncio" not in item.name:
+        item.add_marker("nightly")
 
 
 @dataclass(frozen=True)
@@ -53,7 +63,7 @@ def system(request: pytest.FixtureRequest) -> Iterator[System]:
         yield System("pegel", cluster.bootstrap)
 
 
-@pytest.fixture(params=FLAVOURS)
+@pytest.fixture(params=marked(FLAVOURS, pytest.mark.ci, except_for=["asyncio"]))
 def client(request: pytest.FixtureRequest, system: System) -> Iterator[Any]:
     with connect(request.param, system.bootstrap) as client:
         yield client

@@ -70,7 +70,9 @@ class Reader(threading.Thread):
             raise self.error
 
 
-@pytest.mark.parametrize("assignor", ["range", "cooperative-sticky"])
+@pytest.mark.parametrize(
+    "assignor", ["range", pytest.param("cooperative-sticky", marks=pytest.mark.ci)]
+)
 def test_members_join_and_leave_and_every_record_is_read_once(
     client: Any, new_topic: New, group: str, system: System, flavour: str, assignor: str
 ) -> None:
@@ -100,6 +102,7 @@ def test_members_join_and_leave_and_every_record_is_read_once(
     assert sum(p.records for p in lag) == 0
 
 
+@pytest.mark.ci
 def test_members_change_their_protocol_one_by_one_and_back(
     client: Any, new_topic: New, group: str, system: System, flavour: str
 ) -> None:

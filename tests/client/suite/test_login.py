@@ -22,7 +22,7 @@ from pegel.testing import LocalCluster
 from tests.client.suite.conftest import SYSTEMS
 from tests.client.suite.flavours import FLAVOURS, OPTIONS, connect
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 SCRAM = [pegel.Scram256, pegel.Scram512]
 
 

@@ -144,6 +144,7 @@ def test_jobs_of_aborted_transactions_are_left_out(client: Any, new_topic: New) 
         assert next(queue).value == b"committed"
 
 
+@pytest.mark.ci
 def test_a_missing_topic_for_dead_letters_is_told_before_the_first_job(
     client: Any, jobs: str
 ) -> None:

@@ -35,7 +35,12 @@ def test_there_are_ten_short_recipes() -> None:
 
 @pytest.mark.parametrize(
     ("number", "code"),
-    [pytest.param(number, code, id=f"{number}. {title}") for number, title, code in RECIPES],
+    [
+        pytest.param(
+            number, code, id=f"{number}. {title}", marks=[] if number == 1 else pytest.mark.ci
+        )
+        for number, title, code in RECIPES
+    ],
 )
 def test_recipe(system: System, number: int, code: str, caplog: pytest.LogCaptureFixture) -> None:
     """The first one creates the topic that the others use."""

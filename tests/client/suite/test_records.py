@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from dev.support.processes import WAIT
+from dev.support.tiers import marked
 from pegel import (
     ConnectionFailedError,
     ErrorCode,
@@ -42,7 +43,7 @@ def test_a_record_is_read_as_it_was_written(client: Any, new_topic: New) -> None
     assert [r.value for r in read(client, topic, 2)] == [b"value", None]
 
 
-@pytest.mark.parametrize("acks", [0, 1, "all"])
+@pytest.mark.parametrize("acks", marked([0, 1, "all"], pytest.mark.ci, except_for=[0]))
 def test_every_acks_setting(client: Any, new_topic: New, acks: Any) -> None:
     topic = new_topic()
     values = [b"%d" % i for i in range(1000)]
@@ -53,7 +54,9 @@ def test_every_acks_setting(client: Any, new_topic: New, acks: Any) -> None:
     assert [r.value for r in read(client, topic, 1000)] == values
 
 
-@pytest.mark.parametrize("codec", ["gzip", "snappy", "lz4", "zstd"])
+@pytest.mark.parametrize(
+    "codec", marked(["gzip", "snappy", "lz4", "zstd"], pytest.mark.ci, except_for=["gzip"])
+)
 def test_every_compression_codec(client: Any, new_topic: New, codec: Any) -> None:
     topic = new_topic()
     values = [b"%d " % i * 20 for i in range(500)]
@@ -128,6 +131,7 @@ def test_a_position_outside_the_log(client: Any, new_topic: New) -> None:
         assert consumer.next_batch().values == [b"a", b"b"]
 
 
+@pytest.mark.ci
 def test_topics_and_partitions_that_do_not_exist(client: Any, flavour: str, system: System) -> None:
     with pytest.raises(TopicNotFoundError, match="create_topic") as caught:
         client.send("there-is-no-such-topic", b"")

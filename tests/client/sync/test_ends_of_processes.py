@@ -208,6 +208,7 @@ def test_the_synchronous_client_sends_what_it_holds_at_the_end() -> None:
     assert "were not acknowledged" not in err
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("end", ["", "client.close()"], ids=["exit", "close"])
 def test_it_also_sends_what_is_still_being_handed_over(end: str) -> None:
     _, err, values = _run(_MANY + end)
@@ -215,11 +216,13 @@ def test_it_also_sends_what_is_still_being_handed_over(end: str) -> None:
     assert "not acknowledged" not in err
 
 
+@pytest.mark.ci
 def test_its_thread_does_not_outlive_the_interpreter() -> None:
     _, _, values = _run(_LATE, late=True)
     assert values == [b"1"]
 
 
+@pytest.mark.ci
 def test_log_handlers_that_are_closed_after_all_else_still_use_it() -> None:
     out, err, values = _run(_LOGGING)
     assert out == "closed\n"
@@ -227,21 +230,25 @@ def test_log_handlers_that_are_closed_after_all_else_still_use_it() -> None:
     assert "not acknowledged" not in err
 
 
+@pytest.mark.ci
 def test_what_is_sent_after_all_else_arrives_without_being_awaited() -> None:
     _, err, values = _run(_BYE)
     assert (values, err) == ([b"first", b"good", b"bye"], "")
 
 
+@pytest.mark.ci
 def test_callbacks_still_send_more_than_there_is_room_for_without_waiting() -> None:
     _, _, values = _run(_CALLBACK)
     assert len(values) == 1202
 
 
+@pytest.mark.ci
 def test_the_synchronous_client_says_what_it_could_not_send() -> None:
     _, err, _ = _run(_SYNC, silent=True)
     assert "1 record not acknowledged" in err
 
 
+@pytest.mark.ci
 def test_a_loop_that_ends_with_unsent_records_says_so() -> None:
     _, err, values = _run(_ASYNC)
     assert values == []
@@ -249,6 +256,7 @@ def test_a_loop_that_ends_with_unsent_records_says_so() -> None:
     assert "ResourceWarning" not in err
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("script", [_SYNC, _ASYNC])
 def test_what_was_not_closed_is_a_resource_warning(script: str) -> None:
     _, err, _ = _run(script, "-W", "always")
@@ -256,6 +264,7 @@ def test_what_was_not_closed_is_a_resource_warning(script: str) -> None:
     assert "ResourceWarning: a client of 127.0.0.1:" in err
 
 
+@pytest.mark.ci
 def test_a_child_is_told_to_make_a_client_of_its_own() -> None:
     out, err, values = _run(_FORK, "-W", "ignore::DeprecationWarning")
     told, left = out.splitlines()[:3], out.splitlines()[3:]
@@ -266,18 +275,21 @@ def test_a_child_is_told_to_make_a_client_of_its_own() -> None:
     assert values == [b"parent", b"parent again"]
 
 
+@pytest.mark.ci
 def test_a_child_of_multiprocessing_sends_what_it_and_its_threads_hold() -> None:
     _, err, values = _run(_CHILD)
     assert (values, err) == ([b"function", b"thread"], "")
     assert "not acknowledged" in _run(_CHILD, silent=True)[1]
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("end", ["del client; gc.collect()", "client.close()"])
 def test_records_outlive_a_producer_that_is_garbage_collected(end: str) -> None:
     _, err, values = _run(_DROPPED + end)
     assert (values, err) == ([b"dropped"], "")
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("script", [_INTERRUPTED_CLOSE, _CANCELLED_CLOSE], ids=["Ctrl-C", "cancel"])
 def test_an_interrupted_close_says_what_may_be_lost(script: str) -> None:
     out, err, _ = _run(script, silent=True)
@@ -285,6 +297,7 @@ def test_an_interrupted_close_says_what_may_be_lost(script: str) -> None:
     assert "1 record not acknowledged" in err
 
 
+@pytest.mark.ci
 def test_under_gevent_the_client_works_or_says_why_not() -> None:
     out, _, values = _run(_GEVENT.format(thread=True))
     assert ("gevent" in out, values) == (True, [])

@@ -49,6 +49,7 @@ PAIRS = [
 CONSTRUCTORS = {"__init__"}
 
 
+@pytest.mark.ci
 @pytest.mark.process
 @pytest.mark.parametrize("facade", FACADES, ids=lambda f: f.name)
 def test_the_files_are_as_generated(facade) -> None:  # type: ignore[no-untyped-def]

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 import pytest
 
 from dev.support.fake_broker import Fault
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel import BrokerError, Client, ClosedError, RequestTimeoutError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -65,7 +65,7 @@ def test_the_timeout_of_a_call():
             producer.send("t", b"")
 
 
-@pytest.mark.parametrize("seed", quick_first(range(10), 2))
+@pytest.mark.parametrize("seed", quick_first(range(10), quick=2, ci=0))
 def test_threads_share_a_producer_while_connections_break(seed):
     with connected() as (cluster, producer):
         offsets = {}

@@ -13,7 +13,7 @@ from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
 from tests.client.sync import ending
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.nightly]
 
 
 @pytest.fixture(scope="module")
@@ -39,7 +39,6 @@ def left_behind(client: pegel.Client, way: str) -> tuple[int, int | None, bool]:
     return committed, results, bool(client.state.entries(f"locks/{way}/").entries)
 
 
-@pytest.mark.long
 def test_what_each_end_leaves_behind(client: pegel.Client) -> None:
     for way in ending.ORDERLY:
         assert left_behind(client, way) == (ending.LAST, ending.LAST, False), way

@@ -46,6 +46,7 @@ def _read() -> tuple[set[str], set[str]]:
     return strings, attributes
 
 
+@pytest.mark.ci
 def test_every_supported_setting_is_read() -> None:
     strings, _ = _read()
     ends = tuple(text for text in strings if text.startswith(".") and text.count(".") > 1)
@@ -64,6 +65,7 @@ def test_every_supported_setting_is_read() -> None:
     assert unread == []
 
 
+@pytest.mark.ci
 def test_logs_use_all_their_settings() -> None:
     _, attributes = _read()
     assert {field.name for field in dataclasses.fields(LogConfig)} - attributes == set()

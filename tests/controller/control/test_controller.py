@@ -7,6 +7,7 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.control import deferred_changes
 from pegel_controller.control.proposed_state import ProposedState
@@ -370,7 +371,7 @@ def test_a_new_controller_accepts_a_resignation_requested_by_its_predecessor() -
     assert h.partition().leader == first
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", quick_first(range(30), quick=6))
 def test_random_histories_keep_the_invariants(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     if seed % 2:  # the consequences of a failure or return come partition by partition
         monkeypatch.setattr(deferred_changes, "PIECE", 1)

@@ -12,7 +12,7 @@ from random import Random
 
 import pytest
 
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.partition.isr import may_be_in_sync
 from pegel_broker.replication.partition.partition import Follower, Leader, Partition
@@ -180,7 +180,7 @@ class World:
         node.high_watermark = min(leader.core.high_watermark, len(node.log))
 
 
-@pytest.mark.parametrize("seed", quick_first(range(100), 40))
+@pytest.mark.parametrize("seed", quick_first(range(100), quick=6, ci=36))
 def test_no_clean_election_loses_acknowledged_records(seed: int) -> None:
     world = World(seed)
     for _ in range(600):

@@ -8,6 +8,7 @@ from random import Random
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.partition.partition import Partition
 from pegel_controller.control.controller import Controller
@@ -376,7 +377,7 @@ def test_a_move_completes_after_losing_the_controller_at_any_step(
         assert state.leader in target
 
 
-@pytest.mark.parametrize("seed", range(25))
+@pytest.mark.parametrize("seed", quick_first(range(25), quick=6))
 def test_random_moves_and_failures_keep_the_invariants_and_end(seed: int) -> None:
     """Moves, cancellations, kills, restarts and failovers; the harness checks each committed
     change."""

@@ -9,14 +9,14 @@ import pytest
 
 from dev.simulation.controllers.simulator import CONTROLLERS, MODEL, Simulation, _Owner
 from dev.support.linearizability import check
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel_controller.node.node import ControllerNode
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.framing import RpcError
 from pegel_controller.rpc.hello import ROLE_BROKER, HelloRequest, open_rpc
 
 
-@pytest.mark.parametrize("seed", quick_first(range(6), 3))
+@pytest.mark.parametrize("seed", quick_first(range(6), quick=1, ci=4))
 def test_histories_are_linearizable(seed: int) -> None:
     simulation = Simulation(seed)
     try:

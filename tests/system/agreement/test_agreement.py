@@ -13,6 +13,7 @@ import pytest
 
 from dev.safeguards.patcher import without
 from dev.safeguards.table import Safeguard
+from dev.support.tiers import marked
 from tests.system.agreement.play import Script
 from tests.system.agreement.processes import on_processes
 from tests.system.agreement.scripts import SCRIPTS
@@ -29,10 +30,12 @@ def _transcript(script: Script) -> list[str]:
     return _golden(script).read_text().splitlines()
 
 
-scripts = pytest.mark.parametrize("script", SCRIPTS.values(), ids=SCRIPTS)
+def scripts(tier: pytest.MarkDecorator) -> pytest.MarkDecorator:
+    cases = marked(SCRIPTS.values(), tier, except_for=[SCRIPTS["lost-tail"]])
+    return pytest.mark.parametrize("script", cases, ids=SCRIPTS)
 
 
-@scripts
+@scripts(pytest.mark.ci)
 def test_the_simulated_cluster(script: Script, request: pytest.FixtureRequest) -> None:
     """Whatever latencies and election timeouts a seed chooses."""
     if request.config.getoption("--update-golden"):
@@ -43,7 +46,7 @@ def test_the_simulated_cluster(script: Script, request: pytest.FixtureRequest) -
 
 @pytest.mark.long
 @pytest.mark.process
-@scripts
+@scripts(pytest.mark.nightly)
 def test_the_cluster_of_processes(script: Script) -> None:
     assert on_processes(script) == _transcript(script)
 
@@ -89,7 +92,9 @@ CHANGES = {
 }
 
 
-@pytest.mark.parametrize("name", CHANGES)
+@pytest.mark.parametrize(
+    "name", marked(CHANGES, pytest.mark.ci, except_for=["another replica is elected"])
+)
 def test_a_changed_rule_is_detected(name: str) -> None:
     story, where, old, new, line = CHANGES[name]
     script = SCRIPTS[story]

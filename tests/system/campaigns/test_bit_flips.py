@@ -13,7 +13,7 @@ from pegel.testing import LocalCluster
 pytestmark = pytest.mark.process
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_each_broker_repairs_its_replica_under_load(tmp_path) -> None:
     assert not campaign(tmp_path, records=2_000)
 

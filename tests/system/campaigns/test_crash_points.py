@@ -15,6 +15,7 @@ from dev.campaigns.crash_points.__main__ import CAMPAIGNS
 from dev.campaigns.crash_points.tally import POINTS, CrashPointError, Tally
 from dev.safeguards.patcher import without
 from dev.safeguards.table import SAFEGUARDS
+from dev.support.tiers import marked
 from pegel.runtime.disk import RealDisk
 from pegel_controller.raft import wal as raft_wal
 from pegel_controller.raft import wal_format
@@ -32,8 +33,12 @@ SLOW = "log directory, saves"
 @pytest.mark.parametrize(
     "name",
     [
-        *(name for name in CAMPAIGNS if name not in {*ENDS, SLOW}),
-        pytest.param(SLOW, marks=pytest.mark.long),
+        *marked(
+            [name for name in CAMPAIGNS if name not in {*ENDS, SLOW}],
+            pytest.mark.ci,
+            except_for=["raft log, crashes"],
+        ),
+        pytest.param(SLOW, marks=pytest.mark.nightly),
     ],
 )
 def test_recovery_is_correct_at_every_crash_point(name: str) -> None:
@@ -42,7 +47,7 @@ def test_recovery_is_correct_at_every_crash_point(name: str) -> None:
 
 @pytest.mark.parametrize(
     ("name", "stride"),
-    [("log directory, killed", 23), *(pytest.param(n, 3, marks=pytest.mark.long) for n in ENDS)],
+    [("log directory, killed", 23), *(pytest.param(n, 3, marks=pytest.mark.nightly) for n in ENDS)],
 )
 def test_recovery_is_correct_wherever_a_log_is_corrupted(name: str, stride: int) -> None:
     _check(partition_log.damage_every_file(ENDS[name], stride))
@@ -80,7 +85,7 @@ def test_keeping_a_torn_end_is_detected(monkeypatch: pytest.MonkeyPatch) -> None
         wal.torn_at_every_byte()
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     "name",
     [
@@ -93,7 +98,7 @@ def test_removing_a_safeguard_of_partition_recovery_is_detected(name: str) -> No
         partition_log.damage_every_file("kill")
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.parametrize("end", ["kill", "loss of power", "clean stop"])
 def test_truncating_synced_records_is_detected(end: partition_log.End) -> None:
     """The check that the log ends too early still fails afterwards, but that is too late."""
@@ -102,7 +107,7 @@ def test_truncating_synced_records_is_detected(end: partition_log.End) -> None:
         partition_log.damage_every_file(end)
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_losing_whole_batches_at_the_end_is_detected() -> None:
     """The rest is intact: only the checkpoint knows that there was more."""
     name = "a log that ends below its recovery point counts as damaged"
@@ -111,7 +116,7 @@ def test_losing_whole_batches_at_the_end_is_detected() -> None:
             partition_log.damage_every_file(end)  # type: ignore[arg-type]
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.parametrize("end", ["kill", "loss of power", "clean stop"])
 def test_a_log_that_starts_at_its_high_watermark_is_detected(end: partition_log.End) -> None:
     """The rest is intact, and ends where it should."""
@@ -126,6 +131,7 @@ def test_a_partition_that_does_not_sync_is_detected() -> None:
         partition_log.crash_at_every_call()
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("seed", [0, 1])
 def test_what_a_save_leaves_after_a_crash_is_true(seed: int) -> None:
     assert saves.crash_around_saves(seed, stride=17).points > 50
@@ -137,7 +143,7 @@ def test_ignoring_the_boot_id_is_detected(monkeypatch: pytest.MonkeyPatch) -> No
         node_files.boot_id_damaged()
 
 
-@pytest.mark.parametrize("syncs", ["nothing", "the file"])
+@pytest.mark.parametrize("syncs", ["nothing", pytest.param("the file", marks=pytest.mark.ci)])
 def test_a_small_file_that_is_not_synced_is_detected(
     monkeypatch: pytest.MonkeyPatch, syncs: str
 ) -> None:

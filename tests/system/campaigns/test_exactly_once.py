@@ -14,7 +14,7 @@ _NEEDS_JAVA = [
     pytest.mark.java,
 ]
 
-pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.long]
+pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.nightly]
 
 
 @pytest.mark.parametrize(

@@ -22,6 +22,8 @@ from dev.support.processes import WAIT
 from pegel.testing.suite.kafka import Kafka
 from pegel_tools.addons.queues.work_command import work
 
+pytestmark = pytest.mark.ci
+
 # Says that it has begun a job, and finishes it when its input ends. Signals are for the worker:
 # they still end a child, and the child's do not stop the worker.
 PROGRAM = """
@@ -53,7 +55,7 @@ SCRIPT = ["program.py"]
 COMMAND = ["-m", "pegel", "work", "program:handle", "--topic", "jobs", "--group", "g"]
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.process
 @pytest.mark.timeout(900)
 def test_a_small_campaign(tmp_path: Path) -> None:
@@ -81,7 +83,7 @@ def test_the_judge_notices_what_is_wrong() -> None:
     assert len(list(memory_problems({"small": 50_000_000, "large": 300_000_000}))) == 1
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.process
 def test_the_service_of_the_guide_outlasts_an_outage(tmp_path: Path) -> None:
     """``make jobs`` does this with an outage of a minute."""
@@ -93,9 +95,9 @@ def test_the_service_of_the_guide_outlasts_an_outage(tmp_path: Path) -> None:
     ("arguments", "signals", "code"),
     [
         (SCRIPT, [signal.SIGTERM], 0),
-        pytest.param(SCRIPT, [signal.SIGINT], -signal.SIGINT, marks=pytest.mark.long),
-        pytest.param(COMMAND, [signal.SIGINT], 0, marks=pytest.mark.long),
-        pytest.param(COMMAND, [signal.SIGTERM, signal.SIGINT], 1, marks=pytest.mark.long),
+        pytest.param(SCRIPT, [signal.SIGINT], -signal.SIGINT, marks=pytest.mark.nightly),
+        pytest.param(COMMAND, [signal.SIGINT], 0, marks=pytest.mark.nightly),
+        pytest.param(COMMAND, [signal.SIGTERM, signal.SIGINT], 1, marks=pytest.mark.nightly),
     ],
 )
 def test_a_signal_finishes_the_job_or_gives_it_back(
@@ -124,7 +126,7 @@ def test_a_signal_finishes_the_job_or_gives_it_back(
         assert [lag.records for lag in client.admin.group_lag("g")] == [0 if code == 0 else 1]
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.process
 def test_a_third_signal_ends_a_worker_whose_event_loop_is_blocked(
     kafka: Kafka, tmp_path: Path
@@ -179,7 +181,7 @@ async def handle(job):
     ("job", "says"),
     [
         (b"blocks", "has blocked the event loop"),
-        pytest.param(b"holds the GIL", "in handle", marks=pytest.mark.long),
+        pytest.param(b"holds the GIL", "in handle", marks=pytest.mark.nightly),
         (b"exits", "has ended the event loop"),
     ],
 )
@@ -214,7 +216,9 @@ def handle(job):
 
 
 @pytest.mark.process
-@pytest.mark.parametrize("more", [["--processes", "1"], pytest.param([], marks=pytest.mark.long)])
+@pytest.mark.parametrize(
+    "more", [["--processes", "1"], pytest.param([], marks=pytest.mark.nightly)]
+)
 def test_the_command_shows_the_log_lines_of_a_decorated_function(
     kafka: Kafka, tmp_path: Path, more: list[str]
 ) -> None:

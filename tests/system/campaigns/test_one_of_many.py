@@ -41,7 +41,7 @@ def working(copies: Copies, but: Program | None = None) -> Program:
     return found[0]
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.process
 def test_another_takes_up_what_a_copy_has_left(copies: Copies) -> None:
     while not copies.count("refused") + copies.count("lost"):

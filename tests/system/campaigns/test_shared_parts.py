@@ -21,6 +21,8 @@ from dev.support.linearizability import NEVER, Operation
 from dev.support.losses import by_partition, losses, read_committed
 from pegel.testing import ClusterError
 
+pytestmark = pytest.mark.ci
+
 
 def test_the_expected_output_of_each_application():
     lines = [(b"x", b"a b"), (b"y", b"a"), (b"x", b"a")]

@@ -12,7 +12,7 @@ from dev.support.linearizability import Operation
 from pegel.testing import LocalCluster
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.process
 def test_values_are_linearizable_while_nodes_fail() -> None:
     with LocalCluster(brokers=3) as cluster:

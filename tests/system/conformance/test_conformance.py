@@ -13,13 +13,16 @@ from dev.conformance.hold import hold
 from dev.conformance.report import Told
 from dev.conformance.script import Conversation, Step, conversations, soonest
 from dev.conformance.servers import pegel
+from dev.support.tiers import marked
 from pegel.testing import ClusterError
 from pegel_controller.config import BROKER_CONFIGS, TOPIC_CONFIGS
 
 AREAS = sorted({conversation.area for conversation in conversations()})
 
 
-@pytest.mark.parametrize("area", AREAS)
+@pytest.mark.parametrize(
+    "area", marked(AREAS, pytest.mark.ci, except_for=["cluster", "transactions"])
+)
 async def test_responses_are_those_of_apache_kafka(area: str) -> None:
     """In the oldest and the newest version; ``make conformance`` also tests those in between."""
     wanted = soonest(conversations(f"{area}/*"))

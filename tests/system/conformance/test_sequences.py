@@ -152,6 +152,7 @@ def test_only_a_group_without_an_assignment_may_be_forgotten(
     assert without_excuse((*steps[:3], *steps[4:]), [replace(forgotten, step=4)]), "none crashed"
 
 
+@pytest.mark.ci
 def test_clients_notice_no_leader_change() -> None:
     """Three brokers whose leader is killed respond like a single one."""
     told = [draw(seed, ["failovers"]) for seed in range(12)]

@@ -18,6 +18,7 @@ from dev.fuzz.__main__ import frames_of
 from dev.fuzz.campaign import FuzzError, run_life, shrink
 from dev.fuzz.lives import Turn, again, life, lives
 from dev.fuzz.targets import TARGETS, BrokerTarget, ControllerTarget, HttpTarget
+from dev.support.tiers import marked
 from pegel.protocol.framing import FrameProtocol
 from pegel_broker.network import connection
 
@@ -29,8 +30,8 @@ CORPUS = [
 ]
 
 
-@pytest.mark.parametrize("target", sorted(TARGETS))
-@pytest.mark.parametrize("seed", [0, pytest.param(1, marks=pytest.mark.long)])
+@pytest.mark.parametrize("target", marked(sorted(TARGETS), pytest.mark.ci, except_for=["broker"]))
+@pytest.mark.parametrize("seed", [0, pytest.param(1, marks=pytest.mark.nightly)])
 def test_hostile_frames_do_no_harm(target: str, seed: int) -> None:
     try:
         figures = run_life(target, seed, FRAMES)
@@ -71,7 +72,7 @@ async def test_known_harmful_frames_do_no_harm() -> None:
         assert not unhandled
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_a_broken_handler_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     def handle(frame):
         if len(frame) > 40 and frame[30] == 0:
@@ -99,7 +100,7 @@ def test_a_broken_handler_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     assert frames_of(command.split("--frames ")[1]) == fewest
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_unlimited_memory_use_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     def buffer_updated(self: FrameProtocol, size: int) -> None:
         self.hoard = bytes(20 << 20)  # type: ignore[attr-defined]
@@ -111,7 +112,7 @@ def test_unlimited_memory_use_is_detected(monkeypatch: pytest.MonkeyPatch) -> No
         run_life("client", 0, 600)
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.parametrize("where", ["at once", pytest.param("in a task", marks=pytest.mark.long)])
 def test_a_frame_that_hangs_is_interrupted_and_can_be_repeated_with_one_command(
     monkeypatch: pytest.MonkeyPatch, where: str
@@ -144,7 +145,7 @@ def test_a_frame_that_hangs_is_interrupted_and_can_be_repeated_with_one_command(
     assert repeat.endswith(f"-{last}")
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_memory_kept_over_a_life_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     """Too little for each frame to exceed the limit of a single one."""
 

@@ -15,6 +15,8 @@ from dev.fuzz.campaign import FuzzError
 from dev.fuzz.inputs import Player
 from pegel_broker.network import connection
 
+pytestmark = pytest.mark.ci
+
 
 def _play(target: str, inputs: list[bytes], inputs_of_a_life: int = 1_000) -> int:
     async def main() -> int:

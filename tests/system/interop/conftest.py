@@ -32,7 +32,11 @@ class Clients:
         return self._drivers[name]
 
 
-@pytest.fixture(scope="session", params=[1, 3], ids=["one-broker", "three-brokers"])
+@pytest.fixture(
+    scope="session",
+    params=[pytest.param(1, marks=pytest.mark.ci), 3],
+    ids=["one-broker", "three-brokers"],
+)
 def clients(request: pytest.FixtureRequest) -> Iterator[Clients]:
     brokers = int(request.param)
     if other := os.environ.get(BOOTSTRAP_VARIABLE):

@@ -18,7 +18,7 @@ import pegel
 from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
 
-pytestmark = [pytest.mark.interop, pytest.mark.process]
+pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.ci]
 
 PATIENCE = 180.0
 

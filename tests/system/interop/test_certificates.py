@@ -38,6 +38,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
         yield cluster
 
 
+@pytest.mark.ci
 def test_confluent(cluster: LocalCluster) -> None:
     settings = {
         "bootstrap.servers": cluster.bootstrap,
@@ -61,6 +62,7 @@ def test_confluent(cluster: LocalCluster) -> None:
     reader.close()
 
 
+@pytest.mark.nightly
 @pytest.mark.java
 def test_kafkas_console_producer(cluster: LocalCluster, tmp_path: Path) -> None:
     file = tmp_path / "client.properties"

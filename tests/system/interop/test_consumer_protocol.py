@@ -11,7 +11,7 @@ from confluent_kafka import Consumer
 
 from tests.system.interop.conftest import Clients
 
-pytestmark = [pytest.mark.interop, pytest.mark.process]
+pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.ci]
 
 PATIENCE = 120.0
 

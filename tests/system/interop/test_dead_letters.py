@@ -21,7 +21,7 @@ from pegel.testing import LocalCluster
 from pegel_bench.kafka import KafkaCluster
 from tests.system.interop.java_tools import JAVA
 
-pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.long]
+pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.nightly]
 needs_java = [
     pytest.mark.java,
 ]

@@ -17,7 +17,7 @@ from pegel.testing import LocalCluster
 from tests.broker.addons.locks.state_requests import enter, leave
 from tests.system.interop.java_tools import tool
 
-pytestmark = [pytest.mark.interop, pytest.mark.process]
+pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.ci]
 
 
 @pytest.fixture(scope="module")
@@ -127,6 +127,7 @@ def test_a_refusal_aborts_a_transaction(
     assert b"late" not in written(cluster, topic)
 
 
+@pytest.mark.nightly
 @pytest.mark.java
 def test_javas_client(cluster: LocalCluster, topic: str, tokens: tuple[int, int]) -> None:
     def write(token: int) -> None:

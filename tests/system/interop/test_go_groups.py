@@ -19,7 +19,7 @@ from pegel.testing import LocalCluster
 pytestmark = [
     pytest.mark.interop,
     pytest.mark.process,
-    pytest.mark.long,  # Go brings the client from its index
+    pytest.mark.nightly,  # Go brings the client from its index
     pytest.mark.skipif(not shutil.which("go"), reason="there is no go here"),
 ]
 

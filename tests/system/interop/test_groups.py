@@ -27,7 +27,7 @@ from dev.support.kafka_jars import CLASSPATH
 from pegel.testing import LocalCluster
 from tests.system.interop.member import LIBRARIES, SESSION_MS
 
-pytestmark = [pytest.mark.interop, pytest.mark.process]
+pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.nightly]
 
 PATIENCE = 180.0
 PARTITIONS = 6
@@ -262,7 +262,6 @@ def test_all_clients_share_one_group_through_joins_leaves_and_crashes(scene: Sce
     scene.check()
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("library", sorted(LIBRARIES))
 def test_a_killed_static_member_returns_to_its_partitions(scene: Scene, library: str) -> None:
     members = [scene.join(library, f"instance-{n}") for n in range(2)]

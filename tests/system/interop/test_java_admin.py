@@ -19,7 +19,7 @@ from tests.system.interop.java_tools import ADMIN_TIMEOUT_S, TOOLS, command
 CONFIGS = "org.apache.kafka.tools.ConfigCommand"
 REASSIGN = f"{TOOLS}.reassign.ReassignPartitionsCommand"
 
-pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process]
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process, pytest.mark.nightly]
 
 
 @pytest.fixture(scope="module")

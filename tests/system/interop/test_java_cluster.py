@@ -14,7 +14,7 @@ from pegel import Client
 from pegel.testing import LocalCluster
 from tests.system.interop.java_tools import tool, topics
 
-pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process]
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process, pytest.mark.nightly]
 
 
 @pytest.fixture(scope="module")

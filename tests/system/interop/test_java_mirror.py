@@ -32,7 +32,7 @@ pytestmark = [
     pytest.mark.interop,
     pytest.mark.java,
     pytest.mark.process,
-    pytest.mark.long,
+    pytest.mark.nightly,
     pytest.mark.timeout(3600),
 ]
 

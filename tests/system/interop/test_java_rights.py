@@ -19,7 +19,7 @@ from pegel.security.acl.rules import (
 from pegel.testing import LocalCluster
 from tests.system.interop.java_tools import ADMIN_TIMEOUT_S, TOOLS, command
 
-pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process]
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process, pytest.mark.nightly]
 O, R = Operation, Resource  # noqa: E741
 Acls = Callable[[str], str]
 

@@ -15,7 +15,7 @@ from tests.system.interop.drivers.confluent import Confluent
 JAVA = shutil.which("java")
 TIMEOUT_S = 60.0
 
-pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process]
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process, pytest.mark.nightly]
 
 
 @pytest.fixture(scope="module")

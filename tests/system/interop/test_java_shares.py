@@ -22,7 +22,7 @@ from pegel.testing import LocalCluster
 from pegel.types import CommittedOffset, TopicPartition
 from tests.system.interop.java_tools import JAVA
 
-pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process, pytest.mark.long]
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process, pytest.mark.nightly]
 
 JOBS = 200  # at a time
 STATES = "__share_group_state"

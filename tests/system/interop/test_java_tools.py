@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.tiers import marked
 from pegel import Client
 from pegel.admin.types import ConfigResourceType
 from pegel.testing import LocalCluster
@@ -79,7 +80,9 @@ def test_topics_are_created_extended_and_deleted(cluster: LocalCluster, topic: s
     assert topic not in topics(cluster, "--list").split()
 
 
-@pytest.mark.parametrize("codec", ["none", "lz4", "zstd"])
+@pytest.mark.parametrize(
+    "codec", marked(["none", "lz4", "zstd"], pytest.mark.nightly, except_for=["none"])
+)
 def test_records_of_the_java_producer_can_be_read(
     cluster: LocalCluster, topic: str, codec: str
 ) -> None:
@@ -169,7 +172,7 @@ def test_replicas_have_the_same_segments_as_their_leader(partition_directories: 
     assert contents[0] == contents[1] == contents[2]
 
 
-@pytest.mark.parametrize("node", [0, 1, 2])
+@pytest.mark.parametrize("node", marked([0, 1, 2], pytest.mark.nightly, except_for=[0]))
 def test_the_log_dump_tool_verifies_the_indexes(
     partition_directories: list[Path], node: int
 ) -> None:
@@ -194,7 +197,9 @@ def groups(cluster: LocalCluster, *arguments: str) -> str:
     )
 
 
-@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+@pytest.mark.parametrize(
+    "protocol", ["classic", pytest.param("consumer", marks=pytest.mark.nightly)]
+)
 def test_groups_are_described_reset_and_deleted(
     cluster: LocalCluster, topic: str, protocol: str
 ) -> None:
@@ -230,7 +235,11 @@ def test_groups_are_described_reset_and_deleted(
     ("protocol", "written"),
     [
         ("classic", ['"protocolType":"consumer","generation":1,"protocol":"range"']),
-        ("consumer", ['"type":"3"', '"type":"5"', '"type":"6"', '"type":"7"', '"type":"8"']),
+        pytest.param(
+            "consumer",
+            ['"type":"3"', '"type":"5"', '"type":"6"', '"type":"7"', '"type":"8"'],
+            marks=pytest.mark.nightly,
+        ),
     ],
 )
 def test_kafkas_own_decoder_reads_the_internal_topic(

@@ -12,7 +12,7 @@ import pegel
 from pegel.testing import LocalCluster
 from tests.system.interop.java_tools import tool
 
-pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process]
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process, pytest.mark.nightly]
 
 NAME = "billing-1"
 

@@ -24,7 +24,7 @@ from dev.support.identity import AUDIENCE, IdentityServer, identity_server
 from dev.support.kafka_jars import CLASSPATH
 from pegel.testing import LocalCluster
 
-pytestmark = [pytest.mark.interop, pytest.mark.process]
+pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.ci]
 
 PROGRAMS = Path(__file__).parent / "log_ins"
 MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER")
@@ -212,12 +212,12 @@ def run(*command: str | Path, within: Path | None = None) -> None:
         aiokafka,
         pytest.param(
             java,
-            marks=[pytest.mark.java],
+            marks=[pytest.mark.java, pytest.mark.nightly],
         ),
         pytest.param(
             franz_go,
             marks=[
-                pytest.mark.long,  # Go brings the client from its index
+                pytest.mark.nightly,  # Go brings the client from its index
                 pytest.mark.skipif(not shutil.which("go"), reason="there is no go here"),
             ],
         ),

@@ -256,6 +256,7 @@ def test_kafkas_java_consumer_in_one_group_with_them(party: Party) -> None:
     _play(party, ["java", "confluent", "java"])
 
 
+@pytest.mark.nightly
 @pytest.mark.java
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 def test_kafkas_java_consumer_while_the_coordinator_is_killed(
@@ -274,6 +275,7 @@ def test_kafkas_java_consumer_while_the_coordinator_is_killed(
         cluster.restart(described.coordinator)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("library", ["confluent", "pegel"])
 def test_members_restart_one_by_one_with_the_other_protocol_and_back(
     party: Party, library: str
@@ -293,6 +295,7 @@ def test_members_restart_one_by_one_with_the_other_protocol_and_back(
     party.judge()
 
 
+@pytest.mark.nightly
 def test_librdkafka_while_coordinators_and_leaders_are_killed(
     cluster: LocalCluster, party: Party
 ) -> None:
@@ -312,6 +315,7 @@ def test_librdkafka_while_coordinators_and_leaders_are_killed(
     party.judge()
 
 
+@pytest.mark.nightly
 def test_our_client_shares_partitions_with_librdkafka_by_every_assignor(
     cluster: LocalCluster,
 ) -> None:

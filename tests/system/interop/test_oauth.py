@@ -24,7 +24,7 @@ from dev.support.identity import AUDIENCE, IdentityServer, identity_server
 from dev.support.kafka_jars import CLASSPATH
 from pegel.testing import LocalCluster
 
-pytestmark = [pytest.mark.interop, pytest.mark.process]
+pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.ci]
 JAVA = shutil.which("java")
 VALUES = [b"%d" % i for i in range(20)]
 
@@ -173,6 +173,7 @@ def test_aiokafka(cluster: LocalCluster, identity: IdentityServer, topic: str) -
     assert written(cluster, identity, topic) == VALUES
 
 
+@pytest.mark.nightly
 @pytest.mark.java
 def test_java_with_its_login_callback_handler(
     cluster: LocalCluster, identity: IdentityServer, topic: str, tmp_path: Path

@@ -20,7 +20,7 @@ from dev.support.kafka_jars import CLASSPATH
 from dev.support.processes import WAIT
 from pegel_bench.kafka import KafkaCluster
 
-pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process, pytest.mark.long]
+pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process, pytest.mark.nightly]
 
 RECORDS = 30
 

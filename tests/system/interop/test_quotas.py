@@ -59,6 +59,7 @@ def ours(bootstrap: str) -> int:
         return len(sent)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("write", [confluent, ours])
 def test_a_producer_stays_within_its_rate(
     cluster: LocalCluster, write: Callable[[str], int]
@@ -70,6 +71,7 @@ def test_a_producer_stays_within_its_rate(
     assert time.monotonic() - began > (sum(map(len, VALUES)) - 5 * 20_000) / RATE - 2
 
 
+@pytest.mark.nightly
 @pytest.mark.java
 @pytest.mark.parametrize(
     ("whose", "limits"),

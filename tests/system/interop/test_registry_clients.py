@@ -24,7 +24,7 @@ from dev.support.processes import PATIENT, WAIT
 from dev.support.registry_client import RegistryClient
 from pegel.testing import LocalCluster
 
-pytestmark = pytest.mark.interop
+pytestmark = [pytest.mark.interop, pytest.mark.ci]
 
 TYPES = ("AVRO", "JSON", "PROTOBUF")
 FIELDS = ("first", "second", "third", "fourth", "fifth")
@@ -160,7 +160,7 @@ def test_a_guid_in_the_headers(schema_registry: str) -> None:
 
 
 @pytest.mark.process
-@pytest.mark.long  # the clients come from their indexes
+@pytest.mark.nightly  # the clients come from their indexes
 @pytest.mark.skipif(not (shutil.which("go") and shutil.which("npm")), reason="needs go and npm")
 def test_all_four_clients(tmp_path: Path) -> None:
     subprocess.run(["go", "build", "-o", tmp_path / "go", "."], cwd=PROGRAMS / "go", check=True)

@@ -27,6 +27,7 @@ from kafka.errors import KafkaError
 import pegel
 from dev.support.kafka_jars import CLASSPATH
 from dev.support.processes import PATIENT
+from dev.support.tiers import marked
 from pegel.testing import LocalCluster
 from tests.system.interop.members import leave
 from tests.system.interop.reading import read_values
@@ -152,7 +153,9 @@ CLIENTS = [confluent, kafka_python, aiokafka]
 
 
 @pytest.mark.parametrize("play", CLIENTS, ids=lambda play: play.__name__)
-@pytest.mark.parametrize("mechanism", MECHANISMS)
+@pytest.mark.parametrize(
+    "mechanism", marked(MECHANISMS, pytest.mark.ci, except_for=["SCRAM-SHA-256"])
+)
 def test_an_authenticated_client_writes_and_reads(
     cluster: LocalCluster, topic: str, play: Play, mechanism: str
 ) -> None:
@@ -160,6 +163,7 @@ def test_an_authenticated_client_writes_and_reads(
     assert play(cluster.bootstrap, mechanism, own.user, own.password, topic) == VALUES
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "play",
     [confluent, partial(kafka_python, patience_ms=3_000), aiokafka],
@@ -173,6 +177,7 @@ def test_a_client_with_a_wrong_password_is_rejected(
         play(cluster.bootstrap, mechanism, "admin", "hunter2", topic)
 
 
+@pytest.mark.ci
 def test_librdkafkas_admin_manages_users(cluster: LocalCluster, topic: str) -> None:
     own = cluster.credentials
     admin = AdminClient(
@@ -202,6 +207,7 @@ def test_librdkafkas_admin_manages_users(cluster: LocalCluster, topic: str) -> N
         admin.alter_user_scram_credentials([gone])["dora"].result(180)
 
 
+@pytest.mark.nightly
 @pytest.mark.java
 def test_kafkas_own_tools_authenticate_and_manage_users(
     cluster: LocalCluster, topic: str, tmp_path: Path

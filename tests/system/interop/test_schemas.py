@@ -21,7 +21,7 @@ from tests.client.addons.schemas.written import (
     protobuf,
 )
 
-pytestmark = [pytest.mark.interop, pytest.mark.process]
+pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.ci]
 
 
 def test_every_kind_of_schema() -> None:

@@ -11,7 +11,7 @@ import pegel
 from dev.campaigns.exactly_once.applications import APPLICATIONS
 from pegel.testing import LocalCluster
 
-pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.long, pytest.mark.java]
+pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.nightly, pytest.mark.java]
 
 
 def test_the_error_tells_the_application_what_to_use(tmp_path: Path) -> None:

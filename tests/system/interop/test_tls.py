@@ -116,6 +116,7 @@ def own(cluster: LocalCluster, topic: str) -> list[bytes]:
             return found
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("play", [confluent, kafka_python, aiokafka, own], ids=lambda p: p.__name__)
 def test_records_are_written_and_read(
     play: Callable[[LocalCluster, str], list[bytes]], cluster: LocalCluster
@@ -126,6 +127,7 @@ def test_records_are_written_and_read(
     assert play(cluster, play.__name__) == VALUES
 
 
+@pytest.mark.nightly
 @pytest.mark.java
 def test_kafkas_console_tools_accept_a_properties_file(
     cluster: LocalCluster, tmp_path: Path

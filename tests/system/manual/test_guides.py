@@ -12,16 +12,25 @@ import pytest
 from dev.compatibility.releases import RELEASES, running
 from dev.support.manual import PAGES
 from dev.support.page_steps import steps
+from dev.support.tiers import marked
 from dev.support.walkthrough import Reader, follow
 
 GUIDES = sorted((PAGES / "guides").glob("*.md"))
+MAIN_GUIDES = [
+    PAGES / "guides" / f"{name}.md"
+    for name in ("command-line", "consumer-groups", "python-client", "pytest")
+]
 FOR_ANY_CLUSTER = ["command-line", "consumer-groups", "queues", "topics", "transactions"]
 _CREATED = re.compile(r'(?:^\$ pegel topics create |\.create_topic\(")([\w.-]+)', re.MULTILINE)
 
 
 @pytest.mark.long
 @pytest.mark.process
-@pytest.mark.parametrize("guide", GUIDES, ids=lambda guide: guide.stem)
+@pytest.mark.parametrize(
+    "guide",
+    marked(GUIDES, pytest.mark.nightly, except_for=MAIN_GUIDES),
+    ids=lambda guide: guide.stem,
+)
 def test_guide(guide: Path) -> None:
     follow(guide)
 
@@ -48,6 +57,7 @@ def apache_kafka() -> Iterator[str]:
         yield served.bootstrap
 
 
+@pytest.mark.nightly
 @pytest.mark.java
 @pytest.mark.parametrize("name", FOR_ANY_CLUSTER)
 def test_guide_with_apache_kafka(name: str, apache_kafka: str) -> None:

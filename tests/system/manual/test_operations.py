@@ -7,6 +7,7 @@ import re
 import pytest
 
 from dev.support.manual import PAGES
+from dev.support.tiers import marked
 from dev.support.walkthrough import Reader, follow
 
 pytestmark = [pytest.mark.long, pytest.mark.process]
@@ -14,11 +15,19 @@ pytestmark = [pytest.mark.long, pytest.mark.process]
 OPERATIONS = PAGES / "operations"
 
 
-@pytest.mark.parametrize("page", ["sasl", "tls", "quotas", "backup", "mirror", "scaling"])
+@pytest.mark.parametrize(
+    "page",
+    marked(
+        ["sasl", "tls", "quotas", "backup", "mirror", "scaling"],
+        pytest.mark.nightly,
+        except_for=["backup"],
+    ),
+)
 def test_page(page: str) -> None:
     follow(OPERATIONS / f"{page}.md")
 
 
+@pytest.mark.nightly
 def test_acls_and_then_a_backup_with_the_rights_that_its_page_lists() -> None:
     text = (OPERATIONS / "backup.md").read_text()
     with Reader() as reader:

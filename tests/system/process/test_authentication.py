@@ -54,6 +54,7 @@ def test_replication_and_groups_work(cluster: LocalCluster) -> None:
             assert client.admin.describe_topic("t").partitions
 
 
+@pytest.mark.ci
 def test_only_the_first_user_can_use_the_fault_page(cluster: LocalCluster) -> None:
     own = cluster.credentials
     for login in ("", f"{own.user}:hunter2", f"nobody:{own.password}"):
@@ -67,6 +68,7 @@ def test_only_the_first_user_can_use_the_fault_page(cluster: LocalCluster) -> No
     assert set(ask_page(cluster.page, "workshop", login=login)["nodes"].values()) == {"running"}
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("kind", [pegel.Plain, pegel.Scram256, pegel.Scram512])
 @pytest.mark.parametrize(("user", "password"), [("admin", "hunter2"), ("nobody", "hunter2")])
 def test_wrong_credentials_fail_every_call_at_once(
@@ -99,6 +101,7 @@ def test_wrong_credentials_fail_every_call_at_once(
     assert password not in repr(kind(user, password))
 
 
+@pytest.mark.ci
 def test_without_credentials_calls_fail_within_the_timeout_and_say_what_is_missing(
     cluster: LocalCluster,
 ) -> None:
@@ -116,6 +119,7 @@ def test_without_credentials_calls_fail_within_the_timeout_and_say_what_is_missi
         )
 
 
+@pytest.mark.ci
 async def test_the_secret_of_the_brokers_is_replaced_under_load(cluster: LocalCluster) -> None:
     """Followers continue, all three stay in sync, and no client notices."""
     own = cluster.credentials
@@ -136,6 +140,7 @@ async def test_the_secret_of_the_brokers_is_replaced_under_load(cluster: LocalCl
                 await load.acknowledged(300)
 
 
+@pytest.mark.ci
 def test_credentials_can_be_changed_while_the_cluster_runs(cluster: LocalCluster) -> None:
     """A confirmed change applies on every broker."""
     with connect(cluster) as admin:
@@ -165,6 +170,7 @@ def test_credentials_can_be_changed_while_the_cluster_runs(cluster: LocalCluster
             gone.admin.list_topics()
 
 
+@pytest.mark.ci
 def test_a_producer_of_a_deleted_user_gets_an_error_when_it_reconnects(
     cluster: LocalCluster,
 ) -> None:
@@ -189,7 +195,7 @@ def open_to_others(path: Path) -> bool:
         return False
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_credentials_survive_the_controller_and_every_node(tmp_path: Path) -> None:
     """A failover, then all nodes killed at once: users and the brokers' secret are in the
     metadata."""
@@ -218,6 +224,7 @@ def test_credentials_survive_the_controller_and_every_node(tmp_path: Path) -> No
         assert not any(map(open_to_others, secrets))
 
 
+@pytest.mark.ci
 def test_only_the_user_of_a_node_can_read_its_files(tmp_path: Path) -> None:
     """Arbiters have no users, but the secret of the brokers; and older files may contain secrets
     too."""
@@ -250,7 +257,7 @@ def test_only_the_user_of_a_node_can_read_its_files(tmp_path: Path) -> None:
         os.umask(before)
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_commands_authenticate(cluster: LocalCluster, tmp_path: Path) -> None:
     def pegel_command(*arguments: str, stdin: str = "", **variables: str) -> tuple[int, str, str]:
         done = subprocess.run(
@@ -310,7 +317,7 @@ def test_commands_authenticate(cluster: LocalCluster, tmp_path: Path) -> None:
     assert (code, "there is no such user" in err) == (1, True)
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_authentication_can_be_enabled_broker_by_broker(tmp_path: Path) -> None:
     """No follower is out of the ISR for longer than its own restart."""
     users = tmp_path / "users"

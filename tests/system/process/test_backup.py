@@ -15,7 +15,7 @@ from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
 from tests.system.process.command import pegel_command
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 
 
 def run(cluster: LocalCluster, *arguments: str) -> str:

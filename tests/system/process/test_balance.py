@@ -17,7 +17,7 @@ from pegel.testing import LocalCluster
 from pegel_tools.balance.limit import read_limit
 from tests.system.process.command import cluster_command
 
-pytestmark = [pytest.mark.long, pytest.mark.process]
+pytestmark = [pytest.mark.nightly, pytest.mark.process]
 
 PARTITIONS = 9
 

@@ -57,6 +57,7 @@ def test_two_rounds_lose_nothing(tmp_path: Path) -> None:
     assert (tmp_path / "page.html").read_text().startswith("<!doctype html>")
 
 
+@pytest.mark.nightly
 def test_lost_records_are_detected() -> None:
     """Half of each log is removed while no broker runs: they cannot know, but the check must."""
     with ProxiedCluster(brokers=3, settings=PATIENT) as cluster:
@@ -91,6 +92,7 @@ def _halve(data_dir: Path) -> int:
     return kept
 
 
+@pytest.mark.nightly
 @pytest.mark.skipif(bool(why_not()), reason=why_not())
 def test_a_round_on_hosts_loses_nothing() -> None:
     """Hosts lose their network and power, and must survive what the health check says they can."""

@@ -12,7 +12,7 @@ import pegel
 from pegel.testing import LocalCluster
 from pegel.types import TopicPartition
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 
 KEYS = [b"key-%d" % n for n in range(50)]
 ROUNDS = 200

@@ -17,7 +17,7 @@ from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from pegel_bench.processes import resident_mb
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 
 IDLE = 2_000
 STORMS = 10

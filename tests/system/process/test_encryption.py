@@ -11,7 +11,7 @@ import pegel
 from dev.support.certificates import AUTHORITY, NODE
 from pegel.testing import LocalCluster
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.nightly]
 
 # The first settings of the nodes, with which their ports accept both.
 CERTIFIED = {"ssl.keystore.location": NODE, "ssl.truststore.location": AUTHORITY}
@@ -41,7 +41,6 @@ async def _write(client: pegel.AsyncClient, step: str, done: asyncio.Event) -> l
     return sent
 
 
-@pytest.mark.long
 async def test_tls_can_be_enabled_while_the_cluster_runs() -> None:
     with LocalCluster(3) as cluster:
         sent: list[bytes] = []

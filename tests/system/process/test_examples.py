@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-pytestmark = [pytest.mark.process, pytest.mark.long, pytest.mark.timeout(1200)]
+pytestmark = [pytest.mark.process, pytest.mark.nightly, pytest.mark.timeout(1200)]
 
 EXAMPLES = Path(__file__).resolve().parents[3] / "docs" / "examples"
 COMMAND = "from pegel_tools.addons.fixture.command import testing; testing()"

@@ -18,6 +18,8 @@ from dev.support.node import running_node
 from pegel.security.x509 import first_to_expire
 from tests.broker.monitoring.http.page_requests import ask
 
+pytestmark = pytest.mark.ci
+
 NOW = datetime.now(UTC).replace(microsecond=0)
 
 

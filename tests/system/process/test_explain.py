@@ -70,7 +70,7 @@ def test_a_killed_leader_is_explained_and_health_has_exit_codes() -> None:
         assert "every replica is in sync" in out
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_a_cluster_that_tolerates_no_failure_is_not_healthy() -> None:
     with LocalCluster(brokers=2, arbiters=1) as cluster:
         assert _await_health(cluster, 0) == "healthy\n"
@@ -81,7 +81,7 @@ def test_a_cluster_that_tolerates_no_failure_is_not_healthy() -> None:
         assert _await_health(cluster, 0) == "healthy\n"
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_the_history_survives_every_controller(tmp_path: Path) -> None:
     with LocalCluster(brokers=3, data_dir=tmp_path) as cluster:
         pegel_command(cluster, "topics", "create", "orders", "--replication", "3")
@@ -166,7 +166,7 @@ def test_a_missing_cluster_is_unavailable() -> None:
     assert "127.0.0.1:1" in document["problems"][0]["text"]
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_corruption_of_the_only_replica_is_reported_by_every_command(tmp_path: Path) -> None:
     with LocalCluster(brokers=1, data_dir=tmp_path) as cluster:
         pegel_command(cluster, "topics", "create", "orders", "--replication", "1")

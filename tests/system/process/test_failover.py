@@ -144,6 +144,7 @@ def test_a_leader_that_is_stopped_hands_over_first(cluster: LocalCluster) -> Non
     assert_nothing_lost(cluster, writer)
 
 
+@pytest.mark.ci
 def test_below_min_isr_writes_are_rejected_and_reads_continue(cluster: LocalCluster) -> None:
     """All three replicas must be in sync: without one, acks=all is rejected and acks=1 is not."""
     topic = "min-isr"

@@ -19,7 +19,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
-pytestmark = [pytest.mark.process, pytest.mark.interop]
+pytestmark = [pytest.mark.process, pytest.mark.interop, pytest.mark.nightly]
 
 PATIENCE = 180.0
 MEMBERS = 8
@@ -132,7 +132,6 @@ def coordinator(bootstrap: str) -> int:
     return int(described.coordinator.id)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_the_coordinator_is_killed_while_a_group_of_eight_consumes_with_librdkafka(
     protocol: str,

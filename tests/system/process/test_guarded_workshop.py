@@ -16,7 +16,7 @@ from dev.support.asking import ask_page
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
-pytestmark = [pytest.mark.process, pytest.mark.long]
+pytestmark = [pytest.mark.process, pytest.mark.nightly]
 
 
 def _break_and_mend(address: str, login: str = "", trusted: str | None = None) -> None:

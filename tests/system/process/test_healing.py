@@ -11,7 +11,7 @@ from dev.support.load import Load
 from pegel.testing import LocalCluster
 from pegel.types import TopicPartition
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.nightly]
 
 PATIENCE = 180.0
 PARTITIONS = 10
@@ -31,7 +31,6 @@ async def until_full_strength(client: pegel.AsyncClient, topic: str, without: in
             await asyncio.sleep(0.1)
 
 
-@pytest.mark.long
 async def test_replicas_of_a_lost_broker_are_rebuilt_under_load_without_losing_records() -> None:
     settings = {"replica.replacement.timeout.ms": "1500"}
     with LocalCluster(brokers=5, settings=settings) as cluster:
@@ -64,7 +63,6 @@ async def holders(client: pegel.AsyncClient) -> set[int]:
     return {d.node_id for d in directories for r in d.replicas if r.topic == "t"}
 
 
-@pytest.mark.long
 async def test_a_broker_that_returns_in_time_causes_no_moves() -> None:
     with LocalCluster(brokers=4, settings={"replica.replacement.timeout.ms": "600000"}) as cluster:
         async with pegel.AsyncClient(cluster.bootstrap) as client:

@@ -32,7 +32,7 @@ from pegel.protocol.messages.sync_group import (
 from pegel.protocol.schema import Message
 from pegel.testing import LocalCluster
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.nightly]
 
 MEMBERS = PARTITIONS = 200
 GROUP = "many"
@@ -157,7 +157,6 @@ async def _scenario(bootstrap: str) -> None:
         client.close()
 
 
-@pytest.mark.long
 async def test_a_group_of_two_hundred_consumers_stabilizes() -> None:
     settings = PATIENT | {"group.min.session.timeout.ms": "1000"}
     with LocalCluster(brokers=3, settings=settings) as cluster:

@@ -15,7 +15,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from pegel.protocol.partitioning import partition_for
 from pegel.testing import LocalCluster
 
-pytestmark = [pytest.mark.process, pytest.mark.interop]
+pytestmark = [pytest.mark.process, pytest.mark.interop, pytest.mark.nightly]
 
 TOPIC, PARTITIONS = "ledger", 4
 PATIENCE = 180.0
@@ -114,7 +114,6 @@ def seen(bootstrap: str) -> list[str]:
     return found
 
 
-@pytest.mark.long
 def test_transactions_are_atomic_while_their_coordinators_are_killed() -> None:
     with LocalCluster(brokers=3) as cluster:
         admin = AdminClient(librdkafka(cluster.bootstrap))

@@ -124,6 +124,7 @@ def test_a_start_prints_one_ready_line_and_a_stop_is_clean(
         process.communicate()
 
 
+@pytest.mark.ci
 def test_nodes_do_not_outlive_their_parent(tmp_path: Path) -> None:
     process, ready = _up(tmp_path / "data", "--brokers", "1", "--base-port", "0")
     nodes = ready["nodes"]
@@ -133,6 +134,7 @@ def test_nodes_do_not_outlive_their_parent(tmp_path: Path) -> None:
     wait_until(lambda: _is_gone(nodes[0]["pid"]), "the node ends")
 
 
+@pytest.mark.ci
 def test_the_cluster_of_a_killed_test_ends_as_well(tmp_path: Path) -> None:
     program = (
         "import os, signal\n"
@@ -150,7 +152,7 @@ def test_the_cluster_of_a_killed_test_ends_as_well(tmp_path: Path) -> None:
     wait_until(lambda: _is_gone(pid), "the node ends")
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_a_restart_continues_the_same_cluster(tmp_path: Path) -> None:
     with LocalCluster(brokers=3, data_dir=tmp_path) as cluster:
         create(cluster, "kept")
@@ -180,7 +182,7 @@ def test_killing_the_whole_cluster_at_once_loses_nothing(tmp_path: Path) -> None
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="nothing is held elsewhere")
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.parametrize("kind", [LocalCluster, ProxiedCluster])
 def test_the_ports_of_a_stopped_node_stay_reserved(
     monkeypatch: pytest.MonkeyPatch, kind: type[LocalCluster]
@@ -197,6 +199,7 @@ def test_the_ports_of_a_stopped_node_stay_reserved(
         cluster.restart(1)
 
 
+@pytest.mark.ci
 def test_a_removed_broker_is_not_restarted(tmp_path: Path) -> None:
     up, ready = _up(tmp_path, "--brokers", "3", "--base-port", "0")
     with up:
@@ -226,6 +229,7 @@ def _brokers(ready: dict[str, object]) -> dict[int, BrokerDescription]:
 # -- what stops a start
 
 
+@pytest.mark.ci
 def test_a_port_in_use_is_reported(tmp_path: Path) -> None:
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))
@@ -251,6 +255,7 @@ def test_a_port_in_use_is_reported(tmp_path: Path) -> None:
         assert "choose another port" in said
 
 
+@pytest.mark.ci
 def test_a_second_process_on_a_directory_is_rejected_and_the_first_continues(
     tmp_path: Path,
 ) -> None:
@@ -285,6 +290,7 @@ def test_a_second_process_on_a_directory_is_rejected_and_the_first_continues(
         assert_nothing_lost(cluster, writer)
 
 
+@pytest.mark.ci
 def test_a_cluster_on_other_ports_says_how_to_connect(tmp_path: Path) -> None:
     command = [
         sys.executable,
@@ -309,6 +315,7 @@ def test_a_cluster_on_other_ports_says_how_to_connect(tmp_path: Path) -> None:
     assert reach == f"reach it: export PEGEL_BOOTSTRAP={address}\n"
 
 
+@pytest.mark.ci
 def test_a_cluster_that_is_stopped_at_once_kills_no_node(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "pegel", "up", "--brokers", "1", "--base-port", "0"]
     command += ["--until-eof", "--data-dir", str(tmp_path / "data")]
@@ -329,6 +336,7 @@ def _page(
         return found
 
 
+@pytest.mark.ci
 def test_the_live_page_shows_a_node_that_was_started_separately(tmp_path: Path) -> None:
     with LocalCluster(brokers=2, data_dir=tmp_path) as cluster:
         cluster.kill(2)
@@ -345,7 +353,7 @@ def test_the_live_page_shows_a_node_that_was_started_separately(tmp_path: Path) 
         assert _page(cluster, "order", {"act": "start", "node": 2})["nodes"]["2"] == "running"
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_the_directory_of_another_cluster_or_node_is_rejected(tmp_path: Path) -> None:
     with LocalCluster(brokers=1, data_dir=tmp_path / "one"):
         pass
@@ -377,6 +385,7 @@ def _files(directory: Path) -> dict[str, bytes]:
 ANYWHERE = ("--data-dir", "{}", "--base-port", "0")
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
@@ -405,7 +414,7 @@ def test_usage_errors_are_a_single_line(
     assert not (tmp_path / "data").exists(), "left behind"
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_a_number_of_brokers_that_contradicts_the_directory(tmp_path: Path) -> None:
     with LocalCluster(brokers=1, data_dir=tmp_path):
         pass
@@ -414,6 +423,7 @@ def test_a_number_of_brokers_that_contradicts_the_directory(tmp_path: Path) -> N
     assert "--brokers 1" in said
 
 
+@pytest.mark.ci
 def test_the_reported_reason_for_an_exit_is_from_the_current_process(tmp_path: Path) -> None:
     """Not from an earlier start. The command exits with its last node, even after somebody has
     opened its page."""
@@ -454,6 +464,7 @@ def test_the_reported_reason_for_an_exit_is_from_the_current_process(tmp_path: P
     ]
 
 
+@pytest.mark.ci
 def test_up_goes_on_while_a_node_runs_that_was_restarted_separately(tmp_path: Path) -> None:
     with contextlib.ExitStack() as stack:
 
@@ -485,6 +496,7 @@ def test_up_goes_on_while_a_node_runs_that_was_restarted_separately(tmp_path: Pa
         assert "all nodes have exited" in up.communicate(timeout=WAIT)[1]
 
 
+@pytest.mark.ci
 def test_a_killed_node_is_reported_with_the_command_that_restarts_it(tmp_path: Path) -> None:
     with subprocess.Popen(
         [
@@ -525,7 +537,7 @@ def test_a_killed_node_is_reported_with_the_command_that_restarts_it(tmp_path: P
     )
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_errors_that_prevent_a_start_say_what_to_do(tmp_path: Path) -> None:
     with LocalCluster(brokers=1, data_dir=tmp_path):
         pass
@@ -549,6 +561,7 @@ def test_errors_that_prevent_a_start_say_what_to_do(tmp_path: Path) -> None:
     assert "Restore this node's `raft` directory from a backup" in said
 
 
+@pytest.mark.ci
 @pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
 def test_a_data_directory_that_cannot_be_created_is_explained() -> None:
     nowhere = ("--node-id", "1", "--data-dir", "/proc/nope", "--controllers", "1@127.0.0.1:1")
@@ -566,6 +579,7 @@ def _segment(cluster: LocalCluster, node_id: int, topic: str) -> Path:
     return found
 
 
+@pytest.mark.ci
 def test_a_corrupt_segment_takes_only_its_replica_offline(tmp_path: Path) -> None:
     """It is within committed records: it is reported, not truncated, and nothing is lost."""
     with LocalCluster(brokers=3, data_dir=tmp_path) as cluster:
@@ -591,6 +605,7 @@ def test_a_corrupt_segment_takes_only_its_replica_offline(tmp_path: Path) -> Non
         create(cluster, "another")
 
 
+@pytest.mark.ci
 def test_a_torn_end_is_truncated_and_fetched_again(tmp_path: Path) -> None:
     with LocalCluster(brokers=3, data_dir=tmp_path, settings=PATIENT) as cluster:
         create(cluster, "kept")
@@ -610,6 +625,7 @@ def test_a_torn_end_is_truncated_and_fetched_again(tmp_path: Path) -> None:
         assert_nothing_lost(cluster, writer)
 
 
+@pytest.mark.ci
 def test_a_lost_data_directory_is_restored_from_the_other_nodes(tmp_path: Path) -> None:
     with LocalCluster(brokers=3, data_dir=tmp_path, settings=PATIENT) as cluster:
         create(cluster, "kept")
@@ -638,6 +654,7 @@ def _readiness(address: str) -> int:
         return 0
 
 
+@pytest.mark.ci
 def test_a_start_waits_for_a_majority_and_then_continues(tmp_path: Path) -> None:
     """One of three nodes cannot serve alone, and does not say that it is ready."""
     with LocalCluster(brokers=3, data_dir=tmp_path) as cluster:
@@ -683,6 +700,7 @@ cluster._stop()
 """
 
 
+@pytest.mark.ci
 def test_a_second_ctrl_c_does_not_wait_for_a_node_that_does_not_stop(tmp_path: Path) -> None:
     process = subprocess.Popen(
         [sys.executable, "-c", _STUBBORN, str(tmp_path)],
@@ -701,6 +719,7 @@ def test_a_second_ctrl_c_does_not_wait_for_a_node_that_does_not_stop(tmp_path: P
     assert _is_gone(pid)
 
 
+@pytest.mark.ci
 def test_a_topic_without_settings_survives_its_leader(tmp_path: Path) -> None:
     with LocalCluster(brokers=3, data_dir=tmp_path) as cluster:
         with pegel.Client(cluster.bootstrap) as client:
@@ -729,6 +748,7 @@ def test_a_topic_without_settings_survives_its_leader(tmp_path: Path) -> None:
         assert {e.name: e.value for e in entries}["min.insync.replicas"] == "2"
 
 
+@pytest.mark.ci
 @pytest.mark.skipif(
     signal.getsignal(signal.SIGHUP) is signal.SIG_IGN, reason="nohup: processes ignore SIGHUP"
 )

@@ -13,7 +13,7 @@ from dev.support.load import Load
 from dev.support.node import free_port
 from pegel.testing import LocalCluster
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.nightly]
 
 # Brokers change to their own listener in the same step.
 SETTINGS = f"""
@@ -23,7 +23,6 @@ listener.name.outside.ssl.keystore.location={NODE}
 """
 
 
-@pytest.mark.long
 async def test_listeners_are_added_while_the_cluster_runs() -> None:
     outside = {node_id: free_port() for node_id in (1, 2, 3)}
     with LocalCluster(3) as cluster:

@@ -61,6 +61,7 @@ async def _broken_and_mended(page: Page, act: str, what: str, way_back: str) -> 
     await page.locator(".gauge .tank.gone, .gauge .tank.behind").first.wait_for(state="detached")
 
 
+@pytest.mark.nightly
 def test_hidden_topics_are_not_counted(cluster: LocalCluster) -> None:
     with Client(cluster.bootstrap) as client:
         client.create_topic("seen")
@@ -80,6 +81,7 @@ def test_hidden_topics_are_not_counted(cluster: LocalCluster) -> None:
     asyncio.run(main())
 
 
+@pytest.mark.nightly
 async def test_no_button_that_breaks_the_leader_loses_records(cluster: LocalCluster) -> None:
     async with open_page(f"{cluster.page}#/learn", locale="en") as page:
         await page.get_by_role("button", name="Start the load").click()
@@ -120,6 +122,7 @@ async def _counted(page: Page) -> str:
     return await page.locator(".story [role=status]").inner_text()
 
 
+@pytest.mark.nightly
 async def test_the_tour_loses_records_without_acknowledgements(cluster: LocalCluster) -> None:
     async with open_page(f"{cluster.page}#/learn/acks", locale="en") as page:
         await _begin(page, "0")
@@ -130,6 +133,7 @@ async def test_the_tour_loses_records_without_acknowledgements(cluster: LocalClu
         assert "are gone" in await _counted(page)
 
 
+@pytest.mark.nightly
 async def test_the_tour_loses_records_that_only_the_leader_acknowledged(
     cluster: LocalCluster,
 ) -> None:
@@ -148,6 +152,7 @@ async def test_the_tour_loses_records_that_only_the_leader_acknowledged(
         assert "are gone" in await _counted(page)
 
 
+@pytest.mark.nightly
 async def test_the_tour_isolates_two_brokers_and_loses_nothing(cluster: LocalCluster) -> None:
     async with open_page(f"{cluster.page}#/learn/split", locale="en") as page:
         await _begin(page, "all")
@@ -162,6 +167,7 @@ async def test_the_tour_isolates_two_brokers_and_loses_nothing(cluster: LocalClu
         assert "Nothing was lost" in await _counted(page)
 
 
+@pytest.mark.nightly
 async def test_without_a_majority_of_controllers_the_page_says_that_writes_are_impossible(
     cluster: LocalCluster,
 ) -> None:
@@ -185,6 +191,7 @@ async def test_without_a_majority_of_controllers_the_page_says_that_writes_are_i
         await page.locator(".broker .badge").wait_for()
 
 
+@pytest.mark.nightly
 async def test_losing_one_of_two_voters_is_not_shown_as_a_failure_of_writes() -> None:
     with LocalCluster(brokers=2, observers=2) as cluster:
         async with open_page(f"{cluster.page}#/learn", locale="en") as page:
@@ -218,6 +225,7 @@ def test_user_input_is_escaped(cluster: LocalCluster) -> None:
     asyncio.run(main())
 
 
+@pytest.mark.nightly
 def test_records_are_shown_in_whatever_order_the_page_gets_its_data(cluster: LocalCluster) -> None:
     with Client(cluster.bootstrap) as client:
         client.create_topic("late", replication=3)
@@ -262,6 +270,7 @@ def test_a_produced_record_appears_at_once(cluster: LocalCluster) -> None:
     asyncio.run(main())
 
 
+@pytest.mark.nightly
 async def test_a_mistyped_address_still_shows_a_page(cluster: LocalCluster) -> None:
     async with open_page(f"{cluster.page}#/topics/100%", locale="en") as page:
         await page.get_by_role("heading", name="100%").wait_for()
@@ -273,6 +282,7 @@ async def test_a_mistyped_address_still_shows_a_page(cluster: LocalCluster) -> N
         await page.locator(".summary").wait_for()
 
 
+@pytest.mark.nightly
 def test_thousands_of_partitions_can_be_searched_and_selected(cluster: LocalCluster) -> None:
     with Client(cluster.bootstrap) as client:
         for number in range(10):
@@ -291,6 +301,7 @@ def test_thousands_of_partitions_can_be_searched_and_selected(cluster: LocalClus
     asyncio.run(main())
 
 
+@pytest.mark.nightly
 async def test_a_page_that_loses_its_node_says_so_and_reconnects(cluster: LocalCluster) -> None:
     node = cluster.nodes[2]  # another test's buttons may have restarted it
     node.pid = int((node.data_dir / "node.lock").read_text())

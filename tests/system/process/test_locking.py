@@ -24,7 +24,7 @@ from dev.support.node import free_port
 from pegel.testing import LocalCluster
 from pegel_broker.config.properties_file import parse
 
-pytestmark = [pytest.mark.process, pytest.mark.long]
+pytestmark = [pytest.mark.process, pytest.mark.nightly]
 
 RUNBOOK = Path(__file__).parents[3] / "docs" / "runbook.md"
 SECTION = RUNBOOK.read_text().split("\n## Lock a running cluster\n")[1].split("\n## ")[0]

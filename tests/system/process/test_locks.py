@@ -9,7 +9,7 @@ import pytest
 import pegel
 from pegel.testing import LocalCluster
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 
 
 async def test_a_lock_survives_its_controller_and_goes_to_the_next() -> None:

@@ -19,7 +19,7 @@ from dev.support.processes import WAIT
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
-pytestmark = [pytest.mark.process, pytest.mark.long]
+pytestmark = [pytest.mark.process, pytest.mark.nightly]
 
 # By their groups.
 LOOPS = dict(zip(("shipping", "mailing", "invoicing"), examples("guides/services.md"), strict=True))

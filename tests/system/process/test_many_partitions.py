@@ -14,7 +14,7 @@ from pegel_bench.load.blocking_client import BlockingClient
 PARTITIONS = 600
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_a_new_topic_can_be_used_as_soon_as_it_is_confirmed() -> None:
     async def create(bootstrap: str) -> None:
         async with pegel.AsyncClient(bootstrap) as client:

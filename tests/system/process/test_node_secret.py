@@ -15,10 +15,9 @@ from pegel_controller.rpc.framing import RpcRefusedError
 from pegel_controller.rpc.hello import ROLE_BROKER, HelloRequest, open_rpc
 from tests.controller.node.secret_owner import Owner
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.nightly]
 
 
-@pytest.mark.long
 async def test_a_secret_can_be_added_while_the_nodes_run(tmp_path: Path) -> None:
     secret = tmp_path / "secret"
     secret.write_text("0123456789abcdef\n")

@@ -21,7 +21,7 @@ from pegel.testing import LocalCluster
 from pegel_broker.local_cluster.layout import BOTH, load
 from tests.system.process.command import cluster_command
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 
 
 async def added(cluster: LocalCluster, *options: str) -> asyncio.subprocess.Process:
@@ -52,7 +52,7 @@ async def end(process: asyncio.subprocess.Process) -> None:
     await process.communicate()
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 async def test_a_new_node_is_a_broker_at_once_and_votes_on_request() -> None:
     with LocalCluster(brokers=3) as cluster:
         process = await added(cluster, "--controller")
@@ -104,7 +104,7 @@ def test_a_node_added_as_a_voter_is_listed_until_it_votes(tmp_path: Path) -> Non
     assert out.endswith(f"give node 2 its vote with: pegel cluster quorum add {address}\n")
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_an_added_arbiter_belongs_to_the_restarted_cluster(tmp_path) -> None:  # type: ignore[no-untyped-def]
     async def grow(cluster: LocalCluster) -> None:
         process = await added(cluster, "--arbiter")
@@ -152,7 +152,7 @@ def test_without_a_majority_of_controllers_the_missing_ones_are_reported(tmp_pat
         asyncio.run(main(cluster))
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_one_controller_continues_if_the_others_lost_their_disks(tmp_path: Path) -> None:
     data_dir = tmp_path / "pegel-data"
     files = {i: str(data_dir / f"node-{i}" / "server.properties") for i in (1, 2, 3)}

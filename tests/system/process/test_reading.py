@@ -34,6 +34,7 @@ def _fetches(cluster: LocalCluster, node_id: int) -> int:
     return int(float(found[1]))
 
 
+@pytest.mark.ci
 async def test_records_are_read_from_the_follower_in_the_consumers_rack() -> None:
     with LocalCluster(brokers=3, racks=RACKS, settings=PATIENT) as cluster:
         await _write_and_read(cluster, PAIRS)
@@ -69,7 +70,7 @@ async def _write_and_read(cluster: LocalCluster, pairs: int) -> None:
             assert _fetches(cluster, leader) == at_leader  # none went to the leader
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_deleted_records_are_gone_on_every_replica_for_good() -> None:
     async def fill(bootstrap: str) -> int:
         async with pegel.AsyncClient(bootstrap) as client:

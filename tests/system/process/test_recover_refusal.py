@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from pegel.testing import LocalCluster
 from pegel_broker.local_cluster.recover_quorum import recover
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 
 
 def test_recovery_is_refused_while_the_other_voters_have_a_leader(tmp_path: Path) -> None:

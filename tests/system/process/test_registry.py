@@ -31,7 +31,7 @@ from pegel_tools.addons.registry.metrics import REGISTRY
 from pegel_tools.cli.main import pegel as command
 from tests.system.process.command import pegel_command
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 
 PAGE = "guides/schema-registry.md"
 SERVER_PAGE = (PAGES / "guides/schema-registry-server.md").read_text()
@@ -97,7 +97,7 @@ def test_a_port_in_use_is_reported_before_anything_starts(tmp_path: Path) -> Non
     assert not (tmp_path / "new").exists()
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_it_has_the_clusters_tls_users_and_acls(tmp_path: Path) -> None:
     with pegel_up(tmp_path, "--rights", "--tls") as ready:
         bootstrap, authority = ready["bootstrap"], str(tmp_path / "authority.pem")
@@ -154,7 +154,7 @@ def test_it_has_the_clusters_tls_users_and_acls(tmp_path: Path) -> None:
                 assert alice.error(line, body) == 40301, line
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_a_restore_keeps_ids_and_does_not_free_deleted_ones(tmp_path: Path) -> None:
     place = str(tmp_path / "backup")
     with (

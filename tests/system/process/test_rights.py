@@ -20,7 +20,7 @@ from dev.support.processes import PATIENT, WAIT
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 
 
 @pytest.fixture(scope="module")
@@ -176,7 +176,7 @@ def test_the_acls_in_the_manual_are_sufficient_for_applications(cluster: LocalCl
             client.send("orders", b"no")
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_a_cluster_without_acls_can_be_migrated(tmp_path: Path) -> None:
     """The steps in the manual, on one node: no client is denied before the last one."""
     everybody = {"allow.everyone.if.no.acl.found": "true"}

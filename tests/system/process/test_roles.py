@@ -25,7 +25,7 @@ async def until_in_sync(client: pegel.AsyncClient, topic: str, count: int) -> No
             await asyncio.sleep(0.05)
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 async def test_two_brokers_and_an_arbiter_survive_the_loss_of_any_node() -> None:
     with LocalCluster(brokers=2, arbiters=1) as cluster:
         async with pegel.AsyncClient(cluster.bootstrap) as client:
@@ -50,6 +50,7 @@ async def test_two_brokers_and_an_arbiter_survive_the_loss_of_any_node() -> None
             }
 
 
+@pytest.mark.ci
 async def test_an_observer_stores_data_and_its_loss_does_not_affect_the_quorum() -> None:
     with LocalCluster(brokers=3, observers=2) as cluster:
         async with pegel.AsyncClient(cluster.bootstrap) as client:
@@ -63,7 +64,7 @@ async def test_an_observer_stores_data_and_its_loss_does_not_affect_the_quorum()
         assert view(cluster, 1)["controller"]["voters"] == [1, 2, 3]
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_a_restart_keeps_the_roles_of_the_nodes(tmp_path) -> None:  # type: ignore[no-untyped-def]
     with LocalCluster(brokers=1, arbiters=2, data_dir=tmp_path) as cluster:
         before = {n.node_id: (n.client, n.controller) for n in cluster.nodes.values()}

@@ -21,7 +21,7 @@ from confluent_kafka.admin import (
 
 from pegel.testing import LocalCluster
 
-pytestmark = [pytest.mark.process, pytest.mark.interop]
+pytestmark = [pytest.mark.process, pytest.mark.interop, pytest.mark.ci]
 
 PATIENCE = 180.0
 JOBS = 300

@@ -19,7 +19,7 @@ from dev.support.processes import WAIT, create
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 MIB = 1 << 20
 
 

@@ -15,7 +15,7 @@ from pegel.protocol.messages.fetch import FetchPartition, FetchRequest, FetchTop
 from pegel.testing import LocalCluster
 from pegel_bench.processes import resident_mb
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 
 READERS = 100
 BATCHES, BATCH_BYTES = 9, 900_000

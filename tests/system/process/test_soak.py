@@ -19,7 +19,7 @@ from dev.support.waiting import wait_until
 from pegel.testing import ClusterError
 from pegel_bench.soak.run import Options, Soak
 
-pytestmark = [pytest.mark.long, pytest.mark.process]
+pytestmark = [pytest.mark.nightly, pytest.mark.process]
 
 
 def test_restarts_and_short_retention_lose_nothing() -> None:

@@ -12,7 +12,7 @@ from dev.support.processes import WAIT, until_in_sync
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 
 BATCHES, RECORDS = 90, 10
 NAME = "billing-1"

@@ -13,6 +13,7 @@ import pytest
 
 import pegel
 from dev.support.load import PATIENCE, Load
+from dev.support.tiers import marked
 from dev.support.upgrades import ROOT, Nodes, roll, sources_of
 from pegel.runtime.free_ports import Ports
 from pegel_bench.chaos.releases import RECENT, RELEASES
@@ -21,7 +22,7 @@ from tests.system.process.shared_value import share_a_value
 pytestmark = [pytest.mark.process, pytest.mark.long]
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", marked(RELEASES, pytest.mark.nightly, except_for=["format-3"]))
 def test_an_upgrade(release: str, tmp_path: Path) -> None:
     """Voters have directory ids since format 3; those of older releases get theirs."""
 
@@ -54,7 +55,7 @@ def test_an_upgrade(release: str, tmp_path: Path) -> None:
         asyncio.run(main(nodes, sources_of(RELEASES[release], tmp_path / "old")))
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", marked(RELEASES, pytest.mark.nightly, except_for=["format-3"]))
 def test_a_downgrade(release: str, tmp_path: Path) -> None:
     """Features that the old release does not support have to be disabled first."""
 

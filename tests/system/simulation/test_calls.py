@@ -16,6 +16,8 @@ from dev.measure.calls.counter import Call, calls_by_function
 from dev.measure.calls.scenarios import REQUESTS
 from pegel.protocol.partitioning import partition_for
 
+pytestmark = pytest.mark.ci
+
 # Of all three brokers, and for "send" of the client: plain, and with TLS and ACLs.
 CALLS = {
     "write": (580, 666),

@@ -14,7 +14,7 @@ from dev.simulation.cluster.health import _out_of_reach
 from dev.simulation.cluster.kernel import Scheduler, SimLoop, Trace
 from dev.simulation.cluster.simulate import simulate
 from dev.simulation.cluster.story import story
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel.protocol.record_batch.batch import read_header, set_leader_epoch
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.record_batch.retain import retain_records
@@ -30,6 +30,7 @@ from pegel_controller.raft.quorum import VoteResult
 from pegel_controller.raft.states import Leader as RaftLeader
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("isr", "elr", "last_known", "broken", "excused"),
     [
@@ -58,6 +59,7 @@ def test_only_partitions_that_only_the_broken_node_can_lead_are_excused(
     assert _out_of_reach(state, broken) is excused
 
 
+@pytest.mark.ci
 def test_a_committed_batch_may_lose_records_to_compaction_but_not_change() -> None:
     """Seed 32: a follower caught up from a leader that had emptied two batches."""
 
@@ -79,6 +81,7 @@ def test_a_committed_batch_may_lose_records_to_compaction_but_not_change() -> No
     assert not _is_left_of(batch([b"one"]), original), "it covers fewer offsets"
 
 
+@pytest.mark.ci
 def test_a_broker_that_skips_a_metadata_entry_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     """Its image is compared with that of the controllers at the same index."""
 
@@ -98,6 +101,7 @@ def test_a_broker_that_skips_a_metadata_entry_is_detected(monkeypatch: pytest.Mo
         violations.clear()
 
 
+@pytest.mark.ci
 def test_two_active_controllers_in_one_term_are_detected(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -113,6 +117,7 @@ def test_two_active_controllers_in_one_term_are_detected(
         violations.clear()
 
 
+@pytest.mark.ci
 def test_violations_that_last_for_a_single_step_are_detected() -> None:
     """The high watermark decreases, and is restored before the next full check."""
     with story() as told:
@@ -137,6 +142,7 @@ def test_violations_that_last_for_a_single_step_are_detected() -> None:
         cluster.violations.clear()
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("seed", range(3, 7))
 def test_a_leader_whose_log_has_failed_does_not_count_as_a_second_writer(seed: int) -> None:
     """It rejects writes after the failure; with some seeds, another one leads before it knows."""
@@ -153,6 +159,7 @@ def test_a_leader_whose_log_has_failed_does_not_count_as_a_second_writer(seed: i
         assert told.leader != first
 
 
+@pytest.mark.ci
 def test_changes_by_timers_are_checked_like_changes_by_messages() -> None:
     scheduler = Scheduler(Trace())
     loop = SimLoop(scheduler, "n1.1")
@@ -162,7 +169,7 @@ def test_changes_by_timers_are_checked_like_changes_by_messages() -> None:
     assert looked == [1.0]
 
 
-@pytest.mark.parametrize("seed", quick_first([0, 7, 13], 1))
+@pytest.mark.parametrize("seed", quick_first([0, 7, 13], quick=0, ci=2))
 @pytest.mark.interpreted
 def test_every_change_is_marked(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Otherwise, a step could violate a guarantee without being checked."""
@@ -206,6 +213,7 @@ def _replicas_of(n: int, node: Node) -> list[Any]:
     return [] if node.replicas is None else [_facts(n, node, h) for h in node.replicas.unsorted()]
 
 
+@pytest.mark.ci
 def test_a_request_handler_that_raises_is_a_violation(monkeypatch):
     honest, calls = ProduceRequests.produce, itertools.count()
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from contextlib import contextmanager
 
+import pytest
+
 from dev.simulation.cluster.cluster import CLIENT_PORT, Shape
 from dev.simulation.cluster.faults import cut_for
 from dev.simulation.cluster.story import story
@@ -54,6 +56,7 @@ def test_a_leader_that_moves_away_hands_over_to_the_follower_with_the_records():
         assert (state(told).leader, state(told).replicas) == (5, (4, 5))
 
 
+@pytest.mark.ci
 def test_a_leader_that_moves_away_stays_until_a_follower_has_the_records():
     with lagging(4, 5) as told:
         reassign(told, [4, 5])
@@ -63,6 +66,7 @@ def test_a_leader_that_moves_away_stays_until_a_follower_has_the_records():
         assert state(told).replicas == (4, 5)
 
 
+@pytest.mark.ci
 def test_a_successor_does_not_pass_the_partition_on_to_a_follower_that_lacks_older_records():
     with lagging(4) as told:
         reassign(told, [4, 5])
@@ -81,6 +85,7 @@ def test_a_stopping_leader_is_followed_by_the_replica_with_the_records():
         assert state(told).leader == 5
 
 
+@pytest.mark.ci
 def test_a_stopping_leader_waits_until_a_follower_has_the_records():
     with lagging(4, 5) as told:
         told.cluster.nodes[1].stop()
@@ -88,6 +93,7 @@ def test_a_stopping_leader_waits_until_a_follower_has_the_records():
         assert state(told).leader != 1
 
 
+@pytest.mark.ci
 def test_a_successor_that_stops_before_it_knows_of_its_election_passes_the_records_on():
     with lagging(4) as told:
         successor = told.cluster.nodes[5]
@@ -104,6 +110,7 @@ def test_a_successor_that_stops_before_it_knows_of_its_election_passes_the_recor
         assert state(told).leader == 4
 
 
+@pytest.mark.ci
 def test_a_stopping_leader_does_not_rely_on_a_follower_that_stops_too():
     with lagging(4) as told:
         told.cluster.nodes[5].down = 1
@@ -114,6 +121,7 @@ def test_a_stopping_leader_does_not_rely_on_a_follower_that_stops_too():
         assert state(told).leader == 4
 
 
+@pytest.mark.ci
 def test_a_move_to_distant_brokers_ends_while_writes_with_acks_1_go_on():
     """The followers need longer for the newest record than a heartbeat can wait."""
     with story(shape=Shape(lag_ms=30_000, nodes=5)) as told:
@@ -127,6 +135,7 @@ def test_a_move_to_distant_brokers_ends_while_writes_with_acks_1_go_on():
         assert told.cluster.nodes[5].node.replicas.replica(*PARTITION).log.log_end_offset == written
 
 
+@pytest.mark.ci
 def test_a_stopping_leader_without_in_sync_followers_is_followed_by_the_longest_log():
     with story(shape=Shape(lag_ms=1_000, nodes=5)) as told:
         config = {"min.insync.replicas": 3}
@@ -143,6 +152,7 @@ def test_a_stopping_leader_without_in_sync_followers_is_followed_by_the_longest_
         assert state(told).leader == 5
 
 
+@pytest.mark.ci
 def test_hand_overs_that_are_called_off_do_not_keep_a_silent_follower_in_sync():
     """Each of them begins a leader epoch, which must not restart the time that the follower has."""
     with story(shape=Shape(lag_ms=30_000, nodes=5)) as told:
@@ -156,6 +166,7 @@ def test_hand_overs_that_are_called_off_do_not_keep_a_silent_follower_in_sync():
         assert state(told).isr == (4,)
 
 
+@pytest.mark.ci
 def test_a_stopping_leader_waits_for_an_eligible_follower_that_is_restarting():
     with story(shape=Shape(lag_ms=30_000, nodes=5)) as told:
         config, nodes = {"min.insync.replicas": 2}, told.cluster.nodes
@@ -173,6 +184,7 @@ def test_a_stopping_leader_waits_for_an_eligible_follower_that_is_restarting():
         assert nodes[5].node.replicas.replica(*PARTITION).log.log_end_offset == written > 0
 
 
+@pytest.mark.ci
 def test_a_stop_that_waits_for_one_partition_hands_the_others_over_at_once():
     with story(shape=Shape(lag_ms=30_000, nodes=5)) as told:
         config = {"min.insync.replicas": 2}

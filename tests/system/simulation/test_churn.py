@@ -9,6 +9,7 @@ import pytest
 import pegel
 from dev.simulation.cluster.story import story
 from dev.support.cycles import garbage_of_servers
+from dev.support.tiers import marked
 
 
 async def topics(client, name):
@@ -104,7 +105,7 @@ def visit(told, churn, name):
     told.pass_time(1.0)
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", marked(KINDS, pytest.mark.ci, except_for=["topics"]))
 def test_churn_leaves_no_cycles(kind):
     with story() as told:
         told.write(b"first")

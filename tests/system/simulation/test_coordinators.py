@@ -11,7 +11,7 @@ import pytest
 
 from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.story import Story, story
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel.errors import PegelError
 from pegel_broker.coordinator.group.shard import GroupShard
 from pegel_broker.coordinator.runtime import replica_log, standby, steps
@@ -63,6 +63,7 @@ def machines(told: Story) -> Iterator[GroupShard]:
             yield standby.machine
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("rounds", [4, pytest.param(40, marks=pytest.mark.long)])
 def test_neither_a_failover_nor_the_logs_grow_with_the_number_of_commits(rounds: int) -> None:
     with with_groups() as told:
@@ -137,7 +138,7 @@ def _mend(told: Story) -> None:
     told.until_healthy()
 
 
-@pytest.mark.parametrize("seed", quick_first(range(12), 1))
+@pytest.mark.parametrize("seed", quick_first(range(12), quick=0, ci=2))
 def test_a_new_topic_never_inherits_offsets_whatever_fails_around_the_deletion(seed: int) -> None:
     random = Random(seed)
     with with_groups(seed) as told:

@@ -5,9 +5,10 @@ from __future__ import annotations
 import pytest
 
 from dev.simulation.cluster.disasters import DISASTERS, disaster_of, run_disaster
+from dev.support.tiers import marked
 
 
-@pytest.mark.parametrize("name", DISASTERS)
+@pytest.mark.parametrize("name", marked(DISASTERS, pytest.mark.ci, except_for=["founder"]))
 def test_a_disaster_breaks_no_promise(name: str) -> None:
     assert run_disaster(name, seed=1) == []
 

@@ -16,7 +16,10 @@ def why(site):
 
 @pytest.mark.parametrize(
     ("minimum", "words"),
-    [(1, "unclean, so acknowledged records may be lost"), (2, "but has all committed records")],
+    [
+        (1, "unclean, so acknowledged records may be lost"),
+        pytest.param(2, "but has all committed records", marks=pytest.mark.ci),
+    ],
 )
 def test_a_leader_from_outside_the_isr_is_not_called_in_sync(minimum, words):
     site = DisasterSite(seed=1, nodes=5)

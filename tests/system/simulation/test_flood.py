@@ -37,7 +37,7 @@ def _failover(told: Story) -> float:
     return took
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_an_election_takes_as_long_while_everybody_changes_shared_state() -> None:
     with story() as told:
         quiet = [_failover(told) for _ in range(3)]

@@ -66,6 +66,7 @@ def _segments(machine: NodeMachine) -> dict[str, bytes]:
     return {path: data for path, data in machine.copy_disk().items() if path.endswith(".log")}
 
 
+@pytest.mark.ci
 def test_the_first_start_waits_for_the_last_controller_and_may_be_interrupted() -> None:
     with _unchecked() as told:
         first, second, last = told.cluster.nodes.values()
@@ -83,6 +84,7 @@ def test_the_first_start_waits_for_the_last_controller_and_may_be_interrupted() 
         assert _why_not_ready(first) == ""
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("was_in_sync", [True, False])
 def test_two_empty_nodes_wait_for_the_third_and_get_its_records_after_a_recovery(
     was_in_sync: bool, caplog: pytest.LogCaptureFixture
@@ -134,6 +136,7 @@ def _established() -> AbstractContextManager[object]:
     return patch("pegel_controller.node.formation.NEW_FOR_MS", 0)
 
 
+@pytest.mark.ci
 def test_several_voters_that_have_just_formed_a_cluster_stop_when_an_old_broker_calls() -> None:
     with _unchecked(nodes=4) as told:
         _start_with_records(told)
@@ -146,6 +149,7 @@ def test_several_voters_that_have_just_formed_a_cluster_stop_when_an_old_broker_
         assert all(machine.disk.exists(f"{DATA}/{FORMED_AGAIN_FILE}") for machine in controllers)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("release", ["this", "earlier"])
 def test_a_controller_with_data_does_not_join_a_cluster_that_was_formed_again(release: str) -> None:
     with _established(), _unchecked() as told:
@@ -169,6 +173,7 @@ def test_a_controller_with_data_does_not_join_a_cluster_that_was_formed_again(re
         assert told.cluster.active_controller() in {1, 2}, "the other cluster is not disturbed"
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("state", ["running", "stopped"])
 def test_a_broker_with_data_does_not_join_controllers_that_were_all_replaced(state: str) -> None:
     with _established(), _unchecked(nodes=4) as told:
@@ -208,6 +213,7 @@ def test_controllers_that_were_all_replaced_form_no_cluster_while_a_broker_calls
         assert _why_not_ready(controllers[0]).startswith("the cluster exists, but")
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("cluster_id", ["", "MkU3OEVBNTcwNTJENDM2Qg"])
 def test_a_broker_with_the_address_of_a_younger_cluster_does_not_stop_it(cluster_id: str) -> None:
     with _unchecked(nodes=2) as told:
@@ -246,6 +252,7 @@ def test_the_log_of_an_earlier_release_gets_the_id_that_its_voter_set_has(
             assert log_id_file.read_log_id(machine.disk, LOGS) == named != ""
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("old_voters", ["running", "stopped"])
 def test_voters_with_the_log_from_before_a_recovery_stop_until_it_is_moved_away(
     old_voters: str, caplog: pytest.LogCaptureFixture
@@ -283,6 +290,7 @@ def test_voters_with_the_log_from_before_a_recovery_stop_until_it_is_moved_away(
         assert [_why_not_ready(machine) for machine in cluster.nodes.values()] == [""] * 3
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("is_in_use", [False, True])
 def test_a_recovery_on_two_controllers_does_not_make_two_clusters(
     is_in_use: bool, caplog: pytest.LogCaptureFixture
@@ -320,6 +328,7 @@ def test_a_recovery_on_two_controllers_does_not_make_two_clusters(
         assert [_why_not_ready(machine) for machine in cluster.nodes.values()] == [""] * 3
 
 
+@pytest.mark.ci
 def test_a_controller_that_was_removed_does_not_report_a_broken_link() -> None:
     with _unchecked() as told:
         cluster = told.cluster

@@ -5,6 +5,7 @@ import pytest
 from dev.simulation.cluster.cluster import CLIENT_PORT, Shape
 from dev.simulation.cluster.faults import cut_for
 from dev.simulation.cluster.story import story
+from dev.support.tiers import marked
 from pegel_tools.health.diagnosis import examine
 
 
@@ -22,7 +23,14 @@ def slow_down_all_disks(cluster):
         machine.disk.slow = 2.0
 
 
-@pytest.mark.parametrize("event", [reset_connections, cut_a_link, slow_down_all_disks])
+@pytest.mark.parametrize(
+    "event",
+    marked(
+        [reset_connections, cut_a_link, slow_down_all_disks],
+        pytest.mark.ci,
+        except_for=[reset_connections],
+    ),
+)
 def test_a_hiccup_changes_no_leader_and_no_isr(event):
     with story(shape=Shape(nodes=5, lag_ms=30_000)) as told:
         told.run(told.client.admin.create_topic("u", assignment={0: [4, 5, 1]}))

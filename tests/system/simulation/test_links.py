@@ -8,6 +8,7 @@ import pytest
 
 from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.story import Story, story
+from dev.support.tiers import marked
 
 LAG_MS = 30_000
 
@@ -45,7 +46,7 @@ def _time_to_write(told: Story, *values: bytes) -> float:
     return told.cluster.now - began
 
 
-@pytest.mark.parametrize("seconds", ["5", "13"])
+@pytest.mark.parametrize("seconds", ["5", pytest.param("13", marks=pytest.mark.ci)])
 def test_a_cut_between_two_brokers_delays_writes_for_seconds_and_none_after_the_repair(
     seconds: str,
 ) -> None:
@@ -81,7 +82,7 @@ def test_a_follower_with_a_slow_disk_does_not_count_as_disconnected() -> None:
         told.cluster.nodes[follower].disk.slow = 0.0
 
 
-@pytest.mark.parametrize("seconds", ["3", "9", "40"])
+@pytest.mark.parametrize("seconds", marked(["3", "9", "40"], pytest.mark.ci, except_for=["3"]))
 def test_a_controller_is_reachable_at_once_after_a_cut(seconds: str) -> None:
     """TCP retransmits lost data after a pause that can be as long as the cut was."""
     with story() as told:

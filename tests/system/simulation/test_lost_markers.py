@@ -14,7 +14,7 @@ from pegel.admin.types import ConfigResourceType
 TRANSACTIONS = "__transaction_state"
 
 
-@pytest.fixture(params=[1, 2])
+@pytest.fixture(params=[1, pytest.param(2, marks=pytest.mark.ci)])
 def site(request: pytest.FixtureRequest) -> Iterator[DisasterSite]:
     made = DisasterSite(seed=1, nodes=1)
     settings = {
@@ -56,8 +56,10 @@ def _check_after_power_cut(site: DisasterSite, loses: str, corrections: int = 1)
     assert site.reports()[0].correction_count == corrections
 
 
-@pytest.mark.parametrize("commits", [True, False])
-@pytest.mark.parametrize(("ahead_ms", "earlier"), [(2_000, 0), (-2_000, 2)])
+@pytest.mark.parametrize("commits", [True, pytest.param(False, marks=pytest.mark.ci)])
+@pytest.mark.parametrize(
+    ("ahead_ms", "earlier"), [(2_000, 0), pytest.param(-2_000, 2, marks=pytest.mark.ci)]
+)
 def test_the_producers_clock_does_not_change_the_outcome(
     site: DisasterSite, ahead_ms: int, earlier: int, commits: bool
 ) -> None:
@@ -86,7 +88,7 @@ def _compact_decisions(site: DisasterSite) -> None:
     site.wait(0.5)
 
 
-@pytest.mark.parametrize("commits", [True, False])
+@pytest.mark.parametrize("commits", [True, pytest.param(False, marks=pytest.mark.ci)])
 def test_an_outcome_survives_compaction(site: DisasterSite, commits: bool) -> None:
     teller = Teller(site, "bank", 600.0)
     _transact(site, teller, b"earlier", commits=not commits)
@@ -97,7 +99,7 @@ def test_an_outcome_survives_compaction(site: DisasterSite, commits: bool) -> No
     _check_after_power_cut(site, TOPIC, corrections=int(commits))
 
 
-@pytest.mark.parametrize("is_compacted", [True, False])
+@pytest.mark.parametrize("is_compacted", [True, pytest.param(False, marks=pytest.mark.ci)])
 def test_a_forgotten_transaction_does_not_take_the_previous_outcome(
     site: DisasterSite, is_compacted: bool
 ) -> None:
@@ -128,7 +130,7 @@ def test_a_step_of_the_brokers_clock_does_not_change_the_outcome(site: DisasterS
     _check_after_power_cut(site, TOPIC)
 
 
-@pytest.mark.parametrize("begins_before", [True, False])
+@pytest.mark.parametrize("begins_before", [True, pytest.param(False, marks=pytest.mark.ci)])
 def test_the_next_transaction_does_not_take_a_commit_with_it(
     site: DisasterSite, begins_before: bool
 ) -> None:

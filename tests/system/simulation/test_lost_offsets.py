@@ -54,7 +54,7 @@ def test_an_epoch_from_another_cluster_does_not_exempt_an_offset(site: DisasterS
     assert committed(site, "g") == end
 
 
-@pytest.mark.parametrize("updates_its_epoch", [True, False])
+@pytest.mark.parametrize("updates_its_epoch", [True, pytest.param(False, marks=pytest.mark.ci)])
 def test_a_lost_position_does_not_undo_a_correction(
     site: DisasterSite, updates_its_epoch: bool
 ) -> None:
@@ -90,7 +90,7 @@ def test_offsets_of_earlier_releases_are_dated_by_their_time(
     assert (committed(site, "before"), committed(site, "after")) == (end, end + 2)
 
 
-@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+@pytest.mark.parametrize("protocol", ["classic", pytest.param("consumer", marks=pytest.mark.ci)])
 def test_a_running_member_that_checks_no_epochs_gets_the_new_records(
     site: DisasterSite, monkeypatch: pytest.MonkeyPatch, protocol: GroupProtocol
 ) -> None:
@@ -215,7 +215,12 @@ def test_a_power_cut_does_not_disturb_the_readers_of_a_synced_topic(site):
 
 @pytest.mark.parametrize(
     ("event", "is_member", "epoch"),
-    [("silence", False, 0), ("silence", True, -1), ("stop", False, -1), ("kill", False, -1)],
+    [
+        ("silence", False, 0),
+        pytest.param("silence", True, -1, marks=pytest.mark.ci),
+        pytest.param("stop", False, -1, marks=pytest.mark.ci),
+        pytest.param("kill", False, -1, marks=pytest.mark.ci),
+    ],
 )
 def test_only_a_consumer_that_could_miss_a_loss_gets_an_epoch_to_check(event, is_member, epoch):
     site = DisasterSite(seed=1, nodes=5)

@@ -12,6 +12,7 @@ import pytest
 
 from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.story import Story, story
+from dev.support.tiers import marked
 from pegel_tools.health.diagnosis import Examination, examine
 from pegel_tools.health.health import Health, worst
 
@@ -60,10 +61,14 @@ def a_wrong_clock(told: Story) -> str:
     return "is 600 s ahead"
 
 
-@pytest.mark.parametrize("node", [1, 2, 3])
+@pytest.mark.parametrize("node", marked([1, 2, 3], pytest.mark.ci, except_for=[1]))
 @pytest.mark.parametrize(
     "trouble",
-    [nothing, a_cut_link, a_link_that_is_cut_one_way, a_node_without_power, a_wrong_clock],
+    marked(
+        [nothing, a_cut_link, a_link_that_is_cut_one_way, a_node_without_power, a_wrong_clock],
+        pytest.mark.ci,
+        except_for=[nothing],
+    ),
 )
 def test_predictions_of_the_health_check_come_true(
     trouble: Callable[[Story], str], node: int
@@ -91,7 +96,7 @@ def test_predictions_of_the_health_check_come_true(
         told.until_healthy()
 
 
-@pytest.mark.parametrize("node", [1, 2, 3])
+@pytest.mark.parametrize("node", marked([1, 2, 3], pytest.mark.ci, except_for=[1]))
 def test_predictions_right_after_a_new_disk_come_true(node: int) -> None:
     """An operator who replaces several disks in turn asks as soon as the node is back."""
     with story() as told:
@@ -178,7 +183,7 @@ def test_a_follower_that_confirms_nothing_is_noticed_before_it_leaves_the_isr() 
         assert found.can_lose == [follower]
 
 
-@pytest.mark.parametrize("has_topic", [True, False])
+@pytest.mark.parametrize("has_topic", [True, pytest.param(False, marks=pytest.mark.ci)])
 def test_a_disk_that_hangs_in_an_idle_cluster_leaves_no_other_node_to_lose(has_topic: bool) -> None:
     """Without a topic, the controllers still need that disk for their majority."""
     with story() as told:

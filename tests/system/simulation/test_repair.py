@@ -15,6 +15,7 @@ from dev.simulation.cluster.cluster import CLIENT_PORT, Shape
 from dev.simulation.cluster.machine import LOGS
 from dev.simulation.cluster.simulate import simulate
 from dev.simulation.cluster.story import Story, story
+from dev.support.tiers import marked
 from pegel.errors import UnsupportedVersionError
 from pegel.protocol.messages.check_replica import CheckReplicaRequest
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
@@ -138,7 +139,7 @@ def test_old_files_stay_until_the_new_copy_is_in_sync(site: Site) -> None:
     assert site.nodes[site.c].disk.files[FILE].durable == site.original
 
 
-@pytest.mark.parametrize("pair", ["ab", "ac", "bc"])
+@pytest.mark.parametrize("pair", marked(["ab", "ac", "bc"], pytest.mark.ci, except_for=["ab"]))
 def test_two_damaged_replicas_are_repaired_from_the_third(site: Site, pair: str) -> None:
     first, second = (getattr(site, name) for name in pair)
     site.damage(second, 15, checks=False)
@@ -180,7 +181,7 @@ def test_nothing_is_dropped_if_every_replica_is_damaged(site: Site) -> None:
     assert got == VALUES[: {site.a: 10, site.b: 12, site.c: 15}[site.told.leader]]
 
 
-@pytest.mark.parametrize("who", "ab")
+@pytest.mark.parametrize("who", marked("ab", pytest.mark.ci, except_for=["a"]))
 def test_a_repair_waits_while_writes_need_the_replica(site: Site, who: str) -> None:
     site.nodes[site.c].down = 1
     site.nodes[site.c].kill()
@@ -265,8 +266,10 @@ def test_nothing_is_copied_from_a_release_that_cannot_check() -> None:
         site.until_repaired()
 
 
-@pytest.mark.parametrize("victim", "ab")
-@pytest.mark.parametrize("after", [0.0, 0.03, 0.12, 0.25, 0.4, 0.6])
+@pytest.mark.parametrize("victim", marked("ab", pytest.mark.ci, except_for=["a"]))
+@pytest.mark.parametrize(
+    "after", marked([0.0, 0.03, 0.12, 0.25, 0.4, 0.6], pytest.mark.ci, except_for=[0.0])
+)
 def test_a_crash_at_any_step_of_a_repair(site: Site, victim: str, after: float) -> None:
     site.damage(site.a)
     site.told.pass_time(after)

@@ -102,7 +102,7 @@ def hand_over_unnoticed(told):
     told.pass_time(0.01)
 
 
-@pytest.mark.parametrize("cut", ["controllers", "all"])
+@pytest.mark.parametrize("cut", ["controllers", pytest.param("all", marks=pytest.mark.ci)])
 def test_a_leader_that_has_handed_over_never_reports_its_old_end(cut):
     with story(shape=Shape(nodes=5)) as told:
         hand_over_unnoticed(told)
@@ -183,7 +183,7 @@ def test_a_confirmed_leader_judges_positions_without_a_controller():
         assert errors_for_later_positions(told, leader) == verdicts
 
 
-@pytest.mark.parametrize("timestamp", [MAX_TIMESTAMP, 2**62])
+@pytest.mark.parametrize("timestamp", [MAX_TIMESTAMP, pytest.param(2**62, marks=pytest.mark.ci)])
 def test_a_replaced_leader_does_not_search_its_old_log_by_time(timestamp):
     with story(shape=Shape(nodes=5)) as told:
         hand_over_unnoticed(told)

@@ -9,6 +9,7 @@ import pytest
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite, is_ready
 from dev.simulation.cluster.faults import cut_for
 from dev.simulation.cluster.site_faults import give_votes_back, recover_quorum
+from dev.support.tiers import marked
 
 
 @contextmanager
@@ -32,7 +33,7 @@ def stored_records(site):
     return site.nodes[site.partition.leader].node.replicas.replica(TOPIC, 0).log.log_end_offset
 
 
-@pytest.mark.parametrize("unclean", ["false", "true"])
+@pytest.mark.parametrize("unclean", ["false", pytest.param("true", marks=pytest.mark.ci)])
 def test_the_best_log_leads_after_a_recovery(unclean):
     with founded() as site:
         site.start({0: [1, 2, 3]})
@@ -58,7 +59,7 @@ def test_a_recovery_does_not_wait_for_ever_for_the_former_leader():
         assert stored_records(site) == len(site.acknowledged)
 
 
-@pytest.mark.parametrize("replicas", ["2", "123"])
+@pytest.mark.parametrize("replicas", ["2", pytest.param("123", marks=pytest.mark.ci)])
 def test_a_second_recovery_from_one_copy_repeats_no_epoch_and_no_producer_id(replicas):
     async def write(client):
         async with client.producer() as producer:
@@ -115,7 +116,9 @@ def restored_founder():
         yield site, founder
 
 
-@pytest.mark.parametrize("down_for", ["1.0", "1.08", "1.16"])
+@pytest.mark.parametrize(
+    "down_for", marked(["1.0", "1.08", "1.16"], pytest.mark.ci, except_for=["1.0"])
+)
 def test_a_founder_from_before_the_other_voters_serves_nobody_alone(down_for):
     with restored_founder() as (site, founder):
         site.wait(float(down_for))

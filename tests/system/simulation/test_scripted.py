@@ -9,6 +9,7 @@ import pytest
 from dev.simulation.cluster.cluster import CLIENT_PORT, Shape
 from dev.simulation.cluster.machine import DATA, NodeMachine
 from dev.simulation.cluster.story import Story, story
+from dev.support.tiers import marked
 from pegel import TopicPartition
 from pegel.protocol.partitioning import partition_for
 from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
@@ -89,7 +90,7 @@ def test_a_node_with_a_full_disk_continues_while_others_lead() -> None:
         assert machine.loop is life
 
 
-@pytest.mark.parametrize("noticed_by", ["write", "reserve"])
+@pytest.mark.parametrize("noticed_by", ["write", pytest.param("reserve", marks=pytest.mark.ci)])
 def test_writes_do_not_wait_for_a_follower_that_cannot_write(noticed_by: str) -> None:
     """It stayed in the ISR for replica.lag.time.max.ms, and up to half as long again."""
     with story(shape=Shape(lag_ms=20_000)) as told:
@@ -292,7 +293,7 @@ def _ends(told: Story) -> set[int]:
     return {h.log.log_end_offset for _, h in told.cluster.replica() if h.core.topic == "t"}
 
 
-@pytest.mark.parametrize("keeper", [1, 2, 3])
+@pytest.mark.parametrize("keeper", marked([1, 2, 3], pytest.mark.ci, except_for=[1]))
 def test_after_a_power_failure_of_all_nodes_the_most_complete_log_leads(keeper: int) -> None:
     """The last known leader was elected, whatever its disk had kept (seed 301180)."""
     with story() as told:

@@ -13,11 +13,11 @@ import pytest
 from dev.simulation.cluster.campaign import COMMAND
 from dev.simulation.cluster.disk import SimDisk
 from dev.simulation.cluster.simulate import shrink, simulate
+from dev.support.tiers import quick_first
 
 ROOT = Path(__file__).resolve().parents[3]
 CHUNK = 5
 SEEDS = 150
-QUICK = 5  # every run uses the five short seeds from this one on; the long run uses all the others
 # Each of these failed once, for the reason next to it. A seed keeps its cluster and its faults, but
 # what happens between them depends on the code, so some now tell a different story.
 REGRESSIONS = (
@@ -73,17 +73,12 @@ REGRESSIONS = (
     1798561997, 1798590568,
 )  # fmt: skip
 ASKED = (*range(SEEDS), *(seed for seed in REGRESSIONS if seed >= SEEDS))
-CHUNKS = [
-    pytest.param(
-        ASKED[at : at + CHUNK],
-        id=f"{ASKED[at]}-{ASKED[min(at + CHUNK, len(ASKED)) - 1]}",
-        marks=[] if ASKED[at] == QUICK else [pytest.mark.long],
-    )
-    for at in range(0, len(ASKED), CHUNK)
-]
+CHUNKS = [ASKED[at : at + CHUNK] for at in range(0, len(ASKED), CHUNK)]
 
 
-@pytest.mark.parametrize("seeds", CHUNKS)
+@pytest.mark.parametrize(
+    "seeds", quick_first(CHUNKS, quick=0, ci=5), ids=lambda seeds: f"{seeds[0]}-{seeds[-1]}"
+)
 def test_random_histories_keep_all_guarantees(seeds: Sequence[int]) -> None:
     for seed in seeds:
         report = simulate(seed)
@@ -98,9 +93,7 @@ def test_random_histories_keep_all_guarantees(seeds: Sequence[int]) -> None:
             )
 
 
-@pytest.mark.parametrize(
-    "seed", [1, *(pytest.param(seed, marks=pytest.mark.long) for seed in (5017, *range(2, 20)))]
-)
+@pytest.mark.parametrize("seed", quick_first([1, 5017, *range(2, 20)], quick=1, ci=4))
 def test_random_histories_keep_all_guarantees_when_event_loops_write_themselves(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:

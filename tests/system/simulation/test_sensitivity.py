@@ -30,6 +30,8 @@ from dev.safeguards.table import OUTSIDE_RAFT, SAFEGUARDS, names_with
 from dev.support import waiting
 from dev.support.steady_time import steady_time
 
+pytestmark = pytest.mark.ci
+
 __all__ = ["steady_time"]  # the detecting tests also have it in their own packages
 
 SEEDS = 40
@@ -123,7 +125,7 @@ def test_a_test_that_always_fails_does_not_count_as_detection() -> None:
         _passing(whole.split("[")[0])
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.parametrize("name", names_with("cluster_seed"))
 def test_removing_a_safeguard_is_detected_by_the_simulation(name: str) -> None:
     found = notice(name, SAFEGUARDS[name].cluster_seed, SEEDS)

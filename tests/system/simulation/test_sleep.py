@@ -35,7 +35,7 @@ def sleep(site):
     site.wait(2.0)
 
 
-@pytest.mark.parametrize(("nodes", "sleeps"), [(3, 1), (1, 2)])
+@pytest.mark.parametrize(("nodes", "sleeps"), [(3, 1), pytest.param(1, 2, marks=pytest.mark.ci)])
 def test_records_from_after_a_sleep_expire_on_time(nodes, sleeps):
     with started(OFTEN, nodes) as site:
         for _ in range(sleeps):

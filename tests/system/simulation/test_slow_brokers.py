@@ -11,7 +11,6 @@ from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.faults import later
 from dev.simulation.cluster.impairments import stutter
 from dev.simulation.cluster.story import story
-from dev.support.seeds import quick_first
 from pegel.admin.events import PARTITION_CHANGED
 from pegel.admin.types import ConfigResourceType
 from pegel_controller.rpc.node_messages import ProcessorLoad
@@ -43,7 +42,8 @@ def slow_brokers(told):
     return {n.node_id: n.slow for n in told.run(told.client.admin.describe_nodes()) if n.slow}
 
 
-@pytest.mark.parametrize("slow", quick_first([1, 2, 3], 1))
+@pytest.mark.ci
+@pytest.mark.parametrize("slow", [1, 2, pytest.param(3, marks=pytest.mark.nightly)])
 def test_a_broker_that_stutters_leaves_once_and_returns_when_it_is_steady(slow):
     with three_partitions() as told:
         stutter(told.cluster, told.cluster.nodes[slow], 18.0, stopped=0.4)
@@ -75,6 +75,7 @@ def test_a_follower_with_a_slow_disk_leaves():
         assert not any(SLOW in p.isr for p in partitions(told))
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("cause", ["disk", "stutter"])
 def test_a_leader_reports_its_own_disk_but_not_its_own_pauses(cause):
     with story(shape=Shape(lag_ms=30_000)) as told:
@@ -87,6 +88,7 @@ def test_a_leader_reports_its_own_disk_but_not_its_own_pauses(cause):
         assert (told.leader != slow) == (cause == "disk")
 
 
+@pytest.mark.ci
 def test_a_slow_follower_stays_if_acks_all_needs_it():
     with three_partitions(min_insync_replicas=3) as told:
         stutter(told.cluster, told.cluster.nodes[SLOW], 8.0, stopped=0.4)
@@ -95,6 +97,7 @@ def test_a_slow_follower_stays_if_acks_all_needs_it():
         assert all(len(event.isr) == 3 for event in changes(told))
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("min_insync_replicas", [1, 2])
 def test_a_slow_follower_returns_at_once_if_another_replica_fails(min_insync_replicas):
     with three_partitions(min_insync_replicas) as told:
@@ -107,6 +110,7 @@ def test_a_slow_follower_returns_at_once_if_another_replica_fails(min_insync_rep
         assert all(set(p.isr) == {2, SLOW} for p in partitions(told))
 
 
+@pytest.mark.ci
 def test_the_setting_turns_it_off():
     with three_partitions() as told:
         off = {"replica.slow.threshold.ms": 0}
@@ -116,6 +120,7 @@ def test_the_setting_turns_it_off():
         assert changes(told) == []
 
 
+@pytest.mark.ci
 def test_a_distant_follower_stays():
     """Its round trip is 300 ms, three times the threshold."""
     with story(shape=Shape(lag_ms=30_000)) as told:
@@ -132,6 +137,7 @@ def test_a_distant_follower_stays():
         assert told.cluster.image().partition("t", 0) == before
 
 
+@pytest.mark.ci
 def test_nobody_leaves_if_the_whole_machine_stutters():
     with three_partitions() as told:
         for machine in told.cluster.nodes.values():
@@ -141,6 +147,7 @@ def test_nobody_leaves_if_the_whole_machine_stutters():
         assert told.cluster.image().partition("t", 0).partition_epoch == 0
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("together", [True, False], ids=["together", "independently"])
 def test_nobody_leaves_if_all_are_slow(together):
     with three_partitions() as told:
@@ -155,6 +162,7 @@ def test_nobody_leaves_if_all_are_slow(together):
         assert changes(told) == []
 
 
+@pytest.mark.ci
 def test_a_busy_broker_keeps_its_partitions_also_when_the_load_ends():
     with three_partitions() as told:
         meter = told.cluster.nodes[SLOW].node.session._load_meter
@@ -169,6 +177,7 @@ def test_a_busy_broker_keeps_its_partitions_also_when_the_load_ends():
         assert changes(told) == []
 
 
+@pytest.mark.ci
 def test_leaders_stop_moving_if_the_delays_follow_a_partition():
     with three_partitions() as told:
         for step in range(60):

@@ -19,7 +19,15 @@ def _terms(told: Story) -> set[int]:
     return {node.controller.raft.term for _, node in told.cluster.running() if node.controller}
 
 
-@pytest.mark.parametrize("slow", [(1, 2, 3), (1,), (2, 3)], ids=str)
+@pytest.mark.parametrize(
+    "slow",
+    [
+        (1, 2, 3),
+        pytest.param((1,), marks=pytest.mark.ci),
+        pytest.param((2, 3), marks=pytest.mark.ci),
+    ],
+    ids=str,
+)
 def test_slow_disks_depose_no_controller_and_fail_no_request(slow: tuple[int, ...]) -> None:
     with story() as told:
         terms = _terms(told)

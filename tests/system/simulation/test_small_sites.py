@@ -51,7 +51,7 @@ def test_retention_by_size_keeps_up(site: DisasterSite, caplog: pytest.LogCaptur
     assert "segments_deleted partition=orders-0 reason=retention_size first_offset=0" in caplog.text
 
 
-@pytest.mark.parametrize("step", ["retention", "trim"])
+@pytest.mark.parametrize("step", ["retention", pytest.param("trim", marks=pytest.mark.ci)])
 def test_a_full_disk_is_reported_and_can_be_freed(site: DisasterSite, step: str) -> None:
     start_with(site, {"log.dir.reserved.bytes": "4000000"})
     with pytest.raises(PegelError):
@@ -69,7 +69,8 @@ def test_a_full_disk_is_reported_and_can_be_freed(site: DisasterSite, step: str)
 
 
 @pytest.mark.parametrize(
-    ("jump_ms", "health"), [(YEAR_MS, Health.DEGRADED), (600_000, Health.HEALTHY)]
+    ("jump_ms", "health"),
+    [(YEAR_MS, Health.DEGRADED), pytest.param(600_000, Health.HEALTHY, marks=pytest.mark.ci)],
 )
 def test_health_says_that_deletions_wait(site: DisasterSite, jump_ms: int, health: Health) -> None:
     start_with(site, {})
@@ -160,7 +161,7 @@ def test_health_names_an_only_clock_that_is_behind(site: DisasterSite) -> None:
     assert _problems(site)["clock off"].health is Health.DEGRADED
 
 
-@pytest.mark.parametrize("loses_power", [False, True])
+@pytest.mark.parametrize("loses_power", [False, pytest.param(True, marks=pytest.mark.ci)])
 def test_deleted_records_stay_deleted_after_a_crash(site: DisasterSite, loses_power: bool) -> None:
     start_with(site, {})
     write_back(site)

@@ -8,6 +8,7 @@ from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.impairments import stutter
 from dev.simulation.cluster.story import story
 from dev.simulation.cluster.trials import stall_all_nodes
+from dev.support.tiers import marked
 from pegel.admin.events import BROKER_FENCED
 
 PATIENT = Shape(settings={"broker.session.timeout.ms": "20000"})
@@ -32,7 +33,7 @@ def keep_one_voter(told):
     return active
 
 
-@pytest.mark.parametrize("seconds", [1.9, 5.0, 60.0])
+@pytest.mark.parametrize("seconds", marked([1.9, 5.0, 60.0], pytest.mark.ci, except_for=[1.9]))
 def test_a_stall_of_all_nodes_changes_no_leader(seconds):
     with story(shape=Shape(nodes=4)) as told:
         stall_all_nodes(told.cluster, told.cluster.scheduler.run_until, seconds)

@@ -21,6 +21,7 @@ from dev.simulation.cluster.cluster import Cluster, Shape
 from dev.simulation.cluster.kernel import SimLoop
 from dev.simulation.cluster.machine import Machine
 from dev.simulation.cluster.story import Story, story
+from dev.support.tiers import marked
 from pegel import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import PegelError
@@ -194,14 +195,14 @@ def _claims(verdict: dict[str, Any]) -> dict[str, int]:
     "failure",
     [
         pytest.param(nothing, marks=pytest.mark.long),
-        pytest.param(one_dead_broker, marks=pytest.mark.long),
+        pytest.param(one_dead_broker, marks=pytest.mark.nightly),
         two_dead_brokers,
-        pytest.param(a_host_that_vanishes, marks=pytest.mark.long),
-        pytest.param(a_full_disk, marks=pytest.mark.long),
-        a_disk_that_hangs,
-        pytest.param(a_slow_disk, marks=pytest.mark.long),
-        no_majority,
-        pytest.param(a_cut_link, marks=pytest.mark.long),
+        pytest.param(a_host_that_vanishes, marks=pytest.mark.nightly),
+        pytest.param(a_full_disk, marks=pytest.mark.nightly),
+        pytest.param(a_disk_that_hangs, marks=pytest.mark.ci),
+        pytest.param(a_slow_disk, marks=pytest.mark.nightly),
+        pytest.param(no_majority, marks=pytest.mark.ci),
+        pytest.param(a_cut_link, marks=pytest.mark.nightly),
     ],
 )
 def test_the_first_screen_describes_failures_correctly(failure: Callable[[Story], str]) -> None:
@@ -228,7 +229,14 @@ def test_the_first_screen_describes_failures_correctly(failure: Callable[[Story]
             assert claims in lately, second
 
 
-@pytest.mark.parametrize("failure", [a_disk_that_hangs, a_full_disk, two_dead_brokers])
+@pytest.mark.parametrize(
+    "failure",
+    marked(
+        [a_disk_that_hangs, a_full_disk, two_dead_brokers],
+        pytest.mark.ci,
+        except_for=[a_disk_that_hangs],
+    ),
+)
 def test_the_command_and_the_page_agree(failure: Callable[[Story], str]) -> None:
     with story(shape=Shape(nodes=5)) as told:
         _create(told)
@@ -263,6 +271,7 @@ class Reader:
                     await asyncio.sleep(0.05)
 
 
+@pytest.mark.ci
 def test_a_group_that_waits_for_a_member_is_named_while_it_waits() -> None:
     with story() as told:
         screen, first = Screen(told), Reader(told, "first")

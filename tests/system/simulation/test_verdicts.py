@@ -11,6 +11,7 @@ import pytest
 import pegel
 from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.story import Story, story
+from dev.support.tiers import marked
 from pegel_broker.monitoring.http.views import node_view, readiness
 from pegel_broker.node.run import service_status
 from pegel_tools.addons.page.live import Live
@@ -45,7 +46,7 @@ def _links(told: Story, node_id: int) -> list[tuple[str, str]]:
     return [link for other in others for link in ((own, other), (other, own))]
 
 
-@pytest.mark.parametrize("is_active_controller", [False, True])
+@pytest.mark.parametrize("is_active_controller", [False, pytest.param(True, marks=pytest.mark.ci)])
 def test_a_node_that_is_cut_off_does_not_say_that_it_is_in_sync(is_active_controller: bool) -> None:
     with story() as told:
         told.write(b"before")
@@ -121,7 +122,7 @@ def _page(told: Story, is_outdated: Callable[[], bool] = lambda: False) -> Live:
     return Live(open_client, clock, is_outdated=is_outdated)
 
 
-@pytest.mark.parametrize("survivor", [1, 2, 3])
+@pytest.mark.parametrize("survivor", marked([1, 2, 3], pytest.mark.ci, except_for=[1]))
 def test_the_page_does_not_blame_the_disk_of_the_last_broker(survivor: int) -> None:
     with story() as told:
         page = _page(told)

@@ -12,6 +12,7 @@ from dev.simulation.cluster.impairments import cut_off, separate_controllers
 from dev.simulation.cluster.story import story
 from dev.simulation.cluster.transport import ANY_PORT
 from dev.support.replicas import batch
+from dev.support.tiers import marked
 from pegel.admin.events import BROKER_FENCED
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
@@ -70,7 +71,7 @@ def error_of(told, outcome):
     return (outcome.result if isinstance(outcome, DelayedProduce) else outcome).error
 
 
-@pytest.mark.parametrize("acks", ["all", 1])
+@pytest.mark.parametrize("acks", ["all", pytest.param(1, marks=pytest.mark.ci)])
 def test_writes_go_on_without_a_majority_and_nobody_is_fenced_afterwards(acks):
     with story() as told:
         told.write(b"before")
@@ -84,6 +85,7 @@ def test_writes_go_on_without_a_majority_and_nobody_is_fenced_afterwards(acks):
         assert fenced_brokers(told) == []
 
 
+@pytest.mark.ci
 def test_groups_and_transactions_go_on_without_a_majority():
     with story() as told:
         told.write(b"before")
@@ -114,6 +116,7 @@ def test_groups_and_transactions_go_on_without_a_majority():
         assert cluster.active_controller() is None
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("outage", [6.0, 6.5, 7.0, 7.5])
 def test_a_controller_that_stays_away_does_not_keep_brokers_from_the_new_one(outage):
     with story(shape=Shape(nodes=5)) as told:
@@ -126,6 +129,7 @@ def test_a_controller_that_stays_away_does_not_keep_brokers_from_the_new_one(out
         assert fenced_brokers(told) == [3]
 
 
+@pytest.mark.ci
 def test_a_leader_that_has_stalled_for_longer_than_its_lease_refuses_nothing():
     with story() as told:
         leader = told.leader
@@ -139,6 +143,7 @@ def test_a_leader_that_has_stalled_for_longer_than_its_lease_refuses_nothing():
         assert told.leader == leader
 
 
+@pytest.mark.ci
 def test_a_change_that_times_out_names_the_controller_as_a_possible_cause():
     with story() as told:
         for node in told.cluster.nodes:
@@ -163,6 +168,7 @@ def test_a_change_that_times_out_names_the_controller_as_a_possible_cause():
             assert note_of(told, reading()) == NO_CONTROLLER
 
 
+@pytest.mark.ci
 def test_the_controller_is_a_possible_cause_only_while_a_broker_accepts_connections():
     with story() as told:
         admin = told.client.admin
@@ -175,6 +181,7 @@ def test_the_controller_is_a_possible_cause_only_while_a_broker_accepts_connecti
         assert note_of(told, admin.delete_topic("t", timeout=10)) == MAY_TAKE_EFFECT
 
 
+@pytest.mark.ci
 def test_a_leader_that_was_replaced_while_it_stalled_acknowledges_nothing():
     with story() as told:
         old = told.leader
@@ -187,8 +194,8 @@ def test_a_leader_that_was_replaced_while_it_stalled_acknowledges_nothing():
         assert error_of(told, produce_at(told, old, acks=1)) is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-@pytest.mark.parametrize("cut", PORTS)
-@pytest.mark.parametrize("acks", ["all", 1])
+@pytest.mark.parametrize("cut", marked(PORTS, pytest.mark.ci, except_for=["all"]))
+@pytest.mark.parametrize("acks", ["all", pytest.param(1, marks=pytest.mark.ci)])
 def test_an_isolated_leader_sends_its_producers_away(cut, acks):
     """It cannot know the new leader, and clients keep asking the broker they are connected to."""
     with story() as told:
@@ -214,6 +221,7 @@ def keep_reading(told, topic):
     return read
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("cut", PORTS)
 def test_an_isolated_leader_sends_its_consumers_away(cut):
     with story() as told:
@@ -228,6 +236,7 @@ def test_an_isolated_leader_sends_its_consumers_away(cut):
         assert end.error is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
+@pytest.mark.ci
 def test_a_leader_that_hears_of_its_fencing_but_not_of_its_successor_sends_clients_away(caplog):
     with story(shape=Shape(nodes=4)) as told:
         told.run(told.client.admin.create_topic("u", assignment={0: [4, 1, 2]}))
@@ -248,6 +257,7 @@ def test_a_leader_that_hears_of_its_fencing_but_not_of_its_successor_sends_clien
         assert "of clients: no controller answers" in caplog.text
 
 
+@pytest.mark.ci
 def test_a_client_leaves_an_isolated_leader_for_brokers_that_it_once_could_not_reach():
     with story() as told:
         told.write(b"before")
@@ -278,6 +288,7 @@ def test_the_last_running_broker_can_be_read_to_its_end():
         assert told.run(read(told.client)) == ({("t", 0): 2}, [b"a", b"b"])
 
 
+@pytest.mark.ci
 def test_no_request_of_a_producer_or_consumer_waits_for_a_missing_controller():
     with story() as told:
         separate_controllers(told.cluster, FOR_EVER)
@@ -297,6 +308,7 @@ def test_no_request_of_a_producer_or_consumer_waits_for_a_missing_controller():
         assert answer.error_code == ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
 
 
+@pytest.mark.ci
 def test_admin_and_lock_requests_wait_for_a_controller_only_while_they_hold_up_nothing():
     creation = CreateTopicsRequest(topics=[CreatableTopic(name="other")], timeout_ms=20_000)
     requests = [
@@ -324,6 +336,7 @@ def test_admin_and_lock_requests_wait_for_a_controller_only_while_they_hold_up_n
                 assert waiting.result().error_code == ErrorCode.REQUEST_TIMED_OUT
 
 
+@pytest.mark.ci
 def test_a_leader_whose_connections_are_reset_acknowledges_nothing_alone():
     """A firewall that rejects connections makes the controller take the leader for dead."""
     with story(shape=Shape(nodes=5)) as told:
@@ -340,6 +353,7 @@ def test_a_leader_whose_connections_are_reset_acknowledges_nothing_alone():
         assert error_of(told, produce_at(told, 4, acks=1, topic="u")) is ErrorCode.REQUEST_TIMED_OUT
 
 
+@pytest.mark.ci
 def test_a_reset_connection_of_a_follower_makes_the_leader_send_a_heartbeat():
     settings = {"broker.heartbeat.interval.ms": "500"}
     with story(shape=Shape(nodes=5, settings=settings)) as told:
@@ -354,6 +368,7 @@ def test_a_reset_connection_of_a_follower_makes_the_leader_send_a_heartbeat():
         assert session.unanswered_for() < 0.1
 
 
+@pytest.mark.ci
 def test_a_coordinator_without_producer_ids_commits_transactions_without_a_majority():
     with story() as told:
 
@@ -378,6 +393,7 @@ def test_a_coordinator_without_producer_ids_commits_transactions_without_a_major
         assert replicas.list_offset("t", 0, LATEST, read_committed=True).offset == 4
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("stocked", [1, 2, 3])
 def test_a_new_producer_finds_the_only_broker_that_has_producer_ids(stocked):
     with story() as told:
@@ -394,6 +410,7 @@ def test_a_new_producer_finds_the_only_broker_that_has_producer_ids(stocked):
             assert written.offset == offset
 
 
+@pytest.mark.ci
 def test_a_leader_stops_as_soon_as_another_broker_knows_that_it_is_fenced():
     with story() as told:
         old = told.leader
@@ -411,6 +428,7 @@ CONFIGS = {
 }
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("case", CONFIGS)
 def test_a_leader_needs_its_lease_if_a_replica_outside_the_isr_could_be_elected(case):
     with story() as told:
@@ -427,6 +445,7 @@ def test_a_leader_needs_its_lease_if_a_replica_outside_the_isr_could_be_elected(
         assert error is (ErrorCode.NONE if case == "plain" else ErrorCode.NOT_LEADER_OR_FOLLOWER)
 
 
+@pytest.mark.ci
 def test_a_fenced_topic_needs_the_lease():
     """Whether a token is still valid depends on current metadata."""
     with story() as told:
@@ -439,6 +458,7 @@ def test_a_fenced_topic_needs_the_lease():
         assert produce_at(told, told.leader, acks=1).error is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
+@pytest.mark.ci
 def test_deleting_records_needs_the_lease():
     with story() as told:
         told.write(b"kept")
@@ -449,6 +469,7 @@ def test_deleting_records_needs_the_lease():
         assert replicas.replica("t", 0).log.log_start_offset == 0
 
 
+@pytest.mark.ci
 def test_health_says_which_partitions_go_on():
     with story() as told:
         config = {"fencing.lock": "l"}
@@ -467,6 +488,7 @@ def test_health_says_which_partitions_go_on():
         assert sum(json.loads(page.body).get("refusing_writes", 0) for page in pages) == 1
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("dead", ["leader", "follower"])
 def test_explain_and_describe_cope_with_a_broker_that_nobody_can_fence(dead):
     with story() as told:
@@ -484,6 +506,7 @@ def test_explain_and_describe_cope_with_a_broker_that_nobody_can_fence(dead):
         assert dead == "follower" or partition.end_offset is None
 
 
+@pytest.mark.ci
 def test_the_only_replica_goes_on_alone():
     with story() as told:
         told.run(told.client.create_topic("alone", partitions=1, replication=1))
@@ -496,6 +519,7 @@ def _coordinator(told):
     return told.cluster.image().partition("__consumer_offsets", partition_for("g", 2)).leader
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("cut", PORTS)
 def test_a_replaced_coordinator_tells_no_outdated_offsets(cut):
     with story() as told:
@@ -513,6 +537,7 @@ def test_a_replaced_coordinator_tells_no_outdated_offsets(cut):
             told.cluster.complete(machine.loop, answer_here(machine.node.broker, request), 10.0)
 
 
+@pytest.mark.ci
 def test_a_coordinator_expires_nobody_right_after_a_stall():
     """The heartbeats that have arrived meanwhile have yet to be read."""
     with story() as told:

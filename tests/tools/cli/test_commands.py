@@ -158,6 +158,7 @@ async def test_ctrl_c_stops_consume_without_an_error() -> None:
         assert (process.returncode, err) == (0, b"")
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_consume_says_that_it_waits_for_a_leader() -> None:
     async with fake_cluster() as cluster:
@@ -192,6 +193,7 @@ async def test_consume_reads_all_topics_that_match_a_pattern() -> None:
         ]
 
 
+@pytest.mark.ci
 @pytest.mark.process
 @pytest.mark.parametrize("group", [(), ("--group", "g")], ids=["alone", "group"])
 async def test_consume_says_that_no_topic_matches(group: tuple[str, ...]) -> None:
@@ -258,16 +260,20 @@ async def test_a_replica_that_is_being_added_is_not_under_replicated() -> None:
     [
         (("topics", "list", "-b", "127.0.0.1:1", "--timeout", "0.2"), 1, "pegel up"),
         (("topics", "list", "-b", "nonsense:x"), 2, "host:port"),
-        (("topics", "create", "t", "--config", "nonsense"), 2, "KEY=VALUE"),
-        (("topics", "create"), 2, "Usage"),
-        (("consume", "t", "--from-beginning", "--offset", "3"), 2, "one of"),
-        (("consume", "t", "--since", "yesterday"), 2, "2h"),
-        (("consume", "nope"), 1, "topics create"),
-        (("consume", "^t", "--partition", "0"), 2, "one topic"),
-        (("consume", "^(t"), 1, "not a regular expression"),
-        (("produce", "nope"), 1, "topics create"),
-        (("topics", "delete", "nope"), 1, "topics list"),
-        (("produce", "t", "--acks", "2"), 2, "acks"),
+        pytest.param(
+            ("topics", "create", "t", "--config", "nonsense"), 2, "KEY=VALUE", marks=pytest.mark.ci
+        ),
+        pytest.param(("topics", "create"), 2, "Usage", marks=pytest.mark.ci),
+        pytest.param(
+            ("consume", "t", "--from-beginning", "--offset", "3"), 2, "one of", marks=pytest.mark.ci
+        ),
+        pytest.param(("consume", "t", "--since", "yesterday"), 2, "2h", marks=pytest.mark.ci),
+        pytest.param(("consume", "nope"), 1, "topics create", marks=pytest.mark.ci),
+        pytest.param(("consume", "^t", "--partition", "0"), 2, "one topic", marks=pytest.mark.ci),
+        pytest.param(("consume", "^(t"), 1, "not a regular expression", marks=pytest.mark.ci),
+        pytest.param(("produce", "nope"), 1, "topics create", marks=pytest.mark.ci),
+        pytest.param(("topics", "delete", "nope"), 1, "topics list", marks=pytest.mark.ci),
+        pytest.param(("produce", "t", "--acks", "2"), 2, "acks", marks=pytest.mark.ci),
     ],
 )
 async def test_exit_codes(arguments: tuple[str, ...], code: int, says: str) -> None:
@@ -319,6 +325,7 @@ async def test_a_deleted_offset_continues_with_the_first_available_one() -> None
         assert err == "pegel: t-0 begins at 3, older records are deleted; reading from there\n"
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_produce_says_what_it_waits_for_and_times_out() -> None:
     """With too few in-sync replicas, it must not look like a hang."""
@@ -334,6 +341,7 @@ async def test_produce_says_what_it_waits_for_and_times_out() -> None:
             assert "(NOT_ENOUGH_REPLICAS); see `pegel explain t`" in line
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_produce_names_a_leaderless_partition() -> None:
     async with fake_cluster() as cluster:

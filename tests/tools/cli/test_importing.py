@@ -56,6 +56,7 @@ async def test_lines_before_an_invalid_one_are_written_and_the_rest_later(encodi
         assert sorted(int((value or b"")[-2:]) for value in _values(topic)) == list(range(1, 41))
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_if_the_cluster_dies_some_lines_are_uncertain() -> None:
     async with fake_cluster() as cluster:
@@ -75,6 +76,7 @@ async def test_if_the_cluster_dies_some_lines_are_uncertain() -> None:
         assert out == "4\n5\n"
 
 
+@pytest.mark.ci
 async def test_a_command_that_stood_still_waits_for_what_arrived_meanwhile(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -97,6 +99,7 @@ async def test_a_command_that_stood_still_waits_for_what_arrived_meanwhile(
     assert next(looks) == 4
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_lines_that_were_never_sent_are_not_uncertain() -> None:
     """Five batches are in flight when the broker stops responding; the others have not been
@@ -112,6 +115,7 @@ async def test_lines_that_were_never_sent_are_not_uncertain() -> None:
         assert int(found[1].replace(",", "")) < 10_000
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_rejected_lines_are_not_uncertain() -> None:
     """The broker says what is wrong with which record, as for one without a key."""
@@ -136,6 +140,7 @@ async def test_rejected_lines_are_not_uncertain() -> None:
         assert err.endswith("; nothing was written\n")
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_unsent_lines_are_not_mentioned() -> None:
     async with fake_cluster() as cluster:
@@ -152,6 +157,7 @@ async def test_unsent_lines_are_not_mentioned() -> None:
         )
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_a_terminated_import_says_it_too() -> None:
     async with fake_cluster() as cluster:
@@ -168,6 +174,7 @@ async def test_a_terminated_import_says_it_too() -> None:
         assert _values(topic) == [b"1"], "half a line is no line"
 
 
+@pytest.mark.ci
 async def test_an_unreadable_input_is_not_its_end(tmp_path: Path) -> None:
     folder = os.open(tmp_path, os.O_RDONLY)
     try:
@@ -177,6 +184,7 @@ async def test_an_unreadable_input_is_not_its_end(tmp_path: Path) -> None:
         os.close(folder)
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_a_record_too_large_for_the_broker_is_identified_by_its_line() -> None:
     async with fake_cluster() as cluster:
@@ -187,6 +195,7 @@ async def test_a_record_too_large_for_the_broker_is_identified_by_its_line() -> 
         assert err.endswith("; that is line 2; nothing was written\n")
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("form", "total", "large", "named"),
     [

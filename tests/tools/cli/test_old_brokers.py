@@ -10,7 +10,7 @@ from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.describe_nodes import DescribedNode, DescribeNodesResponse
 from tests.tools.cli.harness import fake_cluster, pegel
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 
 
 async def test_missing_information_from_old_brokers_is_no_error() -> None:

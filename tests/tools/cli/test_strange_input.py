@@ -23,6 +23,8 @@ from pegel_tools.cli.login import login_credentials, read_password
 from pegel_tools.cli.options import cluster_options, explain
 from tests.tools.cli.harness import fake_cluster, pegel, start
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.mark.process
 async def test_an_empty_group_name() -> None:

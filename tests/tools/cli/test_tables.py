@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
+from dev.support.tiers import quick_first
 from pegel_bench.report import table
 from pegel_bench.result import Report, Row
 from pegel_tools.cli.output import print_table
@@ -22,7 +23,7 @@ def _lines(show, width=80):
     return lines
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", quick_first(range(30), quick=2))
 def test_every_number_stays_whole_and_beside_the_name_of_its_row(seed):
     rng = random.Random(seed)
     count = rng.randint(1, 12)

@@ -7,7 +7,7 @@ from collections import Counter
 
 import pytest
 
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.addons.queues.leader.partition import (
     AcknowledgeError,
@@ -370,7 +370,7 @@ class History:
         raise AssertionError(f"stuck at {self.partition.start} of {self.log_end}")
 
 
-@pytest.mark.parametrize("seed", quick_first(range(300), 8))
+@pytest.mark.parametrize("seed", quick_first(range(300), quick=6, ci=7))
 def test_no_record_is_lost_and_none_comes_again_once_accepted(seed: int) -> None:
     history = History(seed)
     history.run(300)

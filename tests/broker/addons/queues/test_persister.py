@@ -9,7 +9,7 @@ from uuid import UUID
 import pytest
 
 from dev.support.calls import counting_calls
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.addons.queues.state import shard as shards
 from pegel_broker.addons.queues.state.records import (
@@ -189,7 +189,7 @@ def test_a_rejected_write_leaves_everything_as_it_was() -> None:
     assert log.answers["write"].error is ErrorCode.NONE
 
 
-@pytest.mark.parametrize("seed", quick_first(range(100), 10))
+@pytest.mark.parametrize("seed", quick_first(range(100), quick=6, ci=9))
 def test_snapshots_and_updates_say_the_same(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(shards, "STALE_AFTER", 30)
     rng = random.Random(seed)

@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel_broker.coordinator.group.assignors.racks import Racks, trade_for_racks
 from pegel_broker.coordinator.group.assignors.range import assign_range, trade_numbers_for_racks
 from pegel_broker.coordinator.group.assignors.spec import Assignor, Numbered, Subscriber
@@ -61,7 +61,7 @@ def test_more_members_than_partitions() -> None:
 
 
 @pytest.mark.parametrize("assignor", [assign_uniform, assign_range])
-@pytest.mark.parametrize("seed", quick_first(range(300), 30))
+@pytest.mark.parametrize("seed", quick_first(range(300), quick=3, ci=30))
 def test_any_members_and_topics(seed: int, assignor: Assignor) -> None:
     """Members and topics change at random; ``uniform`` is as balanced as subscriptions allow."""
     random = Random(seed)
@@ -225,7 +225,7 @@ def test_a_spare_member_takes_over_what_is_near_it() -> None:
         assert after == {"m0": {}, "m1": {A: {1}}, "m2": {A: {0}}}
 
 
-@pytest.mark.parametrize("seed", quick_first(range(300), 30))
+@pytest.mark.parametrize("seed", quick_first(range(300), quick=6, ci=29))
 def test_trades_for_racks_keep_the_balance_and_come_to_an_end(seed: int) -> None:
     """Subscriptions and racks are random; some members and partitions have no rack."""
     random = Random(seed)
@@ -267,7 +267,7 @@ def test_range_trades_the_same_numbers_of_all_topics() -> None:
     assert traded == {"m0": {A: {0, 3}, B: {0, 3}, C: {1}}, "m1": {A: {1, 2}, B: {1, 2}, C: {0}}}
 
 
-@pytest.mark.parametrize("seed", quick_first(range(300), 30))
+@pytest.mark.parametrize("seed", quick_first(range(300), quick=6, ci=29))
 def test_range_with_racks_divides_topics_alike(seed: int) -> None:
     """Members come and go; nothing is further away than without trades, and it stays so."""
     random = Random(seed)

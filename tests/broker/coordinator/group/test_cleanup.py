@@ -9,7 +9,7 @@ from uuid import UUID
 import pytest
 
 from dev.support.calls import counting_calls
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.group import cleanup
 from pegel_broker.coordinator.group.options import GroupOptions
@@ -195,7 +195,7 @@ def test_nothing_is_remembered_about_offsets_that_are_gone() -> None:
     assert (list(state._index.topics), state._committing) == ([], Counter())
 
 
-@pytest.mark.parametrize("seed", quick_first(range(200), 20))
+@pytest.mark.parametrize("seed", quick_first(range(200), quick=6, ci=19))
 def test_groups_have_exactly_the_offsets_of_the_topics_that_exist(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:

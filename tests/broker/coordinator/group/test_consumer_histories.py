@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from tests.broker.coordinator.group.consumers import Cluster, Consumer, check_owners, settle
 from tests.broker.coordinator.group.harness import GROUP, Call
@@ -118,7 +118,7 @@ class History:
         )
 
 
-@pytest.mark.parametrize("seed", quick_first(range(200), 12))
+@pytest.mark.parametrize("seed", quick_first(range(200), quick=6, ci=11))
 def test_a_partition_has_one_reader_at_most(seed: int) -> None:
     history = History(seed)
     for _ in range(STEPS):

@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from tests.broker.coordinator.group.harness import (
     GROUP,
@@ -223,7 +224,7 @@ class World:
             self.check()
 
 
-@pytest.mark.parametrize("seed", range(25))
+@pytest.mark.parametrize("seed", quick_first(range(25), quick=6))
 def test_a_group_under_random_clients(seed: int) -> None:
     world = World(seed)
     for _ in range(STEPS):

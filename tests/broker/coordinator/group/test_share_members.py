@@ -9,6 +9,7 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatRequest,
@@ -47,7 +48,7 @@ def test_a_new_member_takes_only_its_part() -> None:
     assert all(after[name][TOPICS[0]] <= before[name][TOPICS[0]] for name in "abc")
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", quick_first(range(30), quick=6))
 def test_everybody_has_work_and_every_partition_a_member(seed: int) -> None:
     random = Random(seed)
     counts = {topic: random.randint(0, 6) for topic in TOPICS}

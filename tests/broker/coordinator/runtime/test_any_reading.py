@@ -12,7 +12,7 @@ from uuid import UUID
 
 import pytest
 
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel.consumer.group_protocol import MemberSubscription, encode_assignment, encode_subscription
 from pegel.protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
 from pegel.types import TopicPartition
@@ -139,7 +139,7 @@ def _group_tables(loaded: Cluster) -> dict[str, object]:
     return tables
 
 
-@pytest.mark.parametrize("seed", quick_first(range(100), 8))
+@pytest.mark.parametrize("seed", quick_first(range(100), quick=2, ci=11))
 def test_groups_of_all_kinds_and_their_offsets(seed: int) -> None:
     random = Random(seed)
     history = GroupHistory(random)
@@ -200,7 +200,7 @@ def test_a_deletion_of_an_offset_in_an_open_transaction_is_not_skipped() -> None
     assert not standby.shard.is_open(GROUP, "topic", 0)
 
 
-@pytest.mark.parametrize("seed", quick_first(range(50), 5))
+@pytest.mark.parametrize("seed", quick_first(range(50), quick=2, ci=8))
 def test_transactional_ids(seed: int) -> None:
     random = Random(seed)
     coordinator = TransactionCoordinator(hold_markers=True)
@@ -235,7 +235,7 @@ def _share_tables(shard: share_state.ShareStateShard) -> list[object]:
     return [known, starts, shard._epochs, list(shard._snapshots.items()), shard._by_topic._keys]
 
 
-@pytest.mark.parametrize("seed", quick_first(range(50), 5))
+@pytest.mark.parametrize("seed", quick_first(range(50), quick=2, ci=8))
 def test_share_states(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """This log is not compacted: it is deleted up to the oldest record that is needed."""
     monkeypatch.setattr(share_state, "STALE_AFTER", 30)

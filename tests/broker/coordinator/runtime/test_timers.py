@@ -6,10 +6,11 @@ from random import Random
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel_broker.coordinator.runtime.timers import Timers
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", quick_first(range(10), quick=6))
 def test_deadlines_are_due_in_order_and_never_late(seed: int) -> None:
     random, timers, model = Random(seed), Timers[int](), dict[int, float]()
     now = 0.0

@@ -11,6 +11,7 @@ from random import Random
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel.types import TopicPartition
 from pegel_broker.coordinator.transaction.decisions import ProducerIdAndEpoch
@@ -206,7 +207,7 @@ class World:
 
 
 @pytest.mark.parametrize("version", [0, 2])
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", quick_first(range(6), quick=3))
 def test_transactions_are_atomic_under_random_faults(seed: int, version: int) -> None:
     world = World(seed, version)
     for _ in range(STEPS):

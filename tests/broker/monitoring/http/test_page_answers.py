@@ -85,6 +85,7 @@ async def test_the_page_of_a_broker_with_an_ipv6_address() -> None:
         assert "problems" in await get(node, "health")
 
 
+@pytest.mark.ci
 async def test_a_search_reports_progress_and_misses_nothing() -> None:
     async with running_node(pages=True) as node:
         await node.create("t", partitions=2)

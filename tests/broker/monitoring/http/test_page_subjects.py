@@ -51,6 +51,7 @@ async def test_subjects_and_their_changes(registry: SchemaRegistry) -> None:
         assert "503" in (await get(node, "subjects"))["error"]
 
 
+@pytest.mark.ci
 async def test_viewers_see_the_subjects_of_topics_that_they_may_describe(
     registry: SchemaRegistry,
 ) -> None:

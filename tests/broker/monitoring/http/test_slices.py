@@ -25,6 +25,8 @@ from pegel_broker.monitoring.metrics.collector import NodeCollector
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 
+pytestmark = pytest.mark.nightly
+
 TOPICS, EACH = 10, 100
 # The longest possible names, which make the output long as well.
 NAMES = [f"{number}-".ljust(249, "n") for number in range(TOPICS)]
@@ -195,7 +197,6 @@ def partitions_view(watch: Watch, page: Callable[[str], bytes]) -> None:
         check(watch)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("page", [metrics, partitions_view])
 def test_a_page_with_1000_partitions_yields_to_the_event_loop(
     watch: Watch, page: Callable[[Watch, Callable[[str], bytes]], None]
@@ -203,7 +204,6 @@ def test_a_page_with_1000_partitions_yields_to_the_event_loop(
     on_a_large_node(lambda get: page(watch, get))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("module", "name", "page", "noticed"),
     [

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from dev.support.fake_broker import FakeCluster, Fault
+from dev.support.tiers import quick_first
 from pegel.addons.locks.places import Kind, leave, members
 from pegel.addons.locks.requests import StateRequests
 from pegel.config import ClientOptions
@@ -88,7 +89,7 @@ def asked(brokers: FakeCluster) -> list[tuple[int, bytes]]:
     return [(n, m.request_id) for n, m in brokers.log if isinstance(m, StateTransactionRequest)]
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", quick_first(range(4), quick=2))
 async def test_changes_go_to_the_node_of_the_active_controller(seed: int) -> None:
     async with three_brokers(seed) as (brokers, cluster):
         brokers.controller_id = 3

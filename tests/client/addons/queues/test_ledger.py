@@ -9,6 +9,7 @@ from random import Random
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel import Job
 from pegel.addons.queues import ledger as module
 from pegel.addons.queues.ledger import Ledger, Stage, Step
@@ -130,7 +131,7 @@ def test_only_the_latest_jobs_are_remembered(monkeypatch):
     assert [deliver(ledger, n).stage for n in range(2)] == [Stage.READY, Stage.ACCEPTED]
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", quick_first(range(20), quick=2))
 def test_every_job_ends_whatever_is_lost_and_delivered_again(seed):
     rng, ledger = Random(seed), new_ledger(concurrency=3, attempts=4)
     left, busy, calls, now = set(range(12)), {}, Counter(), 0.0

@@ -77,12 +77,14 @@ def test_every_way_in_which_a_call_can_end(caplog):
     assert caplog.record_tuples == [("shop", logging.INFO, "order 17")]
 
 
+@pytest.mark.ci
 async def test_printed_lines_stay_whole_and_survive_a_crash(capfd):
     async with running_child() as caller:
         await caller.attempt(job("prints"))
     assert capfd.readouterr().out == "a line of another child\norder 17 is done\n"
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("end", ["timeout", "cancellation"])
 async def test_a_call_is_ended_with_its_subprocesses(caplog, monkeypatch, end):
     limits = []
@@ -105,6 +107,7 @@ async def test_a_call_is_ended_with_its_subprocesses(caplog, monkeypatch, end):
         wait_until(lambda: have_ended(caplog.messages[0].split()), "all processes have ended")
 
 
+@pytest.mark.ci
 async def test_a_signal_to_all_processes_does_not_end_those_that_are_starting(monkeypatch):
     class Signalled(subprocess.Popen):
         def __init__(self, *arguments, **options):
@@ -144,6 +147,7 @@ def start(folder, bootstrap, condition, handler="handle"):
     )
 
 
+@pytest.mark.ci
 def test_a_child_that_holds_the_gil_does_not_outlive_a_killed_worker(kafka, tmp_path):
     kafka.write("jobs", b"hangs")
     with start(tmp_path, kafka.bootstrap, "__name__ == '__main__'") as worker:
@@ -155,6 +159,7 @@ def test_a_child_that_holds_the_gil_does_not_outlive_a_killed_worker(kafka, tmp_
     wait_until(lambda: have_ended(pids), "all processes have ended")
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("condition", "handler", "says"),
     [("True", "handle", "put that under"), ("__name__ == '__main__'", "guarded", "not under")],

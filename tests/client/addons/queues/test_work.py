@@ -20,6 +20,7 @@ import pytest
 
 import pegel
 from dev.support.processes import WAIT
+from dev.support.tiers import marked, quick_first
 from dev.support.waiting import until
 from pegel.addons.queues import supply, worker
 from pegel.addons.queues.calls import in_process
@@ -135,7 +136,14 @@ async def test_a_future_that_the_function_returns_is_waited_for(
     assert [text.rpartition(": ")[2] for text in logged] == [r"\x1b[2J"] * 2
 
 
-@pytest.mark.parametrize("kind", ["thread", "task", "task that hides it", "lambda"])
+@pytest.mark.parametrize(
+    "kind",
+    marked(
+        ["thread", "task", "task that hides it", "lambda"],
+        pytest.mark.ci,
+        except_for=["thread", "task"],
+    ),
+)
 async def test_a_function_that_hangs_has_failed(kind: str) -> None:
     over = threading.Event()
 
@@ -453,7 +461,7 @@ async def test_a_group_that_is_meant_to_begin_at_the_end_does(
             await until(lambda: "it has skipped 1 job" in caplog.text)
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", quick_first(range(5), quick=2))
 def test_pauses_grow_from_the_first_to_the_last(seed: int) -> None:
     rng = random.Random(seed)
     pauses = [WorkOptions(1, 5, (1, 60), None, 1).pause(failures, rng) for failures in (1, 2, 3, 4)]

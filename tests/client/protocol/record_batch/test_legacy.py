@@ -13,6 +13,7 @@ import lz4.frame
 import pytest
 from kafka.record.legacy_records import LegacyRecordBatchBuilder
 
+from dev.support.tiers import quick_first
 from pegel.protocol.record_batch import CorruptBatchError, encode_batch
 from pegel.protocol.record_batch.compression import Codec, compress
 from pegel.protocol.record_batch.legacy import decode_stored, iter_stored
@@ -80,7 +81,7 @@ def _rows(rng: random.Random, first: int, magic: int) -> list[Row]:
     ]
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", quick_first(range(40), quick=6))
 def test_everything_that_old_brokers_stored_can_be_read(seed: int) -> None:
     rng = random.Random(seed)
     data, expected, offset = b"", [], rng.randrange(10**9)
@@ -105,7 +106,7 @@ def test_everything_that_old_brokers_stored_can_be_read(seed: int) -> None:
     assert _read(data[:cut]) == expected[: len(_read(data[:cut]))]
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", quick_first(range(40), quick=6))
 def test_corruption_raises_a_single_error_type(seed: int) -> None:
     rng = random.Random(seed)
     magic = seed % 2

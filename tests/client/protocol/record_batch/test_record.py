@@ -87,7 +87,7 @@ def test_plain_records_of_any_number(count: int) -> None:
 
 
 @pytest.mark.parametrize("steps", [[0], [0, 1], [0, 40, 7_000], [-1, 1], [1 << 34]])
-@pytest.mark.parametrize("count", [2, 63, 64, 65, 9_000])
+@pytest.mark.parametrize("count", [2, 63, 64, 65, pytest.param(9_000, marks=pytest.mark.ci)])
 @pytest.mark.parametrize("sizes", [[0], [57], [100], range(150)])
 def test_plain_records_of_any_size_and_time(sizes: list[int], count: int, steps: list[int]) -> None:
     """Records of one size have their own encoding, and so have decreasing timestamps."""

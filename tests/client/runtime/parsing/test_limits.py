@@ -34,14 +34,32 @@ except (PegelError, ValueError) as error:
     ("call", "why"),
     [
         ('JsonLines(())([b"[" * 1_000_000], 0)', "is not a record in JSON"),
-        ("""JsonLines(())([b'{"value":' + b"[" * 1_000_000], 0)""", "too deeply"),
-        ("""read_table('a,b\\n1,"' + "x,\\n" * 1_000_000)""", "line 2 is not a row"),
-        ("""read_table('"' + "x,\\n" * 1_000_000)""", "line 1 is not a row"),
-        ('parse_time("9" * 1_000_000, datetime.now(UTC))', "may be seconds or milliseconds"),
-        ('parse_time("9m" * 1_000_000, datetime.now(UTC))', "is not a time"),
-        ('parse_duration("9" * 1_000_000 + "x")', "not a duration"),
-        ('parse_size("9" * 1_000_000)', "is not a size"),
-        ('parse_address("a:" * 1_000_000)', "is not an address"),
+        pytest.param(
+            """JsonLines(())([b'{"value":' + b"[" * 1_000_000], 0)""",
+            "too deeply",
+            marks=pytest.mark.ci,
+        ),
+        pytest.param(
+            """read_table('a,b\\n1,"' + "x,\\n" * 1_000_000)""",
+            "line 2 is not a row",
+            marks=pytest.mark.ci,
+        ),
+        pytest.param(
+            """read_table('"' + "x,\\n" * 1_000_000)""", "line 1 is not a row", marks=pytest.mark.ci
+        ),
+        pytest.param(
+            'parse_time("9" * 1_000_000, datetime.now(UTC))',
+            "may be seconds or milliseconds",
+            marks=pytest.mark.ci,
+        ),
+        pytest.param(
+            'parse_time("9m" * 1_000_000, datetime.now(UTC))', "is not a time", marks=pytest.mark.ci
+        ),
+        pytest.param(
+            'parse_duration("9" * 1_000_000 + "x")', "not a duration", marks=pytest.mark.ci
+        ),
+        pytest.param('parse_size("9" * 1_000_000)', "is not a size", marks=pytest.mark.ci),
+        pytest.param('parse_address("a:" * 1_000_000)', "is not an address", marks=pytest.mark.ci),
     ],
 )
 def test_it_is_refused_within_a_gigabyte_and_twenty_seconds(call: str, why: str) -> None:

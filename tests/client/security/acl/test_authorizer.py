@@ -11,6 +11,7 @@ from ipaddress import ip_address, ip_network
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.security.acl.authorizer import (
     BY_RULE,
     NO_RULE,
@@ -227,7 +228,7 @@ def naive(rules: Sequence[Rule], asked: tuple[str, str, int, int, str], open_: b
     return verdicts == {P.ALLOW}
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", quick_first(range(30), quick=6))
 def test_every_decision_matches_the_simple_implementation(seed: int) -> None:
     dice = random.Random(seed)
     users = ["User:a", "User:b", "User:*"]

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from dev.support.matrix_suite import ROOT
+from dev.support.tiers import marked
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 
@@ -68,6 +69,7 @@ def run_pytest(folder: Path, *arguments: str, code: int = 0) -> str:
     return run.stdout
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("library", ["confluent", "kafka_python", "aiokafka", "pegel or work"])
 def test_kept_clients_work_in_every_test(folder: Path, library: str) -> None:
     assert "passed" in run_pytest(folder, "kept_clients.py", "-k", library, *STABLE)
@@ -77,6 +79,7 @@ def test_kept_clients_see_one_continuous_cluster(folder: Path) -> None:
     assert "29 passed" in run_pytest(folder, "continuity.py", *STABLE)
 
 
+@pytest.mark.nightly
 def test_a_late_commit_of_a_kept_member_stays_out_of_the_next_test(folder: Path) -> None:
     chosen = "-p", "late_commits", "-k", "aiokafka and classic"
     assert "5 passed" in run_pytest(folder, "kept_clients.py", *chosen, *STABLE)
@@ -90,15 +93,18 @@ def test_a_transaction_commits_the_continuous_offsets_of_its_consumer(folder: Pa
     assert "4 passed" in run_pytest(folder, "exactly_once.py", *STABLE)
 
 
+@pytest.mark.nightly
 def test_commits_of_a_kept_consumer_without_membership_are_stored(folder: Path) -> None:
     assert "8 passed" in run_pytest(folder, "assigned_commits.py", *STABLE)
 
 
+@pytest.mark.nightly
 def test_kept_members_learn_of_new_partitions(folder: Path) -> None:
     said = run_pytest(folder, "early_subscribers.py", "--timeout=120", *STABLE)
     assert "keeps its 3 partitions" in said
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("phase", ["alone", "broken"])
 def test_the_shop_passes_unless_it_is_broken(phase: str) -> None:
     command = [sys.executable, "-m", "dev.campaigns.shop", "--tests=1", "--phases", phase]
@@ -109,6 +115,7 @@ def test_faststream(folder: Path) -> None:
     assert "2 passed" in run_pytest(folder, "frameworks.py::test_faststream")
 
 
+@pytest.mark.nightly
 def test_faust(folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     install = [sys.executable, "-m", "pip", "install", "--quiet", "--no-compile", "--group=faust"]
     subprocess.run([*install, "--target", tmp_path / "packages"], cwd=ROOT, check=True)
@@ -127,11 +134,13 @@ def test_forgotten_clients_do_not_disturb_new_ones(folder: Path) -> None:
     assert "7 passed" in said
 
 
+@pytest.mark.nightly
 def test_the_variables_can_end_with_each_test(tmp_path: Path) -> None:
     (tmp_path / "test_it.py").write_text(PER_TEST)
     assert "2 passed" in run_pytest(tmp_path, *STABLE, "-o", "kafka_env_per_test=true")
 
 
+@pytest.mark.nightly
 def test_a_client_with_an_earlier_tests_address_is_explained(tmp_path: Path) -> None:
     (tmp_path / "test_it.py").write_text(STRANDED)
     said = run_pytest(tmp_path, code=1)
@@ -139,6 +148,7 @@ def test_a_client_with_an_earlier_tests_address_is_explained(tmp_path: Path) -> 
     assert said.count("each has its own topics") == 1
 
 
+@pytest.mark.nightly
 def test_fixtures_may_come_before_kafka_and_freeze_the_clock(folder: Path) -> None:
     assert "3 passed" in run_pytest(folder, "own_fixtures.py", *STABLE)
 
@@ -148,7 +158,10 @@ def test_frozen_time(folder: Path) -> None:
 
 
 @pytest.mark.parametrize("project", ["django_project", "fastapi_project"])
-@pytest.mark.parametrize("order", ["forwards", "backwards", "xdist"])
+@pytest.mark.parametrize(
+    "order",
+    marked(["forwards", "backwards", "xdist"], pytest.mark.nightly, except_for=["forwards"]),
+)
 def test_a_project_passes_in_any_order(folder: Path, project: str, order: str) -> None:
     if order == "backwards":
         reverse = "def pytest_collection_finish(session): session.items.reverse()"
@@ -160,11 +173,11 @@ def test_a_project_passes_in_any_order(folder: Path, project: str, order: str) -
     "command",
     [
         f"{WORK}count",
-        f"{WORK}count_async",
-        f"{WORK}count --processes 1",
-        f"{WORK}count_async --processes 1",
+        pytest.param(f"{WORK}count_async", marks=pytest.mark.nightly),
+        pytest.param(f"{WORK}count --processes 1", marks=pytest.mark.nightly),
+        pytest.param(f"{WORK}count_async --processes 1", marks=pytest.mark.nightly),
         "worker.py",
-        WORK.replace("polls.tasks:", "own_set_up:count"),
+        pytest.param(WORK.replace("polls.tasks:", "own_set_up:count"), marks=pytest.mark.nightly),
     ],
     ids=["thread", "loop", "process", "loop in a process", "late import", "own set-up"],
 )
@@ -193,7 +206,11 @@ def test_a_child_process_never_opens_the_real_database(folder, monkeypatch, data
     assert not (folder / "django_project" / "db.sqlite3").exists()
 
 
-@pytest.mark.parametrize("options", ["", "--processes 1"], ids=["thread", "process"])
+@pytest.mark.parametrize(
+    "options",
+    ["", pytest.param("--processes 1", marks=pytest.mark.nightly)],
+    ids=["thread", "process"],
+)
 def test_dict_config_does_not_silence_a_worker(tmp_path, kafka, options) -> None:
     (tmp_path / "tasks.py").write_text(DICT_CONFIG)
     kafka.write("jobs", b"1")

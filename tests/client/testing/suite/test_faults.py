@@ -18,7 +18,7 @@ def values(kafka: Kafka, topic: str) -> list[bytes | None]:
     return [record.value for record in kafka.read(topic)]
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_a_killed_leader_is_replaced_and_comes_back(kafka: Kafka) -> None:
     topic = kafka.topic("orders")
     with pegel.Client(**kafka.pegel()) as client:
@@ -47,6 +47,7 @@ def test_the_next_requests_fail_and_are_repeated_by_a_client_that_does_so(kafka:
     assert values(kafka, topic) == [b"1"]
 
 
+@pytest.mark.ci
 def test_a_lost_answer_doubles_what_is_not_idempotent(kafka: Kafka) -> None:
     topic = kafka.topic("orders")
     for idempotent, value in ((True, b"once"), (False, b"twice")):
@@ -62,6 +63,7 @@ def test_a_lost_answer_doubles_what_is_not_idempotent(kafka: Kafka) -> None:
     assert kafka.deliveries.acknowledged == [b"once", b"twice"]
 
 
+@pytest.mark.ci
 def test_something_happens_while_a_request_is_on_its_way(kafka: Kafka) -> None:
     topic = kafka.topic("orders")
     happened = []
@@ -81,6 +83,7 @@ def test_a_broker_that_is_cut_off_is_silent_until_it_is_not(kafka: Kafka) -> Non
         client.send(topic, b"3")
 
 
+@pytest.mark.ci
 def test_a_consumer_outlives_a_rebalance_and_a_lost_session(kafka: Kafka) -> None:
     topic = kafka.topic("orders")
     with pegel.Client(**kafka.pegel()) as client:
@@ -101,6 +104,7 @@ def test_a_consumer_outlives_a_rebalance_and_a_lost_session(kafka: Kafka) -> Non
                 consumer.next_batch(timeout=0.1)
 
 
+@pytest.mark.ci
 def test_retention_deletes_what_was_not_read(kafka: Kafka) -> None:
     topic = kafka.topic("orders")
     topic.write(b"old")
@@ -109,6 +113,7 @@ def test_retention_deletes_what_was_not_read(kafka: Kafka) -> None:
     assert values(kafka, topic) == [b"new"]
 
 
+@pytest.mark.ci
 def test_what_a_broker_without_links_acknowledges_alone_is_lost(kafka: Kafka) -> None:
     topic = kafka.topic("orders")
     with (
@@ -127,7 +132,7 @@ def test_what_a_broker_without_links_acknowledges_alone_is_lost(kafka: Kafka) ->
     assert b"20 euros" in values(kafka, topic)
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.parametrize("fault", ["fill_disk", "hang_disk"])
 def test_another_broker_leads_where_a_disk_is_of_no_use(kafka: Kafka, fault: str) -> None:
     topic = kafka.topic("orders")
@@ -143,6 +148,7 @@ def test_another_broker_leads_where_a_disk_is_of_no_use(kafka: Kafka, fault: str
     assert len(kafka.read(topic)) == written
 
 
+@pytest.mark.ci
 def test_a_week_later_retention_has_deleted_what_it_does_not_keep(kafka: Kafka) -> None:
     kafka.topic("orders", config={"retention.ms": 3 * 86_400_000})
     kafka.topic("bills")
@@ -158,6 +164,7 @@ def test_a_week_later_retention_has_deleted_what_it_does_not_keep(kafka: Kafka) 
         assert not client.admin.group_offsets("billing")
 
 
+@pytest.mark.ci
 def test_what_is_over_at_once_may_have_a_block_too(kafka: Kafka) -> None:
     assert kafka.coordinator("billing").id in {1, 2, 3}, "its consumer may start later"
     kafka.write("orders", b"old")
@@ -174,6 +181,7 @@ def test_what_is_over_at_once_may_have_a_block_too(kafka: Kafka) -> None:
     assert values(kafka, "orders") == [b"new"]
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("mistake", "told"),
     [

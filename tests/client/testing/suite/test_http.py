@@ -62,6 +62,7 @@ def test_tests_begin_break_and_end_by_http(url: str) -> None:
     assert "no test" in ask(url, f"{test}/read", topic="orders")["error"]
 
 
+@pytest.mark.ci
 def test_a_test_returns_to_what_another_has_kept(url: str) -> None:
     first = f"tests/{ask(url, 'tests')['test']}"
     ask(url, f"{first}/write", topic="orders", values=["1"])
@@ -76,6 +77,7 @@ def test_a_test_returns_to_what_another_has_kept(url: str) -> None:
     ask(url, test, "DELETE")
 
 
+@pytest.mark.ci
 def test_a_program_finds_the_address_and_its_exit_code_is_that_of_the_command() -> None:
     code = "import os, sys, urllib.request as u; sys.exit("
     code += "7 if u.urlopen(os.environ['PEGEL_TESTING'] + '/tests', b'').status == 200 else 1)"
@@ -83,6 +85,7 @@ def test_a_program_finds_the_address_and_its_exit_code_is_that_of_the_command() 
     assert subprocess.run(run, check=False).returncode == 7
 
 
+@pytest.mark.ci
 def test_what_makes_no_sense_is_told(url: str) -> None:
     test = f"tests/{ask(url, 'tests')['test']}"
     assert "there is no call 'explode'; the calls are" in ask(url, f"{test}/explode")["error"]

@@ -41,7 +41,7 @@ def test_confluent_kafka_sees_what_the_test_has_made_and_nothing_else(kafka: Kaf
     consumer.close()
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_kafka_python(kafka: Kafka) -> None:
     with KafkaProducer(**kafka.kafka_python()) as producer:
         producer.send("orders", b"10 euros").get(60)  # makes the topic
@@ -57,7 +57,7 @@ async def test_aiokafka(kafka: Kafka) -> None:
         assert (await consumer.getone()).value == b"10 euros"
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_exactly_once_from_one_topic_to_another(kafka: Kafka) -> None:
     orders, bills = kafka.topic("orders"), kafka.topic("bills")
     orders.write(b"1")

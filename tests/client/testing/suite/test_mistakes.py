@@ -17,7 +17,7 @@ import pytest
 from dev.support.matrix_suite import NAMES, ROOT, write_suite
 from tests.client.testing.suite import mistakes
 
-pytestmark = [pytest.mark.process, pytest.mark.long, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.process, pytest.mark.nightly, pytest.mark.timeout(900)]
 
 
 @pytest.mark.parametrize("name", NAMES)

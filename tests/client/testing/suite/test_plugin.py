@@ -72,6 +72,7 @@ def pytest_says(folder: Path, suite: str, *arguments: str) -> str:
     return run.stdout
 
 
+@pytest.mark.ci
 def test_a_test_that_fails_without_a_fault_is_not_run_under_others(tmp_path: Path) -> None:
     said = pytest_says(tmp_path, FAILS_WITHOUT_A_FAULT)
     assert said.count("all faults") == said.count("not run: the test already fails") == 1
@@ -79,6 +80,7 @@ def test_a_test_that_fails_without_a_fault_is_not_run_under_others(tmp_path: Pat
     assert "1 failed, 1 passed, 4 skipped" in said
 
 
+@pytest.mark.ci
 def test_a_fault_that_never_struck_is_not_reported_as_if_it_had(tmp_path: Path) -> None:
     alone = "test_it.py::test_without_flush[write-refused-1]"
     said = pytest_says(tmp_path, FAILS_WITHOUT_A_FAULT, alone)
@@ -87,12 +89,14 @@ def test_a_fault_that_never_struck_is_not_reported_as_if_it_had(tmp_path: Path) 
     assert "a write is refused" not in said
 
 
+@pytest.mark.ci
 def test_a_wrong_seed_is_told_before_a_cluster_starts(tmp_path: Path) -> None:
     for seed, why in (("-1", "0 or more, not -1"), ("x", "a number, not 'x'")):
         said = pytest_says(tmp_path, SUITE, f"--kafka-seed={seed}", "-k", "careless and calm")
         assert f"\nkafka_seed must be {why}\n" in said
 
 
+@pytest.mark.ci
 def test_who_waits_for_apache_kafka_is_told(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -132,7 +136,7 @@ def test_early(kafka):
 """
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_jobs_that_real_brokers_would_skip_get_a_warning_and_fail_no_test(tmp_path: Path) -> None:
     said = pytest_says(tmp_path, EARLY_JOBS, "--kafka-brokers=1", "-W", "error::UserWarning")
     assert "share group 'billing' gets 2 jobs written before its first worker started" in said

@@ -6,10 +6,11 @@ from random import Random
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel_controller.addons.locks.window import BLOCK, Window
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", quick_first(range(20), quick=6))
 def test_it_agrees_with_a_list(seed: int) -> None:
     random, window, model, number = Random(seed), Window(), [], 0
     longest, earlier = random.choice((1, BLOCK - 1, BLOCK, 5 * BLOCK)), []

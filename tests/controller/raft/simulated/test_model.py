@@ -17,7 +17,7 @@ STATES = {
 }
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.parametrize("name", SMALL)
 def test_every_state_of_a_small_world_keeps_the_guarantees(name: str) -> None:
     result = explore(SMALL[name])
@@ -26,6 +26,7 @@ def test_every_state_of_a_small_world_keeps_the_guarantees(name: str) -> None:
     assert result.states == STATES[name], "the protocol has other states now: say why"
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("rule", "bounds"),
     [
@@ -34,7 +35,7 @@ def test_every_state_of_a_small_world_keeps_the_guarantees(name: str) -> None:
         pytest.param(
             "Raft responds only after the sync",
             Bounds(proposals=0, crashes=1, slow_disks=True, ordered=True),
-            marks=pytest.mark.long,
+            marks=pytest.mark.nightly,
         ),
     ],
 )

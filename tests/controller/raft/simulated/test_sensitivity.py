@@ -20,7 +20,7 @@ from dev.simulation.raft.simulator import run
 SEEDS = 400
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 @pytest.mark.parametrize("name", names_with("raft_seed"))
 def test_removing_each_safeguard_is_detected(name: str) -> None:
     safeguard = SAFEGUARDS[name]

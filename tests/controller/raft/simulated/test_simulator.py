@@ -11,14 +11,13 @@ import pytest
 
 from dev.simulation.raft.__main__ import again
 from dev.simulation.raft.simulator import run
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 
 SEEDS, CHUNK = 2_000, 50
-QUICK_SEEDS = 100
 ROOT = Path(__file__).resolve().parents[4]
 
 
-@pytest.mark.parametrize("first", quick_first(range(0, SEEDS, CHUNK), QUICK_SEEDS // CHUNK))
+@pytest.mark.parametrize("first", quick_first(range(0, SEEDS, CHUNK), quick=1, ci=3))
 def test_random_histories_keep_all_invariants(first: int) -> None:
     for seed in range(first, first + CHUNK):
         try:
@@ -27,6 +26,7 @@ def test_random_histories_keep_all_invariants(first: int) -> None:
             raise AssertionError(f"seed {seed} failed; repeat with: {again(seed)}") from error
 
 
+@pytest.mark.ci
 @pytest.mark.process
 def test_a_seed_always_gives_the_same_history_whatever_the_hash_seed() -> None:
     command = [sys.executable, "-m", "dev.simulation.raft", "--seeds", "12", "--digest"]

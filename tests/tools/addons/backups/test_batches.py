@@ -6,6 +6,7 @@ import random
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch import decode_batch, encode_batch
 from pegel.protocol.record_batch.control import EndMarker, encode_marker
@@ -101,7 +102,7 @@ def records_in(batches: list[Batch]) -> list[tuple[int, int, bytes | None]]:
     return found
 
 
-@pytest.mark.parametrize("seed", range(200))
+@pytest.mark.parametrize("seed", quick_first(range(200), quick=1))
 def test_every_committed_record_keeps_its_offset(seed: int) -> None:
     log = Log(seed)
     restored = list(at_their_offsets(stored(log), log.next_offset))

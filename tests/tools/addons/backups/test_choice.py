@@ -8,6 +8,7 @@ from dataclasses import replace
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel_tools.addons.backups.choice import ChosenPartition, Coverage, Pieces, choose
 from pegel_tools.addons.backups.copies import Copy, Present, copies, why_again
 from pegel_tools.addons.backups.format import (
@@ -166,7 +167,7 @@ def test_a_missing_data_file_is_detected() -> None:
         Pieces(files[:3]).between(a, 0, 0, 40)
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", quick_first(range(20), quick=1))
 def test_coverage_agrees_with_the_pieces(seed: int) -> None:
     """Also if files are missing, and if an interrupted backup has written some offsets twice."""
     rng = random.Random(seed)

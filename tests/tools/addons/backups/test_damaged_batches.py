@@ -12,6 +12,7 @@ import pytest
 from click.testing import CliRunner
 
 from dev.support.damaged_responses import FLIPS, REFUSED, damaged
+from dev.support.tiers import marked
 from pegel.cluster import stored_batches
 from pegel_tools.addons.backups.command import backup
 from pegel_tools.addons.backups.contents import data_files, moments
@@ -33,8 +34,8 @@ from tests.tools.addons.backups.simulated import Site
 VALUES = [b"first", b"second", b"third"]
 
 
-@pytest.mark.parametrize("how", [*FLIPS, REFUSED])
-@pytest.mark.parametrize("is_backed_up", [False, True])
+@pytest.mark.parametrize("how", marked([*FLIPS, REFUSED], pytest.mark.ci, except_for=["value"]))
+@pytest.mark.parametrize("is_backed_up", [False, pytest.param(True, marks=pytest.mark.ci)])
 def test_the_rest_is_saved_and_the_backup_after_a_repair_is_whole(
     tmp_path: Path, how: str, is_backed_up: bool
 ) -> None:

@@ -214,6 +214,7 @@ class History:
         list(moments(self.store, on_damage=lambda error: self.store.remove(error.path)))
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("seed", range(6))
 def test_backups_restore_whole_and_prunes_keep_them(seed: int) -> None:
     history = History(seed)

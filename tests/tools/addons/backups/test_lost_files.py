@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
+from dev.support.tiers import marked
 from pegel_tools.addons.backups.command import backup
 from pegel_tools.addons.backups.create import create
 from pegel_tools.addons.backups.format import BackupError
@@ -38,8 +39,17 @@ def truncate(path: Path) -> None:
     path.write_bytes(path.read_bytes()[:-9])
 
 
-@pytest.mark.parametrize("harm", [Path.unlink, truncate, flip_a_bit])
-@pytest.mark.parametrize("files", ["*1.batches", "*1.json", "*2.batches", "*2.json", "*"])
+@pytest.mark.parametrize(
+    "harm", marked([Path.unlink, truncate, flip_a_bit], pytest.mark.ci, except_for=[Path.unlink])
+)
+@pytest.mark.parametrize(
+    "files",
+    marked(
+        ["*1.batches", "*1.json", "*2.batches", "*2.json", "*"],
+        pytest.mark.ci,
+        except_for=["*1.batches"],
+    ),
+)
 async def test_lost_and_damaged_files_are_copied_again(tmp_path: Path, harm, files: str) -> None:
     async with new_cluster() as client:
         await two_backups(client, tmp_path)
@@ -57,7 +67,7 @@ async def test_lost_and_damaged_files_are_copied_again(tmp_path: Path, harm, fil
     assert store.names("data") == ["data/000000003.batches", "data/000000003.json"]
 
 
-@pytest.mark.parametrize("harm", [Path.unlink, truncate])
+@pytest.mark.parametrize("harm", [Path.unlink, pytest.param(truncate, marks=pytest.mark.ci)])
 async def test_backups_go_on_without_their_moments(tmp_path: Path, harm) -> None:
     async with new_cluster() as client:
         await two_backups(client, tmp_path)

@@ -63,6 +63,7 @@ async def offset_of_billing(client: pegel.AsyncClient) -> int:
     return committed.offset
 
 
+@pytest.mark.ci
 async def test_topics_get_the_settings_that_were_in_effect(place: Path) -> None:
     async with new_cluster(log_retention_ms=1000, log_cleanup_policy="compact") as client:
         await client.create_topic("customers", config={"cleanup.policy": "delete"})
@@ -74,6 +75,7 @@ async def test_topics_get_the_settings_that_were_in_effect(place: Path) -> None:
         assert (await records_of(client))["orders-1"][:2] == [0, 3]
 
 
+@pytest.mark.ci
 async def test_the_plan_pins_only_what_differs_and_warns_of_retention(place: Path) -> None:
     store = DirectoryStore(str(place))
     async with new_cluster() as client:
@@ -113,6 +115,7 @@ async def write_to_orders(client: pegel.AsyncClient) -> None:
     await client.send("orders", b"new")
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("mistake", "options", "reason"),
     [
@@ -135,6 +138,7 @@ async def test_a_refusal_changes_nothing(
         assert await client.admin.list_groups() == []
 
 
+@pytest.mark.ci
 async def test_a_running_group_blocks_a_restore_but_not_a_copy(place: Path) -> None:
     async with new_cluster() as client:
         await client.create_topic("other")
@@ -150,6 +154,7 @@ async def test_a_running_group_blocks_a_restore_but_not_a_copy(place: Path) -> N
         assert [record.value for record in found["copy-1"][2:]] == [b"1", b"3", b"5"]
 
 
+@pytest.mark.ci
 async def test_an_unfinished_topic_takes_no_records_and_no_backup(
     place: Path, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
@@ -174,6 +179,7 @@ async def test_an_unfinished_topic_takes_no_records_and_no_backup(
         assert (await client.send("orders", b"now", partition=0)).offset == 3
 
 
+@pytest.mark.ci
 async def test_a_record_written_after_the_check_is_not_taken_for_a_restored_one(
     place: Path,
 ) -> None:
@@ -185,6 +191,7 @@ async def test_a_record_written_after_the_check_is_not_taken_for_a_restored_one(
             await carry_out(client, checked, timeout=TIMEOUT)
 
 
+@pytest.mark.ci
 async def test_a_second_restore_takes_nothing_back(place: Path) -> None:
     async with new_cluster() as client:
         await restored(client, place, settings={"segment.ms": "5000"})
@@ -195,6 +202,7 @@ async def test_a_second_restore_takes_nothing_back(place: Path) -> None:
         assert await setting(client, "orders", "segment.ms") == "5000"
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("new_start", [1, 3])
 async def test_records_that_were_deleted_do_not_count_as_restored(
     place: Path, new_start: int
@@ -212,6 +220,7 @@ async def test_records_that_were_deleted_do_not_count_as_restored(
         assert any(note.startswith("orders: retention has deleted") for note in plan.notes)
 
 
+@pytest.mark.ci
 async def test_a_backup_of_the_emptied_cluster_is_not_restored_by_default(tmp_path: Path) -> None:
     async with new_cluster() as client:
         await write_to_orders(client)
@@ -224,6 +233,7 @@ async def test_a_backup_of_the_emptied_cluster_is_not_restored_by_default(tmp_pa
         assert (await restored(client, tmp_path, until_ms=good.taken_ms)).topics == 1
 
 
+@pytest.mark.ci
 async def test_numbers_of_pruned_files_are_not_used_again(tmp_path: Path) -> None:
     """An interrupted backup finds its files by their numbers, which are above the last moment's."""
     async with new_cluster() as client:
@@ -236,6 +246,7 @@ async def test_numbers_of_pruned_files_are_not_used_again(tmp_path: Path) -> Non
         assert (await back_up(client, tmp_path)).moment.last_file == 2
 
 
+@pytest.mark.ci
 async def test_the_cluster_knows_the_time_of_its_last_backup(tmp_path: Path) -> None:
     async with new_cluster() as client:
         await write_to_orders(client)

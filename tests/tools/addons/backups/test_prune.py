@@ -63,6 +63,7 @@ async def test_only_the_records_of_kept_backups_stay(tmp_path: Path) -> None:
         assert await restored(store) == await records_of(client)
 
 
+@pytest.mark.ci
 async def test_pruning_may_be_interrupted_at_every_step(tmp_path: Path) -> None:
     async with new_cluster() as client:
         *_, (_, records) = await three_hours(client, tmp_path / "whole")
@@ -79,6 +80,7 @@ async def test_pruning_may_be_interrupted_at_every_step(tmp_path: Path) -> None:
     assert changes == 8
 
 
+@pytest.mark.ci
 async def test_rewriting_does_not_hide_damage(tmp_path: Path) -> None:
     async with new_cluster() as client:
         await three_hours(client, tmp_path)
@@ -88,6 +90,7 @@ async def test_rewriting_does_not_hide_damage(tmp_path: Path) -> None:
         assert list((await back_up(client, tmp_path)).again) == ["settings"]
 
 
+@pytest.mark.ci
 async def test_needed_records_without_a_description_stay(tmp_path: Path) -> None:
     async with new_cluster() as client:
         await three_hours(client, tmp_path)
@@ -96,6 +99,7 @@ async def test_needed_records_without_a_description_stay(tmp_path: Path) -> None
     assert (tmp_path / "data/000000001.batches").exists()
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("damaged", [4, 1])
 async def test_the_good_one_of_two_copies_stays(tmp_path: Path, damaged: int) -> None:
     async with new_cluster() as client:
@@ -110,6 +114,7 @@ async def test_the_good_one_of_two_copies_stays(tmp_path: Path, damaged: int) ->
     assert verify(store).problems == []
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("lost", ["json", "batches"])
 async def test_the_last_backup_that_can_be_restored_stays(tmp_path: Path, lost: str) -> None:
     async with new_cluster() as client:
@@ -123,6 +128,7 @@ async def test_the_last_backup_that_can_be_restored_stays(tmp_path: Path, lost: 
     assert prune(store, ALL, execute=True)[0] == 2
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("kept_bytes", "reads"), [(1 << 20, 1), (0, 2)])
 async def test_descriptions_are_read_once_if_they_fit_into_memory(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, kept_bytes: int, reads: int
@@ -141,6 +147,7 @@ async def test_descriptions_are_read_once_if_they_fit_into_memory(
     assert max(counts.values()) == reads
 
 
+@pytest.mark.ci
 async def test_the_list_names_the_backups_that_verify_found_damaged(tmp_path: Path) -> None:
     async with new_cluster() as client:
         await three_hours(client, tmp_path)

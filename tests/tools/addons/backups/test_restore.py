@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 import pegel
+from dev.support.tiers import quick_first
 from pegel.addons.queues.offsets import set_start_offsets
 from pegel.admin.types import ConfigResourceType
 from pegel.protocol.errors import ErrorCode
@@ -81,7 +82,7 @@ async def write(client: pegel.AsyncClient, seed: int) -> None:
     await client.admin.delete_records({tp: end.offset // 3 for tp, end in ends.items()})
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", quick_first(range(4), quick=1))
 async def test_everything_is_restored(seed: int, tmp_path: Path) -> None:
     async with new_cluster() as client:
         await client.create_topic("orders", partitions=3, config={"segment.bytes": 5000})
@@ -117,6 +118,7 @@ async def test_everything_is_restored(seed: int, tmp_path: Path) -> None:
             await restore(client, store, timeout=TIMEOUT)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("files", [0, 1, 2, 5, 6])
 async def test_an_interrupted_backup_continues(
     files: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -165,6 +167,7 @@ async def test_an_interrupted_restore_continues(
         assert await records_of(client) == before
 
 
+@pytest.mark.ci
 async def test_lost_responses(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Everything is written exactly once all the same."""
     monkeypatch.setattr("pegel_tools.addons.backups.appending._PORTION_BYTES", 3000)
@@ -190,6 +193,7 @@ async def test_lost_responses(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
     assert asked == [0, ErrorCode.OFFSET_OUT_OF_RANGE] * 5
 
 
+@pytest.mark.ci
 async def test_a_restore_continues_after_deleted_records(tmp_path: Path) -> None:
     """Partition 0 has no records left, and partition 1 begins with the end of a transaction."""
     async with new_cluster() as client:
@@ -229,6 +233,7 @@ async def test_a_share_group_continues(tmp_path: Path) -> None:
             assert (await anext(queue)).value == b"3"
 
 
+@pytest.mark.ci
 async def test_settings_of_groups_are_restored(tmp_path: Path) -> None:
     """A group may have settings before it has offsets; other brokers may not allow them."""
     own = {"workers": {"share.auto.offset.reset": "earliest"}}
@@ -244,6 +249,7 @@ async def test_settings_of_groups_are_restored(tmp_path: Path) -> None:
         assert await settings_of_groups(client, TIMEOUT) == own
 
 
+@pytest.mark.ci
 async def test_a_backup_without_topics(tmp_path: Path) -> None:
     async with new_cluster() as client:
         await client.create_topic("orders")
@@ -261,6 +267,7 @@ async def test_a_backup_without_topics(tmp_path: Path) -> None:
         assert await client.admin.list_topics() == []
 
 
+@pytest.mark.ci
 async def test_a_restore_to_a_cluster_without_an_authorizer(tmp_path: Path) -> None:
     authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
     async with new_cluster(
@@ -284,6 +291,7 @@ async def test_a_restore_to_a_cluster_without_an_authorizer(tmp_path: Path) -> N
         assert [user.name for user in await client.admin.describe_users()] == ["alice"]
 
 
+@pytest.mark.ci
 async def test_topics_deleted_during_a_backup(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -301,6 +309,7 @@ async def test_topics_deleted_during_a_backup(
         assert [topic.name for topic in done.moment.topics] == ["kept"]
 
 
+@pytest.mark.ci
 async def test_a_log_that_lost_records_does_not_block_backups(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -318,6 +327,7 @@ async def test_a_log_that_lost_records_does_not_block_backups(
         store.close()
 
 
+@pytest.mark.ci
 async def test_of_two_simultaneous_backups_to_one_store_one_fails(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -340,6 +350,7 @@ async def test_of_two_simultaneous_backups_to_one_store_one_fails(
     assert verify(DirectoryStore(str(tmp_path))).problems == []
 
 
+@pytest.mark.ci
 async def test_topics_that_change_between_backups(tmp_path: Path) -> None:
     async with new_cluster() as client:
         await client.create_topic("kept")
@@ -402,6 +413,7 @@ async def test_a_restore_to_a_chosen_time(tmp_path: Path) -> None:
             assert await client.admin.group_offsets("g") == groups
 
 
+@pytest.mark.ci
 async def test_restoring_to_brokers_that_assign_new_offsets(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -453,6 +465,7 @@ async def test_restoring_to_brokers_that_assign_new_offsets(
             await restore(client, store, timeout=TIMEOUT)
 
 
+@pytest.mark.ci
 async def test_health_names_the_topics_of_an_unfinished_restore():
     async with new_cluster() as client:
         await client.create_topic("orders", config={FENCING_LOCK: RESTORE_LOCK})

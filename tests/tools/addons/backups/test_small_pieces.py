@@ -22,10 +22,10 @@ PARTITIONS, FILES = 20, 3
     ("limits", "is_between_backups", "requests_max"),
     [
         ({}, False, FILES),
-        ({}, True, FILES + 1),
-        ({"_GROUP_BYTES": 1500}, False, PARTITIONS * FILES),
-        ({"_REQUEST_BYTES": 800}, False, 2 * FILES),
-        ({"_SMALL_BYTES": 1}, False, 2 * PARTITIONS * FILES),
+        pytest.param({}, True, FILES + 1, marks=pytest.mark.ci),
+        pytest.param({"_GROUP_BYTES": 1500}, False, PARTITIONS * FILES, marks=pytest.mark.ci),
+        pytest.param({"_REQUEST_BYTES": 800}, False, 2 * FILES, marks=pytest.mark.ci),
+        pytest.param({"_SMALL_BYTES": 1}, False, 2 * PARTITIONS * FILES, marks=pytest.mark.ci),
     ],
 )
 async def test_requests(

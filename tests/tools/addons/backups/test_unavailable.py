@@ -26,6 +26,7 @@ def site(tmp_path: Path):
         yield Site(store)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("earlier", ["none", "intact", "lost"])
 def test_a_partition_without_a_leader(site: Site, earlier: str, monkeypatch) -> None:
     async def story() -> None:
@@ -51,6 +52,7 @@ def test_a_partition_without_a_leader(site: Site, earlier: str, monkeypatch) -> 
     site.world.run(story())
 
 
+@pytest.mark.ci
 def test_a_topic_that_is_copied_again_keeps_its_unavailable_partition(site: Site) -> None:
     async def story() -> None:
         await site.start(**{"cleanup.policy": "compact", "delete.retention.ms": 40_000})
@@ -67,6 +69,7 @@ def test_a_topic_that_is_copied_again_keeps_its_unavailable_partition(site: Site
     site.world.run(story())
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("lost", "first", "last"), [(1, 1, 3), (2, 2, 3), (3, 0, 1), (4, 0, 2)])
 def test_an_unavailable_partition_keeps_its_longest_range_after_a_loss(
     site: Site, lost: int, first: int, last: int, capsys
@@ -107,6 +110,7 @@ def test_a_leader_dies_during_the_backup(site: Site) -> None:
     site.world.run(story())
 
 
+@pytest.mark.ci
 def test_a_leader_that_only_the_backup_cannot_reach(site: Site) -> None:
     async def story() -> None:
         await site.start()
@@ -117,6 +121,7 @@ def test_a_leader_that_only_the_backup_cannot_reach(site: Site) -> None:
     site.world.run(story())
 
 
+@pytest.mark.ci
 def test_groups_without_a_coordinator_keep_their_offsets(site: Site) -> None:
     async def story() -> None:
         await site.start()
@@ -132,6 +137,7 @@ def test_groups_without_a_coordinator_keep_their_offsets(site: Site) -> None:
     site.world.run(story())
 
 
+@pytest.mark.ci
 def test_a_restore_to_a_time_before_an_incomplete_backup_names_what_it_lacks(site: Site) -> None:
     async def story() -> None:
         await site.start()

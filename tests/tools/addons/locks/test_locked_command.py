@@ -118,6 +118,7 @@ async def test_signals_reach_the_command_and_the_lock_is_free_when_it_has_ended(
     assert (await waiting.communicate())[0] == b"next\n"
 
 
+@pytest.mark.ci
 async def test_no_command_goes_on_without_its_lock(cluster: LocalCluster, tmp_path: Path) -> None:
     """Its owner's session is ended, and then the process that has the lock is killed."""
     alive = tmp_path / "pid"
@@ -147,6 +148,7 @@ async def test_no_command_goes_on_without_its_lock(cluster: LocalCluster, tmp_pa
         await asyncio.to_thread(wait_until, is_dead, "all processes of the command are dead")
 
 
+@pytest.mark.ci
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM], ids=["killed", "ended"])
 async def test_no_step_escapes_in_a_group_or_session_of_its_own(

@@ -11,7 +11,7 @@ import pytest
 from dev.campaigns.mirror import verdicts
 from dev.campaigns.mirror.events import Topic, read_topic
 from dev.campaigns.mirror.simulated import World
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel_tools.addons.backups.create import create
 from pegel_tools.addons.backups.restore import restore
 from pegel_tools.addons.backups.stores import DirectoryStore
@@ -19,19 +19,25 @@ from pegel_tools.addons.mirror.inspection import Inspection
 from pegel_tools.addons.mirror.routes import Route
 
 
-@pytest.mark.parametrize("seed", quick_first(range(1, 3), 1))
+@pytest.mark.parametrize("seed", quick_first(range(1, 3), quick=0, ci=1))
 def test_the_commands_and_backups_tell_the_truth(seed: int) -> None:
     assert verdicts.run_seed(seed, rounds=2)["backups that continued"]
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
-    "event", quick_first([Topic.copy_elects_uncleanly, Topic.source_withdraws_a_right], 1)
+    "event",
+    [
+        Topic.copy_elects_uncleanly,
+        pytest.param(Topic.source_withdraws_a_right, marks=pytest.mark.nightly),
+    ],
 )
 def test_the_commands_and_backups_tell_the_truth_after(event, monkeypatch) -> None:
     monkeypatch.setattr(verdicts, "EVENTS", [event])
     assert verdicts.run_seed(1, rounds=1)["verdicts on different sides"]
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("is_compacted", [False, True])
 def test_a_restored_source_that_has_grown_past_its_old_end_is_copied_without_a_gap(
     is_compacted,
@@ -60,6 +66,7 @@ def test_a_restored_source_that_has_grown_past_its_old_end_is_copied_without_a_g
     world.run(story())
 
 
+@pytest.mark.ci
 def test_a_cut_is_noticed_although_compaction_has_removed_the_last_batch(tmp_path) -> None:
     world = World(1, Route("a", "b"))
     config = {"cleanup.policy": "compact", "max.compaction.lag.ms": 500}

@@ -75,6 +75,7 @@ async def test_committed_records_arrive_with_all_their_fields(sites: Sites) -> N
     assert await differences(sites) == {}
 
 
+@pytest.mark.ci
 @with_sites
 async def test_each_record_arrives_once_whichever_request_or_response_is_lost(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=2)
@@ -152,6 +153,7 @@ async def test_new_topics_partitions_and_changed_settings_follow(sites: Sites) -
     assert "a.other" not in [topic.name for topic in await b.admin.list_topics()]
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_route_without_topics_is_not_called_up_to_date(sites: Sites) -> None:
     async with sites.mirror(replace(ROUTE, topics=("typo",))) as mirror:
@@ -161,6 +163,7 @@ async def test_a_route_without_topics_is_not_called_up_to_date(sites: Sites) -> 
         )
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_mistyped_topic_beside_a_correct_one_is_named(sites: Sites) -> None:
     route, expected = replace(ROUTE, topics=("t", "typo")), "no topic of a matches typo"
@@ -176,6 +179,7 @@ async def test_a_mistyped_topic_beside_a_correct_one_is_named(sites: Sites) -> N
         await sites.until(lambda: not mirror.verdict().alarms)
 
 
+@pytest.mark.ci
 def test_a_pattern_for_later_topics_or_for_the_opposite_route_is_no_mistake() -> None:
     route = replace(ROUTE, topics=("ours", "theirs", "later-*", "__consumer_offsets"))
     assert route.unmatched_topics(["ours", "b.theirs", "__consumer_offsets"]) == [
@@ -197,6 +201,7 @@ async def test_both_ways_nothing_returns(sites: Sites) -> None:
         assert await values(client, f"{other}.t") == numbers
 
 
+@pytest.mark.ci
 @with_sites
 async def test_deleted_records_and_a_recreated_topic_are_reported(sites: Sites) -> None:
     a = sites.a
@@ -225,6 +230,7 @@ async def test_deleted_records_and_a_recreated_topic_are_reported(sites: Sites) 
     assert await values(sites.b, "a.t") == [1, 2, 3, 6, 7, 8, *range(20, 40)]
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_refused_record_stops_only_its_partition_until_it_is_accepted(sites: Sites) -> None:
     a, b = sites.a, sites.b
@@ -244,6 +250,7 @@ async def test_a_refused_record_stops_only_its_partition_until_it_is_accepted(si
     assert await values(b, "a.t") == [1, 2, 3]
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_copy_with_other_records_is_left_alone_until_it_is_deleted(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1)
@@ -262,6 +269,7 @@ async def test_a_copy_with_other_records_is_left_alone_until_it_is_deleted(sites
         assert await values(fresh, "a.t") == [1, 2]
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_deleted_copy_of_an_idle_topic_is_noticed(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1)
@@ -275,6 +283,7 @@ async def test_a_deleted_copy_of_an_idle_topic_is_noticed(sites: Sites) -> None:
         assert await values(fresh, "a.t") == [1]
 
 
+@pytest.mark.ci
 @with_sites
 async def test_positions_of_a_deleted_copy_count_for_nothing(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1)
@@ -290,6 +299,7 @@ async def test_positions_of_a_deleted_copy_count_for_nothing(sites: Sites) -> No
         await sites.switch(replace(ROUTE, groups=("g",)), wait=0)
 
 
+@pytest.mark.ci
 @with_sites
 async def test_lost_positions_do_not_lead_to_a_second_copy(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1)
@@ -306,6 +316,7 @@ async def test_lost_positions_do_not_lead_to_a_second_copy(sites: Sites) -> None
     assert await values(sites.b, "a.t") == [1, 2]
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_name_belongs_to_one_cluster(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1)
@@ -317,6 +328,7 @@ async def test_a_name_belongs_to_one_cluster(sites: Sites) -> None:
         await sites.new_mirror().run()
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_fetcher_notices_a_log_that_is_shorter_than_what_was_read(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1)
@@ -329,6 +341,7 @@ async def test_a_fetcher_notices_a_log_that_is_shorter_than_what_was_read(sites:
         assert (found.is_truncated, found.next) == (True, Cursor(3))
 
 
+@pytest.mark.ci
 @with_sites
 async def test_no_batch_follows_one_that_is_refused(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1, config={"max.message.bytes": 1000})
@@ -343,6 +356,7 @@ async def test_no_batch_follows_one_that_is_refused(sites: Sites) -> None:
     assert await values(sites.a, "t") == [1, 1]
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_commit_whose_marker_is_late_is_not_forgotten(sites: Sites) -> None:
     """Otherwise, a mirror would take its predecessor for its successor, and end."""
@@ -357,6 +371,7 @@ async def test_a_commit_whose_marker_is_late_is_not_forgotten(sites: Sites) -> N
     assert ledger.owner.process == "next"
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_rate_limit_counts_every_byte_and_keeps_transactions_small(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1)
@@ -370,6 +385,7 @@ async def test_a_rate_limit_counts_every_byte_and_keeps_transactions_small(sites
     assert max(sizes) <= 20_000
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_check_allows_for_retention_and_compaction_but_for_nothing_else(
     sites: Sites,
@@ -395,6 +411,7 @@ async def test_a_check_allows_for_retention_and_compaction_but_for_nothing_else(
         assert await compare_keys(whole, other) == (2, "1 key with another last value")
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_late_failure_of_the_watch_does_not_leave_a_copying_route_disconnected(sites):
     has_failed = asyncio.Event()

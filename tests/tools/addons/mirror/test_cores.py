@@ -8,6 +8,7 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.tiers import quick_first
 from pegel.batches import Batch, Cursor, Fetched
 from pegel.protocol.record_batch import Codec, decode_batch, encode_batch, read_header
 from pegel.protocol.record_batch.batch import write_header
@@ -83,7 +84,7 @@ def test_a_batch_is_made_whole_again_after_compaction_and_split_if_too_large() -
     assert [read_header(one.data).last_offset_delta for one in packed] == [0, 1]
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", quick_first(range(5), quick=1))
 def test_entries_translate_every_offset_to_the_next_record(seed: int) -> None:
     rng = random.Random(seed)
     offsets = sorted(rng.sample(range(6000), 3000))

@@ -4,6 +4,7 @@ import pytest
 
 import pegel
 from dev.support.damaged_responses import FLIPS, REFUSED, damaged
+from dev.support.tiers import marked
 from pegel.batches import BatchFetcher, BatchProducer
 from pegel.protocol.record_batch import CorruptBatchError, encode_batch
 from pegel_tools.copying.proof import Mark, Proof, prove
@@ -19,7 +20,9 @@ async def _fill(sites: Sites) -> None:
         await write(sites.a, "t", [number])
 
 
-@pytest.mark.parametrize("how", ["value", "negative offset", REFUSED])
+@pytest.mark.parametrize(
+    "how", marked(["value", "negative offset", REFUSED], pytest.mark.ci, except_for=["value"])
+)
 def test_a_partition_stops_at_damage_and_goes_on_after_the_repair(how: str) -> None:
     @with_sites
     async def scenario(sites: Sites) -> None:

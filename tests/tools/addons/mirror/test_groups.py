@@ -43,6 +43,7 @@ async def unread(client: pegel.AsyncClient, group: str, topic: str) -> list[int]
     return await values(client, topic, start=offsets[pegel.TopicPartition(topic, 0)].offset)
 
 
+@pytest.mark.ci
 @with_sites
 async def test_every_offset_is_translated_exactly_in_both_directions(sites: Sites) -> None:
     for topic in ("t", "noise"):
@@ -103,6 +104,7 @@ async def test_groups_follow_but_offsets_that_others_committed_never_go_back(sit
         await sites.switch(replace(ROUTE, groups=("g-1",)))
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_group_does_not_follow_to_records_that_the_copy_has_deleted(sites: Sites) -> None:
     a, b, copy = sites.a, sites.b, pegel.TopicPartition("a.t", 0)
@@ -129,6 +131,7 @@ async def test_a_group_does_not_follow_to_records_that_the_copy_has_deleted(site
         await sites.until(lambda: any(loss in line for line in mirror.verdict().alarms))
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_switch_leaves_out_neither_a_group_nor_records(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1)
@@ -151,6 +154,7 @@ async def test_a_switch_leaves_out_neither_a_group_nor_records(sites: Sites) -> 
     assert "moved g: 1 partition" in await sites.switch(ROUTE)
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_switch_refuses_what_would_not_be_exact(sites: Sites) -> None:
     a, b, route = sites.a, sites.b, replace(ROUTE, groups=("g",))
@@ -175,6 +179,7 @@ async def test_a_switch_refuses_what_would_not_be_exact(sites: Sites) -> None:
     assert await unread(b, "g", "a.t") == [0, 1, 2]
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_group_that_commits_without_members_is_not_moved(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1)

@@ -19,6 +19,8 @@ from pegel_tools.addons.mirror.ledger import Ledger, position_record
 from pegel_tools.addons.mirror.positions import Cause, Position
 from pegel_tools.addons.mirror.routes import Route
 
+pytestmark = pytest.mark.ci
+
 ROUTE = Route("a", "b", groups=(PATTERN,))
 
 

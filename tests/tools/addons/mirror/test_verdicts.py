@@ -36,6 +36,7 @@ async def with_records(sites: Sites, topic: str = "t", count: int = 3) -> None:
     await write(sites.a, topic, range(count))
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_copy_that_a_client_has_created_gets_the_settings(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1, config={"cleanup.policy": "compact"})
@@ -52,6 +53,7 @@ async def test_a_copy_that_a_client_has_created_gets_the_settings(sites: Sites) 
     ]
 
 
+@pytest.mark.ci
 @with_sites
 async def test_somebody_elses_topic_is_left_as_it_is(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=4, config={"retention.ms": 1000})
@@ -68,6 +70,7 @@ async def test_somebody_elses_topic_is_left_as_it_is(sites: Sites) -> None:
     assert await values(sites.b, "t") == []
 
 
+@pytest.mark.ci
 @with_sites
 async def test_records_that_are_deleted_while_their_topic_is_refused_are_a_loss(
     sites: Sites,
@@ -84,6 +87,7 @@ async def test_records_that_are_deleted_while_their_topic_is_refused_are_a_loss(
     assert "t-0: offsets 1 to 1 were deleted in the source" in await alarms(sites)
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_new_topic_owes_all_records_unless_the_route_asks_for_it_later(
     sites: Sites,
@@ -104,6 +108,7 @@ async def test_a_new_topic_owes_all_records_unless_the_route_asks_for_it_later(
     assert "t2-0: offsets 0 to 1 were deleted in the source before they were copied" in loss
 
 
+@pytest.mark.ci
 @with_sites
 async def test_copies_under_earlier_names_are_no_loss(sites: Sites) -> None:
     await with_records(sites)
@@ -113,12 +118,14 @@ async def test_copies_under_earlier_names_are_no_loss(sites: Sites) -> None:
     assert not any(position.incident for position in mirror.ledger.positions.values())
 
 
+@pytest.mark.ci
 def test_copies_do_not_go_round_between_routes_with_and_without_prefixes() -> None:
     names = ["t", "b.t", "c.t", "__mirror.b.positions", "__mirror.c.positions"]
     assert MOVE.chosen_topics(names) == ["c.t", "t"]
     assert ROUTE.chosen_topics(["t", "a.t", "a.own", "__mirror.c.positions"]) == ["a.own", "t"]
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_switch_says_what_it_compared_and_what_it_cannot_see(sites: Sites) -> None:
     route = replace(MOVE, topics=("t", "paymnets-*"))
@@ -139,6 +146,7 @@ async def test_a_switch_says_what_it_compared_and_what_it_cannot_see(sites: Site
         assert expected in said
 
 
+@pytest.mark.ci
 @with_sites
 async def test_records_behind_an_open_transaction_count_as_lag(sites: Sites) -> None:
     await with_records(sites)
@@ -154,6 +162,7 @@ async def test_records_behind_an_open_transaction_count_as_lag(sites: Sites) -> 
         await producer.abort_transaction()
 
 
+@pytest.mark.ci
 def test_an_unknown_lag_is_not_zero() -> None:
     source = Source({"t": SourceTopic("id", 1, {})}, frozenset({"t"}), frozenset())
     verdict = assess(ROUTE, Seen(0, source, Owner("process", "cluster", 0), {}, is_inside=True))
@@ -161,6 +170,7 @@ def test_an_unknown_lag_is_not_zero() -> None:
     assert Progress(ROUTE, Totals(), 0.0).line(verdict, 1.0) is None
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_group_that_is_set_back_follows_or_is_reported(sites: Sites) -> None:
     route = replace(ROUTE, groups=("g",))
@@ -178,6 +188,7 @@ async def test_a_group_that_is_set_back_follows_or_is_reported(sites: Sites) -> 
     assert "g would skip records of t-0, because it is further in b" in await alarms(sites, route)
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_group_moves_against_the_direction_of_a_route(sites: Sites) -> None:
     await with_records(sites)
@@ -187,6 +198,7 @@ async def test_a_group_moves_against_the_direction_of_a_route(sites: Sites) -> N
     assert (await sites.a.admin.group_offsets("g"))[TP].offset == 2
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_group_is_not_moved_without_its_offsets_in_a_third_sites_copy(sites: Sites) -> None:
     route = replace(ROUTE, groups=("g",))
@@ -203,6 +215,7 @@ async def test_a_group_is_not_moved_without_its_offsets_in_a_third_sites_copy(si
     assert "g got no offsets for c.t" in await sites.switch(route, force=True)
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_search_in_the_offset_map_reads_a_few_blocks_whatever_its_age(sites: Sites) -> None:
     await with_records(sites)
@@ -227,6 +240,7 @@ async def test_a_search_in_the_offset_map_reads_a_few_blocks_whatever_its_age(si
     assert blocks.count(ROUTE.offsets_topic) <= 10  # of 19
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_large_batch_is_split_while_the_link_is_not_known_to_be_fast(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1)
@@ -237,6 +251,7 @@ async def test_a_large_batch_is_split_while_the_link_is_not_known_to_be_fast(sit
     assert await values(sites.b, "a.t") == list(range(300))
 
 
+@pytest.mark.ci
 @with_sites
 async def test_large_records_do_not_starve_another_topic(sites: Sites) -> None:
     await sites.a.create_topic("large", partitions=2)  # one of them stays idle
@@ -248,6 +263,7 @@ async def test_large_records_do_not_starve_another_topic(sites: Sites) -> None:
     assert entries.index(b"a.small") <= 1
 
 
+@pytest.mark.ci
 @with_sites
 async def test_a_route_that_fails_does_not_end_the_others(sites: Sites) -> None:
     await with_records(sites)
@@ -264,6 +280,7 @@ async def test_a_route_that_fails_does_not_end_the_others(sites: Sites) -> None:
             await serving
 
 
+@pytest.mark.ci
 @with_sites
 async def test_one_expired_record_does_not_excuse_the_loss_of_others(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1, config={"retention.ms": 3_600_000})
@@ -276,6 +293,7 @@ async def test_one_expired_record_does_not_excuse_the_loss_of_others(sites: Site
     assert "the copy has deleted old records" in await alarms(sites)
 
 
+@pytest.mark.ci
 @with_sites
 async def test_deleted_records_are_missed_although_the_offset_map_is_shorter(sites: Sites) -> None:
     await with_records(sites)
@@ -302,6 +320,7 @@ async def test_the_log_and_the_metrics_say_what_status_says_of_a_copy(sites: Sit
         assert "needs attention" in Progress(ROUTE, mirror.totals, 0.0).line(mirror.verdict(), 1.0)
 
 
+@pytest.mark.ci
 @with_sites
 async def test_only_a_running_mirror_advises_deleting_a_copy_with_more_records(
     sites: Sites,
@@ -314,6 +333,7 @@ async def test_only_a_running_mirror_advises_deleting_a_copy_with_more_records(
         assert "To copy the topic again, delete a.t in b" in await alarms(sites)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("are_all_lost", [False, True])
 def test_without_positions_and_map_no_command_can_tell_and_the_remedy_works(are_all_lost) -> None:
     async def test(sites: Sites) -> None:
@@ -352,6 +372,7 @@ def test_without_positions_and_map_no_command_can_tell_and_the_remedy_works(are_
     with_sites(test)()
 
 
+@pytest.mark.ci
 def test_check_does_not_call_different_what_it_could_not_compare(capsys) -> None:
     stopped = Verdict(None, [], [Finding(Kind.BROKEN, "t-0: it has no leader", "t")])
     assert not print_check(ROUTE, stopped, {})

@@ -13,6 +13,7 @@ import pytest
 
 import pegel
 from dev.support.node import running_node
+from dev.support.tiers import quick_first
 from dev.support.unreadable_batches import store_around_unreadable
 from pegel.errors import PegelError
 from pegel.producer.producer import Producer
@@ -108,6 +109,7 @@ async def test_a_job_with_letters_of_its_worker_and_of_a_broker_is_sent_back_onc
         ]
 
 
+@pytest.mark.ci
 @pytest.mark.process
 async def test_jobs_that_cannot_be_sent_are_named_and_keep_waiting() -> None:
     async with running_system() as system:
@@ -193,7 +195,7 @@ async def test_a_new_topic_of_the_same_name_has_its_own_progress() -> None:
             await system.topic().send_back()
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", quick_first(range(5), quick=2))
 def test_progress_keeps_exactly_the_letters_that_wait(seed: int) -> None:
     random = Random(seed)
     waiting = set(random.sample(range(50), random.randrange(50)))
@@ -203,7 +205,7 @@ def test_progress_keeps_exactly_the_letters_that_wait(seed: int) -> None:
     assert {at for at in range(52) if progress.waiting_in(0).has(at)} == waiting | {50, 51}
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", quick_first(range(5), quick=2))
 def test_any_headers_are_a_letter_or_not(seed: int) -> None:
     random = Random(seed)
     known = [names.TOPIC, names.PARTITION, names.OFFSET, names.DELIVERY_COUNT, "pegel.origin"]

@@ -18,7 +18,7 @@ from pegel_tools.addons.registry.examiner import CachingParser
 RECORDED = json.loads(Path(__file__).with_name("topic_of_0_2_0.json").read_text(encoding="utf-8"))
 RECORDS = [Record(key.encode(), value and value.encode()) for key, value in RECORDED["records"]]
 
-pytestmark = pytest.mark.process
+pytestmark = [pytest.mark.process, pytest.mark.ci]
 
 
 @pytest.mark.parametrize("compacted", [False, True])

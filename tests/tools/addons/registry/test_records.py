@@ -13,6 +13,7 @@ import pytest
 
 from dev.support.registry_client import record
 from dev.support.registry_core import confluents, replay
+from dev.support.tiers import quick_first
 from pegel_tools.addons.registry.core import decisions
 from pegel_tools.addons.registry.core.decisions import Decision, Policy, Proposal
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
@@ -84,7 +85,7 @@ def test_rules_of_another_registry_are_not_dropped_by_a_new_version() -> None:
     assert refused.value.code == Code.INVALID_RULE_SET
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", quick_first(range(3), quick=1))
 def test_damaged_records_are_read_or_refused(seed: int) -> None:
     rng = random.Random(seed)
     whole = confluents("s", 1, 1, ONE, references=[{"name": "n", "subject": "t", "version": 1}])
@@ -122,7 +123,7 @@ def contents(state: State) -> object:
     return versions, state.highest_id, state.retired, state.configs, state.modes, state.text_size
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", quick_first(range(10), quick=1))
 def test_compaction_changes_nothing_and_an_id_keeps_its_schema(seed: int) -> None:
     rng = random.Random(seed)
     state, compacted, meanings = State(), dict[bytes, bytes](), dict[int, Schema]()

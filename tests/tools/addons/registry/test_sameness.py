@@ -10,7 +10,7 @@ import pytest
 from dev.campaigns.schema_changes import avro_spellings, json_spellings, protobuf_spellings
 from dev.support.registry_client import RegistryClient, record
 from dev.support.registry_core import confluents, serving
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel_tools.addons.registry.formats import protoc
 from pegel_tools.addons.registry.formats.schemas import parse
 
@@ -36,7 +36,7 @@ def test_spellings_of_avro_find_one_id():
 
 
 @pytest.mark.java
-@pytest.mark.long
+@pytest.mark.nightly
 def test_java_agrees_on_which_schemas_are_the_same_and_which_defaults_fit():
     tally = avro_spellings.check(range(300))
     assert tally.wrong == []
@@ -44,6 +44,7 @@ def test_java_agrees_on_which_schemas_are_the_same_and_which_defaults_fit():
         assert tally.counts[what] > 30
 
 
+@pytest.mark.ci
 def test_spellings_of_json_schema_find_one_id():
     tally = json_spellings.check(range(60))
     assert tally.wrong == []
@@ -51,12 +52,13 @@ def test_spellings_of_json_schema_find_one_id():
 
 
 @pytest.mark.process
-@pytest.mark.parametrize("first", quick_first([0, 6, 12, 18], 1))
+@pytest.mark.parametrize("first", quick_first([0, 6, 12, 18], quick=0, ci=1))
 def test_spellings_of_protobuf_find_one_id(first):
     tally = protobuf_spellings.check(range(first, first + 6))
     assert (tally.wrong, tally.counts) == ([], {"same": 6, "different": 6})
 
 
+@pytest.mark.ci
 def test_a_resolved_schema_finds_the_version_with_the_reference(schema_registry):
     api = RegistryClient(schema_registry)
     api.register("inner", json.dumps(INNER))
@@ -73,6 +75,7 @@ def test_a_resolved_schema_finds_the_version_with_the_reference(schema_registry)
     assert api.register("t", outer("R"), references=TO_INNER) == 2, "the reverse is a new version"
 
 
+@pytest.mark.ci
 def test_a_default_that_confluent_has_normalized_is_found():
     def price(default):
         field = {"name": "n", "type": "double", "default": default}
@@ -82,6 +85,7 @@ def test_a_default_that_confluent_has_normalized_is_found():
         assert api.ok("POST /subjects/s?normalize=true", {"schema": price(0)})["id"] == 7
 
 
+@pytest.mark.ci
 @pytest.mark.process
 def test_a_descriptor_gets_no_id_under_which_its_messages_have_other_positions(schema_registry):
     """With the first id, records of ``A`` at position 1 would be read as ``B``."""
@@ -96,6 +100,7 @@ def test_a_descriptor_gets_no_id_under_which_its_messages_have_other_positions(s
         assert api.register("s", descriptor, schemaType="PROTOBUF") == expected
 
 
+@pytest.mark.ci
 @pytest.mark.process
 def test_a_long_history_is_not_compiled_to_find_a_schema(monkeypatch):
     def fields(count):

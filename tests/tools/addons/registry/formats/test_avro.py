@@ -136,6 +136,7 @@ def test_comments_are_not_part_of_a_schema() -> None:
         parse("AVRO", f"{text}\n/* never closed", {})
 
 
+@pytest.mark.ci
 def test_a_wide_table_with_a_long_history_can_still_change() -> None:
     def table(count: int, last: str = "string") -> ParsedSchema:
         kinds = ["string"] * (count - 1) + [last]
@@ -191,7 +192,7 @@ def test_where_the_library_for_python_needs_a_correction(
 
 
 @pytest.mark.java
-@pytest.mark.long
+@pytest.mark.nightly
 def test_java_comes_to_the_same_verdicts() -> None:
     tally = avro_changes.check(range(450))
     assert tally.wrong == []

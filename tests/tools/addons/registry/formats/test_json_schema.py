@@ -11,7 +11,7 @@ import pytest
 from jsonschema import Draft7Validator
 
 from dev.campaigns.schema_changes import json_changes
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel_tools.addons.registry.formats.limits import InvalidSchemaError
 from pegel_tools.addons.registry.formats.parsed import ParsedSchema
 from pegel_tools.addons.registry.formats.schemas import (
@@ -108,7 +108,7 @@ def test_a_union_whose_tag_is_optional_can_grow() -> None:
     assert "several branches" in problems([marked, way("bank", expires=TEXT)], [marked, bank])[0]
 
 
-@pytest.mark.parametrize("first", quick_first([0, 100, 200, 300], 1))
+@pytest.mark.parametrize("first", quick_first([0, 100, 200, 300], quick=1, ci=0))
 def test_all_values_confirm_the_verdicts_on_tagged_unions(first: int) -> None:
     choices = product((None, "a", "b", "c"), (None, "", 1), (None, "", 1))
     values = [{k: v for k, v in zip("txy", each, strict=True) if v is not None} for each in choices]
@@ -188,6 +188,7 @@ def test_invalid_schemas(text: str, why: str) -> None:
         parse("JSON", text, {})
 
 
+@pytest.mark.ci
 def test_generated_values_confirm_each_verdict_of_compatible() -> None:
     tally = json_changes.check(range(120))
     assert tally.wrong == []

@@ -24,6 +24,8 @@ from pegel_tools.addons.registry.formats.limits import (
 )
 from pegel_tools.addons.registry.formats.schemas import parse
 
+pytestmark = pytest.mark.ci
+
 # Prints the outcome of registering the second schema after the first. Processor time is limited,
 # because it does not depend on how busy the machine is.
 _UNDER_A_CAP = """
@@ -100,7 +102,7 @@ def test_schemas_beyond_the_limits_are_refused_within_a_cap() -> None:
     )
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_checks_that_would_take_long_end_within_a_cap() -> None:
     choices = [{"anyOf": [{"minimum": n}, {"maximum": n}]} for n in range(60)]
     many = [_record(f"T{n}", "int") for n in range(2_000)]
@@ -121,7 +123,7 @@ def test_checks_that_would_take_long_end_within_a_cap() -> None:
     )
 
 
-@pytest.mark.long
+@pytest.mark.nightly
 def test_protoc_is_stopped_at_its_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     """A loop takes the place of a schema that keeps the compiler busy."""
     limits = protoc._PROGRAM.partition("sys.exit(")[0].replace("CPU, 5", "CPU, 1")

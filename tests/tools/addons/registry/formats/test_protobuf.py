@@ -11,7 +11,7 @@ import pytest
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 
 from dev.campaigns.schema_changes import protobuf_changes
-from dev.support.seeds import quick_first
+from dev.support.tiers import quick_first
 from pegel.addons.schemas.protobuf_data import protobuf_reader
 from pegel_tools.addons.registry.formats.limits import InvalidSchemaError
 from pegel_tools.addons.registry.formats.parsed import ParsedSchema
@@ -166,7 +166,7 @@ def test_an_invalid_descriptor() -> None:
         from_descriptor(file)
 
 
-@pytest.mark.parametrize("first", quick_first([0, 4, 8, 12, 16], 1))
+@pytest.mark.parametrize("first", quick_first([0, 4, 8, 12, 16], quick=0, ci=1))
 def test_generated_messages_confirm_each_verdict_of_compatible(first: int) -> None:
     tally = protobuf_changes.check(range(first, first + 4))
     assert tally.wrong == []
