@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from types import SimpleNamespace
 
 import pytest
@@ -48,3 +49,22 @@ async def test_records_are_trimmed_by_each_kind_of_time() -> None:
             )
         code, told = await trim("undated", "1d")
         assert (code, "the records of undated-0 have no timestamps" in told) == (1, True), told
+
+
+async def test_only_execute_deletes_and_only_in_the_chosen_partition() -> None:
+    async with running_node() as node:
+        host, port = node.node.addresses.client
+        cluster = SimpleNamespace(bootstrap=f"{host}:{port}")
+
+        async def starts_before_trim(*options: str) -> list[int]:
+            code, out, err = await pegel(cluster, "topics", "trim", "orders", "--json", *options)
+            assert code == 0, err
+            return [partition["start_offset"] for partition in json.loads(out)["partitions"]]
+
+        client = await node.connect()
+        await node.create("orders", partitions=2)
+        for partition in range(2):
+            await produce(client, "orders", records(b"1", b"2", b"3"), partition=partition)
+        assert await starts_before_trim("--all") == [0, 0]
+        assert await starts_before_trim("--partition=0", "--before-offset=2", "--execute") == [0]
+        assert await starts_before_trim("--all") == [2, 0]

@@ -1,0 +1,134 @@
+"""What pruning removes and what verifying vouches for, in stores written without a cluster."""
+
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from pegel.protocol.record_batch import encode_batch
+from pegel_tools.addons.backups.contents import each_data_file
+from pegel_tools.addons.backups.format import (
+    DATA,
+    MOMENTS,
+    Extent,
+    Moment,
+    Piece,
+    TopicBackup,
+    batches_path,
+    damage_path,
+    encode,
+    index_path,
+)
+from pegel_tools.addons.backups.prune import prune
+from pegel_tools.addons.backups.stores import DirectoryStore, Store
+from pegel_tools.addons.backups.verify import verify, with_known_damage
+from pegel_tools.addons.backups.writing import write_data_file
+
+MUCH_LATER = 1_000
+
+
+@pytest.fixture
+def store(tmp_path: Path) -> Iterator[Store]:
+    with closing(DirectoryStore(str(tmp_path), create=True)) as made:
+        yield made
+
+
+def add_file(store: Store, number: int, *topics: str) -> None:
+    """Writes a data file with one record of each topic."""
+    batch = encode_batch([b"value"], timestamps=1)
+    pieces = [Piece(name, "id", 1, 0, start=0, end=1, position=0, size=0) for name in topics]
+    write_data_file(store, number, [(piece, [batch]) for piece in pieces])
+
+
+def add_moment(store: Store, number: int, topic: str) -> str:
+    """Writes a moment whose time and last data file are ``number``, and returns its path."""
+    topics = (TopicBackup(topic, "id", 1, 1, {}, (Extent(0, 1),)),)
+    moment = Moment("cluster", number, number, number, topics, {}, (), (), ())
+    store.create(moment.path, [encode(moment)])
+    return moment.path
+
+
+def add_backup(store: Store, number: int) -> set[str]:
+    """Writes a moment that needs only its own data file, and returns all their paths."""
+    topic = f"topic-{number}"
+    add_file(store, number, topic)
+    return {add_moment(store, number, topic), batches_path(number), index_path(number)}
+
+
+def paths_in(store: Store) -> set[str]:
+    return {*store.names(DATA), *store.names(MOMENTS)}
+
+
+def flip_a_bit(file: Path) -> None:
+    data = bytearray(file.read_bytes())
+    data[-2] ^= 1
+    file.write_bytes(data)
+
+
+def test_only_backups_from_before_the_time_are_removed(store):
+    old, at_the_time, new = (add_backup(store, number) for number in (1, 2, 3))
+    size = store.sizes(DATA)[batches_path(1)]
+    assert prune(store, 2, execute=False) == (1, size)
+    assert paths_in(store) == old | at_the_time | new
+    assert prune(store, 2, execute=True) == (1, size)
+    assert paths_in(store) == at_the_time | new
+
+
+def test_the_last_backup_stays_and_so_do_the_files_of_one_that_is_running(store):
+    add_backup(store, 1)
+    add_file(store, 2, "new")
+    store.create(batches_path(3), [b"not described yet"])
+    before = paths_in(store)
+    assert prune(store, MUCH_LATER, execute=True) == (0, 0)
+    assert paths_in(store) == before
+
+
+def test_an_old_backup_stays_if_all_later_ones_are_damaged(store):
+    _, sound, damaged = (add_backup(store, number) for number in (1, 2, 3))
+    store.create(damage_path(3), [])
+    prune(store, MUCH_LATER, execute=True)
+    assert paths_in(store) == sound | damaged | {damage_path(3)}
+
+
+def test_a_rewritten_file_keeps_the_needed_records(store):
+    add_file(store, 1, "expired", "needed")
+    add_moment(store, 1, "needed")
+    prune(store, MUCH_LATER, execute=True)
+    assert [piece.topic for file in each_data_file(store) for piece in file.pieces] == ["needed"]
+    assert verify(store).is_last_sound
+
+
+@pytest.mark.parametrize(("damaged", "sound"), [(1, 2), (2, 1)])
+def test_of_two_copies_the_sound_one_stays(store, tmp_path, damaged, sound):
+    add_file(store, 1, "orders")
+    add_file(store, 2, "orders")
+    add_moment(store, 2, "orders")
+    flip_a_bit(tmp_path / batches_path(damaged))
+    prune(store, MUCH_LATER, execute=True)
+    assert store.names(DATA) == [batches_path(sound), index_path(sound)]
+
+
+def test_needed_records_stay_although_their_description_is_lost(store):
+    add_backup(store, 1)
+    store.remove(index_path(1))
+    prune(store, MUCH_LATER, execute=True)
+    assert store.names(DATA) == [batches_path(1)]
+    found = verify(store)
+    assert (len(found.problems), found.is_last_sound) == (1, False)
+
+
+@pytest.mark.parametrize("damaged", [1, 2])
+def test_only_the_damaged_backup_is_blamed_until_it_is_repaired(store, tmp_path, damaged):
+    before = add_backup(store, 1) | add_backup(store, 2)
+    flip_a_bit(tmp_path / batches_path(damaged))
+    found = verify(store)
+    assert (len(found.problems), found.is_last_sound) == (1, damaged == 1)
+    assert paths_in(store) == before | {damage_path(damaged)}
+    blamed = [moment.last_file for moment, is_damaged in with_known_damage(store) if is_damaged]
+    assert blamed == [damaged]
+
+    flip_a_bit(tmp_path / batches_path(damaged))
+    found = verify(store)
+    assert (found.moments, found.problems, found.is_last_sound) == (2, [], True)
+    assert paths_in(store) == before
