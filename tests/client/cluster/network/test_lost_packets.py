@@ -11,6 +11,7 @@ import sys
 import pytest
 
 from dev.support.fake_broker import FakeCluster
+from dev.support.waiting import until
 from pegel import AsyncClient, ClientOptions
 from pegel.runtime.network import RealNetwork, is_unheard
 
@@ -55,11 +56,12 @@ async def test_a_peer_that_does_not_read_is_still_heard():
     class Deaf(asyncio.Protocol):
         def connection_made(self, transport):
             accepted.append(transport)
-            transport.pause_reading()
 
     accepted = []
     listener = await RealNetwork().listen(Deaf, "127.0.0.1", 0)
     transport, _ = await RealNetwork().connect(asyncio.Protocol, *listener.address)
+    await until(lambda: accepted)
+    accepted[0].pause_reading()  # Python 3.11.2 ignores this call in ``connection_made``.
     transport.write(bytes(32 * 1024 * 1024))
     for _ in range(20):  # for longer than the retransmissions would take
         await asyncio.sleep(0.1)
