@@ -164,8 +164,8 @@ PROBES = [
     ("POST /compatibility/subjects/json/versions", {"schemaType": "JSON", "schema": OPEN}),
     ("POST /compatibility/subjects/json/versions?verbose=true", {"schema": record("a-b.R")}),
 ]
-GUIDE = (PAGES / "guides/schema-registry-server.md").read_text()
-LISTED = GUIDE.partition("| accepted without effect |")[2].partition("\n\n")[0]
+REFERENCE = (PAGES / "reference/schema-registry.md").read_text()
+LISTED = REFERENCE.partition("| accepted without effect |")[2].partition("\n\n")[0]
 
 
 def observed(line, body, headers=None):
