@@ -29,7 +29,7 @@ from pegel.protocol.messages.produce import (
     TopicProduceData,
 )
 from pegel.protocol.record_batch import Codec
-from pegel.protocol.schema import NULL_UUID
+from pegel.protocol.schema import NULL_UUID, factory
 from pegel.runtime.plurals import counted, span
 
 # The batches of one request, which has at most one from each queue.
@@ -46,6 +46,10 @@ _ZSTD_FROM: Final = 7
 THROTTLED_FROM: Final = 6
 # The broker's own time-out for replicas expires before the client gives up on the response.
 _BROKER_SHARE: Final = 0.8
+
+_new_request: Final = factory(ProduceRequest)
+_new_topic: Final = factory(TopicProduceData)
+_new_partition: Final = factory(PartitionProduceData)
 
 
 class BatchAction(Enum):
@@ -227,8 +231,8 @@ class InFlight:
                 topic_id = NULL_UUID if known is None else known.topic_id
                 names_are_enough = names_are_enough or not topic_id.int
                 self.names[topic_id.int] = name
-                data = topics[name] = TopicProduceData(name=name, topic_id=topic_id)
-            data.partition_data.append(PartitionProduceData(index=partition, records=batch.encoded))
+                data = topics[name] = _new_topic(name=name, topic_id=topic_id)
+            data.partition_data.append(_new_partition(index=partition, records=batch.encoded))
         if names_are_enough:
             newest = min(newest or _TOPIC_ID_VERSION, _TOPIC_ID_VERSION - 1)
         self.version = self.connection.version_for(_PRODUCE, newest)
@@ -237,7 +241,7 @@ class InFlight:
                 f"{self.broker.endpoint} is too old for records compressed with zstd: use lz4, "
                 "snappy, gzip or none"
             )
-        return ProduceRequest(
+        return _new_request(
             transactional_id=transactional_id,
             acks=acks,
             timeout_ms=int(timeout * _BROKER_SHARE * 1000),

@@ -120,7 +120,9 @@ class Sender:
         self._identity: ProducerIdentity | None = None
         self._initializing: asyncio.Task[None] | None = None
         self._linger = options.linger_ms / 1000
-        self._codec = options.codec
+        self._delivery_timeout = options.delivery_timeout
+        self._request_timeout = cluster.options.request_timeout
+        self._codec, self._level = options.codec, options.compression_level
         self._acks = options.required_acks
         self._run_scheduled = False
         self._scheduled_at = 0.0
@@ -156,7 +158,7 @@ class Sender:
         if batch is None or batch.size + size > self._batch_bytes:
             now = self._now()
             batch = ProducerBatch(
-                queue.topic, queue.partition, self._loop, now, now + self._options.delivery_timeout
+                queue.topic, queue.partition, self._loop, now, now + self._delivery_timeout
             )
             queue.add(batch)
             self._active[queue] = None
@@ -430,10 +432,10 @@ class Sender:
         batches: Batches,
         now: float,
     ) -> None:
-        acks, timeout = self._acks, self._cluster.options.request_timeout
+        acks, timeout = self._acks, self._request_timeout
         gate = self._gate
         for queue, failed in encode_all(
-            batches, self._codec, self._options.compression_level, transactional=gate is not None
+            batches, self._codec, self._level, transactional=gate is not None
         ).items():
             batch = batches.pop(queue)
             queue.on_given_up(batch)
@@ -482,10 +484,10 @@ class Sender:
         self._unanswered -= 1
         if self._closed:
             return
-        if isinstance(response, PegelError):
+        if not isinstance(response, ProduceResponse):
+            assert isinstance(response, PegelError)
             self._on_request_failed(sent, response)
             return
-        assert isinstance(response, ProduceResponse)
         now = self._now()
         if response.throttle_time_ms > 0 and sent.version >= THROTTLED_FROM:
             sent.broker.pause(now, now + response.throttle_time_ms / 1000)

@@ -46,8 +46,10 @@ M = TypeVar("M", bound=Message)
 _DECODE_ERRORS = (ProtocolError, struct.error, IndexError, ValueError, OverflowError)
 _HEADER_SIZE: Final = 10
 _read_header: Final = struct.Struct(">hhih").unpack_from
+_read_int32: Final = struct.Struct(">i").unpack_from
 # With room for the size of the frame.
-_REQUEST_HEAD, _RESPONSE_HEAD = struct.Struct(">4xhhih"), struct.Struct(">4xi")
+_request_head: Final = struct.Struct(">4xhhih").pack
+_response_head: Final = struct.Struct(">4xi").pack
 _API_VERSIONS = int(ApiKey.API_VERSIONS)  # its responses never have tagged fields in the header
 
 
@@ -72,7 +74,7 @@ def encode_request(
     cls = type(message)
     name = b"" if client_id is None else client_id.encode()
     length = -1 if client_id is None else len(name)
-    writer = Writer(_REQUEST_HEAD.pack(cls.api_key, version, correlation_id, length) + name)
+    writer = Writer(_request_head(cls.api_key, version, correlation_id, length) + name)
     if version >= cls.flexible_from:
         writer.buffer.append(0)  # no tagged fields
     try:
@@ -175,7 +177,7 @@ def encode_response(
         ManyStructsError: the response's arrays have more than about ``max_structs`` structs.
     """
     cls = type(message)
-    writer = Writer(_RESPONSE_HEAD.pack(correlation_id))
+    writer = Writer(_response_head(correlation_id))
     if version >= cls.flexible_from and cls.api_key != _API_VERSIONS:
         writer.buffer.append(0)  # no tagged fields
     struct_codec(cls, version).encode(message, writer, max_structs)
@@ -187,7 +189,7 @@ def encode_response_stepwise(
 ) -> tuple[Writer, Iterator[None]]:
     """Begin to encode a response with many structs. After the last step, finish the writer."""
     cls = type(message)
-    writer, is_flexible = Writer(_RESPONSE_HEAD.pack(correlation_id)), version >= cls.flexible_from
+    writer, is_flexible = Writer(_response_head(correlation_id)), version >= cls.flexible_from
     if is_flexible and cls.api_key != _API_VERSIONS:
         writer.buffer.append(0)  # no tagged fields
     return writer, stepwise_encoder(cls, version, is_flexible)(message, writer)
@@ -201,7 +203,8 @@ def read_correlation_id(frame: memoryview) -> int:
     """
     if len(frame) < 4:
         raise ProtocolError("a response without a correlation id")
-    return int.from_bytes(frame[:4], "big", signed=True)
+    correlation_id: int = _read_int32(frame)[0]
+    return correlation_id
 
 
 def decode_response(response_type: type[M], version: int, frame: memoryview) -> M:

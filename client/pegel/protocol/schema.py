@@ -16,11 +16,14 @@ Version ranges are written as in Kafka's own schemas: ``"3+"``, ``"0-8"``.
 from __future__ import annotations
 
 import uuid
-from collections.abc import Sequence
-from typing import Any, ClassVar, Protocol, dataclass_transform
+from collections.abc import Callable, Sequence
+from typing import Any, ClassVar, ParamSpec, Protocol, TypeVar, dataclass_transform
 
 from pegel.protocol.api_keys import APIS, NEWEST, ApiKey
 from pegel.protocol.source import Source
+
+P = ParamSpec("P")
+S = TypeVar("S")
 
 Buffer = bytes | bytearray | memoryview
 
@@ -292,18 +295,40 @@ def _compile_init(cls: StructType) -> Any:
     of partitions has thousands of instances.
     """
     code = Source()
-    missing = code.name(_MISSING)
+    with code.block(f"def __init__(self, {_parameters(cls, code)}):"):
+        _assign_fields(cls, code)
+    return code.function("__init__")
+
+
+def factory(cls: Callable[P, S]) -> Callable[P, S]:
+    """Return a function that creates structs like their class, in less time.
+
+    Calling a class packs the keyword arguments into a dictionary, and unpacks them again.
+    """
+    assert isinstance(cls, StructType)
+    code = Source()
+    with code.block(f"def create({_parameters(cls, code)}):"):
+        code.add(f"self = new({code.name(cls)})")
+        _assign_fields(cls, code)
+        code.add("return self")
+    create: Callable[P, S] = code.function("create")
+    return create
+
+
+def _parameters(cls: StructType, code: Source) -> str:
     parameters = [
-        f"{field.name}={missing if field.default == () else code.name(field.default)}"
+        f"{field.name}={code.name(_MISSING if field.default == () else field.default)}"
         for field in cls.fields
     ]
-    with code.block(f"def __init__(self, {'*, ' if parameters else ''}{', '.join(parameters)}):"):
-        for field in cls.fields:
-            code.add(f"self.{field.name} = {field.name}")
-            if field.default == ():
-                with code.block(f"if {field.name} is {missing}:"):
-                    field.assign_default(code, f"self.{field.name}")
-    return code.function("__init__")
+    return ", ".join(["*", *parameters]) if parameters else ""
+
+
+def _assign_fields(cls: StructType, code: Source) -> None:
+    for field in cls.fields:
+        code.add(f"self.{field.name} = {field.name}")
+        if field.default == ():
+            with code.block(f"if {field.name} is {code.name(_MISSING)}:"):
+                field.assign_default(code, f"self.{field.name}")
 
 
 def _compile_eq(cls: StructType) -> Any:

@@ -16,7 +16,7 @@ from pegel.protocol.schema import NULL_UUID, Buffer, Records, Stored
 COPY_BELOW: Final = 1024
 
 _INT32: Final = struct.Struct(">i")
-_BUFFERS: Final = (bytes, bytearray, memoryview)
+_BUFFERS: Final = (bytearray, memoryview, bytes)  # a check is slow for each type that fails
 
 
 def cheap_elements(count: int) -> int:
@@ -42,7 +42,10 @@ class Writer:
         size = 0
         for piece in pieces:
             size += len(piece)
-        self.buffer += unsigned_varint(size + 1) if compact else _INT32.pack(size)
+        if compact:
+            _append_varint(self.buffer, size + 1)
+        else:
+            self.buffer += _INT32.pack(size)
         for piece in pieces:
             if len(piece) < COPY_BELOW and isinstance(piece, _BUFFERS):
                 self.buffer += piece
@@ -60,7 +63,10 @@ class Writer:
             done.append(self.buffer)
         first = done[0]
         assert isinstance(first, bytearray)
-        _INT32.pack_into(first, 0, sum(map(len, done)) - 4)
+        size = 0
+        for piece in done:
+            size += len(piece)
+        _INT32.pack_into(first, 0, size - 4)
         return done
 
     def joined(self) -> bytes:
@@ -89,11 +95,15 @@ def read_unsigned_varint(b: memoryview, p: int) -> tuple[int, int]:
 def unsigned_varint(value: int) -> bytearray:
     """``value`` (not negative) as a varint."""
     out = bytearray()
+    _append_varint(out, value)
+    return out
+
+
+def _append_varint(out: bytearray, value: int) -> None:
     while value > 0x7F:
         out.append(value & 0x7F | 0x80)
         value >>= 7
     out.append(value)
-    return out
 
 
 # Topic ids are repeated in every request, and creating a UUID costs more than the rest of a topic.

@@ -162,7 +162,11 @@ class ConnectionPool:
         connection = self._open.get((endpoint.node_id, purpose))
         if connection is None:
             return None
-        if connection.closed or (connection.host, connection.port) != endpoint[1:]:
+        if (
+            connection.closed
+            or connection.host != endpoint.host
+            or connection.port != endpoint.port
+        ):
             # The peer closed it, or the broker has a new address.
             connection.close()
             del self._open[endpoint.node_id, purpose]

@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-import crc32c
+from crc32c import crc32c
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, LENGTH_OVERHEAD, MAGIC
 from pegel.protocol.record_batch.compression import Codec, compress
@@ -22,9 +22,11 @@ from pegel.protocol.record_batch.varint import TABLE_SIZE, VARINTS
 
 Headers = Sequence[tuple[str, bytes | None]]
 
-_HEADER = struct.Struct(">qiibIhiqqqhii")
-_CRC = struct.Struct(">I")
-_NO_HEADER = bytes(HEADER_SIZE)
+_write_header: Final = struct.Struct(">qiibIhiqqqhii").pack_into
+_write_crc: Final = struct.Struct(">I").pack_into
+_join: Final = bytearray().join
+_UNCOMPRESSED: Final = Codec.NONE
+_NO_HEADER: Final = bytes(HEADER_SIZE)
 # The length of a key or value that is null, and the headers of a record that has none.
 _NULL: Final = b"\x01"
 _NONE: Final = b"\x00"
@@ -94,10 +96,10 @@ def encode_batch(
             [_NONE] * count if headers is None else _encode_headers(headers),
             [base_timestamp] * count if times is None else list(times),
         )
-    if codec is not Codec.NONE:
+    if codec is not _UNCOMPRESSED:
         batch[HEADER_SIZE:] = compress(codec, batch[HEADER_SIZE:], level)
     attributes = codec | (0x10 if transactional else 0)
-    _HEADER.pack_into(
+    _write_header(
         batch,
         0,
         base_offset,
@@ -114,7 +116,7 @@ def encode_batch(
         base_sequence,
         count,
     )
-    _CRC.pack_into(batch, 17, crc32c.crc32c(memoryview(batch)[21:]))
+    _write_crc(batch, 17, crc32c(memoryview(batch)[21:]))
     return batch
 
 
@@ -125,7 +127,7 @@ def _join_one(value: bytes | None, key: bytes | None) -> bytearray:
     value_length = varints[-1 if value is None else len(value)]
     key, value = key or b"", value or b""
     size = 4 + len(key_length) + len(key) + len(value_length) + len(value)
-    return bytearray().join(
+    return _join(
         (_NO_HEADER, varints[size], b"\x00\x00\x00", key_length, key, value_length, value, b"\x00")
     )
 
@@ -250,7 +252,7 @@ def _join_alike(values: Sequence[bytes], stretches: Sequence[_Stretch]) -> bytea
         numbers = (_across(times) if times else [bytes(end - start)]) + _across(offsets)
         length = VARINTS[2 + len(numbers) + len(middle) + size]
         # The bytes between two values. The first one, a zero, ends the previous record.
-        gap = bytearray().join((b"\x00", length, bytes(1 + len(numbers)), middle))
+        gap = _join((b"\x00", length, bytes(1 + len(numbers)), middle))
         numbers_at = len(records) + len(length) + 1
         records.pop()
         records = gap.join((records, *values[start:end], b""))
