@@ -583,8 +583,10 @@ class Sender:
         if not batch.done:
             age = self._now() - batch.created
             self._stats.on_acknowledged(len(batch), batch.size, age)
-            batch.succeed(result)
+            # Wake the calls that wait for memory first, or the next records of this batch's callers
+            # would overtake them.
             self.memory.release(batch.size)
+            batch.succeed(result)
 
     def _fail(self, batch: ProducerBatch, error: PegelError, *, refused: bool = False) -> None:
         """Fail a batch. ``refused``: the broker rejected it, so it will not write it later."""
@@ -596,8 +598,8 @@ class Sender:
             if batch.unawaited:
                 batch.loss = self.losses.add(error, batch.unawaited)
             self._stats.on_failed(len(batch), error)
+            self.memory.release(batch.size)  # first, as in ``_succeed``
             batch.fail(error)
-            self.memory.release(batch.size)
 
     # -- metadata and timers
 
