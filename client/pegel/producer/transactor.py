@@ -225,8 +225,11 @@ class Transactor:
                 await self.abort()
 
     async def rest(self) -> None:
-        """Return when no transaction is being committed or aborted."""
-        if self._ending is not None:
+        """Return when no transaction is being committed or aborted.
+
+        This never suspends in an open transaction, which a cancellation would then leave open.
+        """
+        if self._ending is not None and not self._ending.done():
             await asyncio.wait([self._ending])
 
     async def _check_over(self) -> None:

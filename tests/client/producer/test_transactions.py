@@ -404,3 +404,21 @@ async def test_where_nobody_says_how_it_ended_the_group_does(done: bool) -> None
                         async with producer.transaction(consumer):
                             await producer.send_many("t", batch.values)
         assert seen(cluster) == [b"0"]
+
+
+@LEVELS
+async def test_a_cancellation_at_the_end_of_the_block_leaves_no_transaction_open(level):
+    async def cancelled():
+        async with producer.transaction():
+            await producer.send("t", b"2")
+            asyncio.get_running_loop().call_soon(asyncio.current_task().cancel)
+
+    async with (
+        connected(level) as (cluster, client),
+        client.producer(transactional_id="x") as producer,
+    ):
+        await one_more(producer, b"1")
+        with pytest.raises(asyncio.CancelledError):
+            await asyncio.create_task(cancelled())
+        await one_more(producer, b"3")
+        assert seen(cluster) == [b"1", b"2", b"3"]  # a commit that has begun is completed
