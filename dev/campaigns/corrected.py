@@ -27,7 +27,10 @@ def main() -> int:
     path = os.pathsep.join(filter(None, [str(ROOT), os.environ.get("PYTHONPATH")]))
     with tempfile.TemporaryDirectory(prefix="pk") as folder:
         for name in NAMES:
-            write_suite(Path(folder, f"test_{name}.py"), name, ["right"] * chosen.times)
+            file = Path(folder, f"test_{name}.py")
+            write_suite(file, name, ["right"] * chosen.times)
+            # The repository's plugins are loaded with SUITE, and they require this marker.
+            file.write_text(f"{file.read_text()}\npytestmark = pytest.mark.process\n")
         return subprocess.run(
             [
                 sys.executable,
