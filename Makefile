@@ -140,11 +140,26 @@ test-ci: $(STAMP) $(VENV)/.compiled ## run the second tier: more cases, the comp
 	$(call WITHOUT_PROGRAMS,ci and not nightly)
 	$(call WITH_PROGRAMS,ci and not nightly)
 
-test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: the slowest tests, those of the last release, and new seeds (also needs Go and npm)
+test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: the slowest tests, those of the last release, new seeds and campaigns (also needs Go, npm, PostgreSQL, etcd and root)
 	$(call WITHOUT_PROGRAMS,nightly)
 	$(call WITH_PROGRAMS,nightly)
 	@$(MAKE) --no-print-directory test-released
 	@$(MAKE) --no-print-directory test-new-seeds
+	@$(MAKE) --no-print-directory test-campaigns
+
+CAMPAIGN := $(BIN)/python -m dev.campaigns
+test-campaigns: $(STAMP) ## run short versions of campaigns that no test runs (needs Java, Maven, Go, PostgreSQL, etcd, and root on Linux)
+	$(CAMPAIGN).programs.etcd_answers
+	$(CAMPAIGN).programs.debezium
+	$(CAMPAIGN).registry --seconds 20
+	$(CAMPAIGN).one_of_many --seconds 20 --copies 3
+	$(CAMPAIGN).mirror.backlog --megabytes 300 900
+	$(CAMPAIGN).mirror.move --seconds 10
+	$(CAMPAIGN).small_site --times 2
+	$(CAMPAIGN).small_site.churn --minutes 1 --partitions 1000
+	$(CAMPAIGN).ordinary_life --minutes 3
+	$(CAMPAIGN).uneventful_day --event reset-offsets --event power-cut
+	$(CAMPAIGN).corrected --times 1 --workers 0 -k test_each_order_once
 
 # The time in seconds, so that the ranges of two runs do not overlap.
 test-new-seeds: SEED := $(if $(filter command line environment,$(origin SEED)),$(SEED),$(shell date +%s))
