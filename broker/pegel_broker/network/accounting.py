@@ -125,6 +125,7 @@ class Accounting:
         }
         self.follower_fetch = ApiStats(FOLLOWER_FETCH)
         self.clients = ClientTable()
+        self.postponed = 0  # decoded requests that wait for a turn of their own
         self.in_flight = 0
         self.ahead = 0
         self._configs: object = None  # those of the image for which ``_slow_above`` was looked up

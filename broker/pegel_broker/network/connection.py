@@ -64,6 +64,9 @@ WATCHED_BYTES = 64 << 10
 # A larger request may have thousands of elements, so it is decoded in one turn of the event loop
 # and handled in another. The size of a produce request says nothing about its elements.
 OWN_TURN_BYTES = 40 << 10
+# At most this many requests wait for that turn, and further ones are handled at once. Decoding is
+# quicker than handling, so a burst would pile up, with megabytes of objects for each request.
+MAX_POSTPONED = 8
 _IN_MEMORY = frozenset({bytes, bytearray, memoryview})
 
 
@@ -141,7 +144,7 @@ class ClientConnection(FrameProtocol):
         self._receiving = shared.receiving
         self._received = 0  # bytes of the incomplete frame, as reported to ``_receiving``
         self._alone: asyncio.Task[Answer] | None = None  # see ``Request.run_alone``
-        self._postponed: Callable[[], None] | None = None  # handles a decoded request
+        self._postponed = False  # whether a decoded request waits for its turn
         self._starved = False
         self._retired = False
         self._throttle = Throttle(shared.now)
@@ -280,27 +283,37 @@ class ClientConnection(FrameProtocol):
                 session.check_allowed(header.api_key, started)
             self.has_asked = True
             message = decode_request(header, frame, self._read_fetch_items)
-            if size > OWN_TURN_BYTES and header.api_key != ApiKey.PRODUCE:
-                self._postpone(partial(self._handle, header, message, size, started))
+            if (
+                size > OWN_TURN_BYTES
+                and header.api_key != ApiKey.PRODUCE
+                and self._accounting.postponed < MAX_POSTPONED
+            ):
+                self._postpone(header, message, size, started)
             else:
                 self._handle(header, message, size, started)
         except Exception as error:
             self._on_failed(error)
 
-    def _postpone(self, handle: Callable[[], None]) -> None:
+    def _postpone(self, header: RequestHeader, message: Message, size: int, started: float) -> None:
         """Handle a request once other sockets have been read. Later requests wait behind it."""
-        self._postponed = handle
+        self._postponed = True
+        self._accounting.postponed += 1
         self._hold()
-        self._time_slice.after_others(
-            self._handle_postponed, is_patient=self.is_patient, line=self.line
-        )
+        self._receiving.on_queued(size)
+        handle = partial(self._handle_postponed, header, message, size, self._now() - started)
+        self._time_slice.after_others(handle, is_patient=self.is_patient, line=self.line)
 
-    def _handle_postponed(self) -> None:
-        handle, self._postponed = self._postponed, None
-        if handle is None or self._closed:
+    def _handle_postponed(
+        self, header: RequestHeader, message: Message, size: int, decoding_seconds: float
+    ) -> None:
+        self._accounting.postponed -= 1
+        self._receiving.on_queued(-size)
+        self._postponed = False
+        if self._closed:
             return
         try:
-            handle()
+            # The wait counts as time in the queue, not in the handler.
+            self._handle(header, message, size, self._now() - decoding_seconds)
         except Exception as error:
             self._on_failed(error)
         self._release()
@@ -595,7 +608,7 @@ class ClientConnection(FrameProtocol):
             self.paused
             or self._queued_bytes
             or self._alone is not None
-            or self._postponed is not None
+            or self._postponed
             or self._starved
             or self._large is not None
             or self._encoding is not None

@@ -22,7 +22,7 @@ class ReceivingMemory:
     request does not affect others. If a client does not send the rest of its frame, the listener
     closes its connection, and the next one can continue.
 
-    A complete request counts too while its producer waits for the disk or for the check of its
+    A complete request counts too while it waits for its turn, for the disk or for the check of its
     batches. If such requests take half of the limit, even the oldest frame waits. They drain
     without any client's help, so producers are slowed down instead of being refused.
     """

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
-from dev.support.node import unhurried_node
+from dev.support.node import running_node, unhurried_node
 from dev.support.waiting import until
 from pegel.protocol.codec import encode_request
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
+from pegel.protocol.time_slice import TimeSlice
 from pegel_broker.handlers import metadata
 from pegel_broker.network import connection
 
@@ -79,3 +81,57 @@ async def test_a_failing_handler_costs_one_connection(monkeypatch):
             assert await client.is_closed()
         await bystander.write(_frames(MANY))
         assert (await bystander.receive(MetadataResponse, 9))[0] == MANY
+
+
+@pytest.fixture
+def waiting(monkeypatch):
+    """The callbacks of postponed requests, which wait until the test calls them."""
+    found = []
+    monkeypatch.setattr(TimeSlice, "after_others", lambda _, go_on, **__: found.append(go_on))
+    return found
+
+
+@pytest.mark.interpreted
+async def test_only_a_few_decoded_requests_wait(events, waiting):
+    async with unhurried_node() as node:
+        for _ in range(2):  # Requests of closed connections give their places back.
+            events.clear()
+            for _ in range(connection.MAX_POSTPONED + 2):
+                client = await node.connect()
+                await client.write(_frames(MANY))
+            await until(lambda: events.count("turn") == connection.MAX_POSTPONED + 2)
+            assert (len(waiting), events.count(MANY)) == (connection.MAX_POSTPONED, 2)
+            for one in list(node.node.listener._connections):
+                one.abort()
+            while waiting:
+                waiting.pop()()
+
+
+@pytest.mark.interpreted
+async def test_a_waiting_request_counts_towards_the_memory_for_requests(waiting):
+    async with running_node(queued_max_request_bytes=connection.OWN_TURN_BYTES) as node:
+        first, second = await node.connect(), await node.connect()
+        await first.write(_frames(MANY))
+        await until(lambda: waiting)
+        await second.write(_frames(MANY))
+        await until(lambda: node.node.listener.receiving.is_full)
+        for client in (first, second):
+            await until(lambda: waiting)
+            waiting.pop()()
+            await client.frame()
+
+
+@pytest.mark.interpreted
+async def test_the_wait_is_not_blamed_on_the_handler(waiting):
+    now = 0.0
+    async with unhurried_node() as node:
+        listener = node.node.listener
+        listener.shared = replace(listener.shared, now=lambda: now)
+        client = await node.connect()
+        await client.write(_frames(MANY))
+        await until(lambda: waiting)
+        now = 0.5
+        waiting.pop()()
+        await client.frame()
+        stats = listener.accounting.by_api[MetadataRequest.api_key]
+        assert (stats.queue, stats.local) == (0.5, 0.0)
