@@ -216,10 +216,10 @@ async def running_node(**settings: object) -> AsyncIterator[NodeUnderTest]:
 
 
 @asynccontextmanager
-async def unhurried_node() -> AsyncIterator[NodeUnderTest]:
+async def unhurried_node(**settings: object) -> AsyncIterator[NodeUnderTest]:
     """For uvloop, where time passes while a busy machine lets this process wait: the broker stays
     the leader and in the cluster."""
-    async with running_node(broker_session_timeout_ms=600_000) as node:
+    async with running_node(broker_session_timeout_ms=600_000, **settings) as node:
         assert node.node.replicas is not None
         node.node.replicas.authority.on_lease(float("inf"))
         yield node

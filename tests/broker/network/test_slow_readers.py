@@ -18,7 +18,6 @@ from dev.support.node import (
     fetch_request,
     produce,
     records,
-    running_node,
     size_of,
     unhurried_node,
 )
@@ -132,7 +131,7 @@ def test_a_large_response_is_complete_and_in_order(
 
 async def test_a_small_response_can_come_from_a_file_too(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(file_reader, "_WINDOW_BYTES", 61)
-    async with running_node() as node:
+    async with unhurried_node() as node:
         await node.create("t")
         client = await node.connect()
         for value in (b"a", b"b"):
@@ -151,7 +150,7 @@ async def test_slow_readers_share_a_limit_and_starve_nobody(
     monkeypatch.setattr(send_memory, "MAX_NODE_MEMORY_BYTES", most)
     monkeypatch.setattr(send_memory, "LEAST_PIECE_BYTES", 100)
 
-    async with running_node() as node:
+    async with unhurried_node() as node:
         expected = await _fill(node)
         assert node.node.replicas is not None
         memory = node.node.replicas.sending
@@ -188,7 +187,7 @@ async def test_the_newest_batches_held_by_a_response_are_limited(
     monkeypatch.setattr(log_directory, "TAIL_CACHE_BYTES", 1 << 30)
     monkeypatch.setattr(send_memory, "MAX_ANSWER_MEMORY_BYTES", 3 * BATCH_BYTES)
 
-    async with running_node() as node:
+    async with unhurried_node() as node:
         expected = await _fill(node)
         assert node.node.replicas is not None
         client = await _slow_client(node)
@@ -201,7 +200,7 @@ async def test_few_files_are_kept_open_for_responses(monkeypatch: pytest.MonkeyP
     """Beyond the limit responses are shorter, but never empty."""
     monkeypatch.setattr(read_handles, "MAX_SENDING_FILES", 0)
 
-    async with running_node() as node:
+    async with unhurried_node() as node:
         expected = await _fill(node)
         client, got, offset = await node.connect(), b"", 0
         while offset < BATCHES:
@@ -212,7 +211,7 @@ async def test_few_files_are_kept_open_for_responses(monkeypatch: pytest.MonkeyP
 
 
 async def test_a_segment_deleted_while_it_is_sent_arrives_complete() -> None:
-    async with running_node() as node:
+    async with unhurried_node() as node:
         expected = await _fill(node)
         log = _log(node)
         client = await _slow_client(node)
@@ -227,7 +226,7 @@ async def test_a_segment_deleted_while_it_is_sent_arrives_complete() -> None:
 
 
 async def test_a_topic_deleted_while_it_is_sent_arrives_complete() -> None:
-    async with running_node() as node:
+    async with unhurried_node() as node:
         expected = await _fill(node)
         log = _log(node)
         client = await _slow_client(node)
@@ -238,7 +237,7 @@ async def test_a_topic_deleted_while_it_is_sent_arrives_complete() -> None:
 
 async def test_a_response_that_cannot_be_completed_closes_its_connection() -> None:
     """Its length has already been sent, so there is no other way to report it."""
-    async with running_node() as node:
+    async with unhurried_node() as node:
         await _fill(node)
         cut, kept = await _slow_client(node), await _slow_client(node)
         await _begin(node, cut)
@@ -255,7 +254,7 @@ async def test_a_disk_that_fails_during_a_response_ends_it() -> None:
         if call == "read":
             raise OSError(errno.EIO, "Input/output error", path)
 
-    async with running_node() as node:
+    async with unhurried_node() as node:
         await _fill(node)
         client, other = await _slow_client(node), await node.connect()
         await _begin(node, client)
@@ -271,7 +270,7 @@ async def test_a_disk_that_hangs_during_a_response_delays_nobody_else(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(large_response, "READ_TIMEOUT", 0.05)
-    async with running_node() as node:
+    async with unhurried_node() as node:
         await _fill(node)
         client, other = await _slow_client(node), await node.connect()
         await _begin(node, client)
@@ -287,7 +286,7 @@ async def test_a_disk_that_hangs_during_a_response_delays_nobody_else(
 
 
 async def test_a_client_that_disconnects_during_a_response_leaves_nothing_behind() -> None:
-    async with running_node() as node:
+    async with unhurried_node() as node:
         await _fill(node)
         for _ in range(3):
             client = await _slow_client(node)
@@ -297,7 +296,7 @@ async def test_a_client_that_disconnects_during_a_response_leaves_nothing_behind
 
 
 async def test_a_response_is_complete_when_the_kernel_has_its_last_byte() -> None:
-    async with running_node() as node:
+    async with unhurried_node() as node:
         expected = await _fill(node)
         listener = node.node.listener
         assert listener is not None
@@ -313,8 +312,12 @@ async def test_a_response_is_complete_when_the_kernel_has_its_last_byte() -> Non
         assert 0 < listener.counters.sent_bytes - sent - len(expected) < 200 + size
 
 
-async def test_a_client_that_never_reads_its_response_is_closed_as_idle() -> None:
-    async with running_node(connections_max_idle_ms=1) as node:
+async def test_a_client_that_never_reads_its_response_is_closed_as_idle(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    # A sweep during the set-up would close the connections that fill the topic.
+    monkeypatch.setattr("pegel_broker.network.listener.SWEEP_INTERVAL", 3_600.0)
+    async with unhurried_node(connections_max_idle_ms=1) as node:
         await _fill(node)
         client = await _slow_client(node)
         await _begin(node, client)
@@ -331,7 +334,7 @@ async def test_a_client_that_never_reads_its_response_is_closed_as_idle() -> Non
 @pytest.mark.parametrize("asked", [1 << 30, pytest.param(3 * BATCH_BYTES, marks=pytest.mark.ci)])
 async def test_the_broker_limits_a_response_but_the_first_batch_is_complete(asked: int) -> None:
     """As in Kafka: the smaller one of the request's max_bytes and the broker's fetch.max.bytes."""
-    async with running_node(fetch_max_bytes=5 * BATCH_BYTES + 1_000) as node:
+    async with unhurried_node(fetch_max_bytes=5 * BATCH_BYTES + 1_000) as node:
         await _fill(node)
         client = await node.connect()
         (found,) = await fetch(

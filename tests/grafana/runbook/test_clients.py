@@ -390,9 +390,10 @@ def test_retention_deletes_unread_records(trial: Trial, tmp_path: Path) -> None:
         trial.on(Scene(cluster, stack))
         trial.names(1, TOPIC="brief", GROUP=GROUP)
         with pegel.Client(cluster.bootstrap) as client:
-            client.create_topic("brief", partitions=1, config={"retention.ms": 2000})
+            client.create_topic("brief", partitions=1)
             client.send_many("brief", [b"x"] * 100)
             client.admin.alter_group_offsets(GROUP, {("brief", 0): 10})
+            client.admin.alter_config("topic", "brief", {"retention.ms": 2000})
         trial.fires()
         trial.look()
         trial.sees("pegel cluster health", "lost up to 90")

@@ -10,6 +10,7 @@ import sys
 import pytest
 
 import pegel
+from dev.support.waiting import wait_until
 
 pytestmark = pytest.mark.process
 CONSUME = ("consume", "t", "--group", "g", "--from-beginning")
@@ -40,6 +41,7 @@ def test_a_run_that_gets_no_partition_while_records_wait_fails(kafka):
     kafka.topic("t", partitions=1).write(b"first")
     with pegel.Client(kafka.bootstrap) as client, client.consumer("t", group="g") as other:
         other.wait_for_assignment(60)
+        wait_until(lambda: client.admin.group_offsets("g"), "the member has committed its start")
         assert _run(kafka, *CONSUME, "--exit-at-end") == ("", 0)
         kafka.write("t", b"second")
         assert _run(kafka, *CONSUME, "--exit-at-end") == ("", 1)
