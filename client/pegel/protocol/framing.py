@@ -155,9 +155,11 @@ class FrameProtocol(asyncio.BufferedProtocol):
         if self._reading_paused:
             self._reading_paused = False
             if self.transport is not None and not self._closed and not self._resting:
-                self.transport.resume_reading()
                 if self._frame is not None or self._end > self._start:
-                    self._loop.call_soon(self._hand_out)
+                    self._resting = True  # or the end of the stream could overtake these bytes
+                    self._loop.call_soon(self._go_on, False)
+                else:
+                    self.transport.resume_reading()
 
     def close(self) -> None:
         """Send buffered data, then close. No more frames are delivered."""
@@ -306,11 +308,11 @@ class FrameProtocol(asyncio.BufferedProtocol):
             self._go_on, had_some=had_some, is_patient=self.is_patient, line=self.line
         )
 
-    def _go_on(self) -> None:
+    def _go_on(self, is_due: bool = True) -> None:
         self._resting = False
         if self.transport is not None and not self._closed and not self._reading_paused:
             self.transport.resume_reading()
-            self._hand_out(is_due=True)
+            self._hand_out(is_due=is_due)
 
     def _receive_directly(self, size: int) -> None:
         memory = unfilled(size) if self.may_allocate(size) else _map(size)

@@ -165,6 +165,7 @@ async def test_no_frame_is_delivered_while_reading_is_paused() -> None:
         assert not transport.reading
         protocol.resume_reading()
         assert protocol.received == bodies[:expected], "not from within resume_reading"
+        assert transport.reading == (expected == 4), "the end of the stream would overtake frames"
         await asyncio.sleep(0)
     assert protocol.received == bodies
 
