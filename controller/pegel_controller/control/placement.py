@@ -1,6 +1,7 @@
 """Rack-aware replica placement: leaders and replicas are spread evenly over brokers and racks."""
 
 from collections.abc import Sequence
+from itertools import cycle, islice
 from random import Random
 
 from pegel_controller.metadata.image import BrokerState
@@ -19,21 +20,17 @@ def place(
     assert replication_factor <= len(live) + len(fenced)
     start = random.randrange(len(live))
     placed = []
-    # A list of replicas depends only on its leader and on ``shift`` (below), so the lists are
-    # cached.
-    chosen: dict[tuple[int, int], tuple[int, ...]] = {}
-    for partition in range(partitions):
-        turn, position = divmod(partition, len(live))
-        first = (start + position) % len(live)
+    # A list of replicas depends only on its leader and on ``shift`` (below), so the lists repeat.
+    period = len(live) * max(1, len(live) - 1)
+    for partition in range(min(partitions, period)):
         # ``shift`` rotates the candidates for followers, so that the partitions of one leader do
         # not all get the same followers.
-        shift = turn % max(1, len(live) - 1)
-        if (first, shift) not in chosen:
-            others = live[first + 1 :] + live[:first]
-            others = others[shift:] + others[:shift] + fenced
-            chosen[first, shift] = _choose(live[first], others, replication_factor)
-        placed.append(chosen[first, shift])
-    return placed
+        shift, position = divmod(partition, len(live))
+        first = (start + position) % len(live)
+        others = live[first + 1 :] + live[:first]
+        others = others[shift:] + others[:shift] + fenced
+        placed.append(_choose(live[first], others, replication_factor))
+    return list(islice(cycle(placed), partitions))
 
 
 def _choose(first: BrokerState, others: Sequence[BrokerState], count: int) -> tuple[int, ...]:

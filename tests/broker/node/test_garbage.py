@@ -7,8 +7,11 @@ from random import Random
 
 import pytest
 
+from dev.support.node import unhurried_node
+from pegel.protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicsResponse
 from pegel_broker.node import garbage
 from pegel_broker.node.garbage import FULL_AFTER, GC_THRESHOLDS, YOUNG_AFTER, Collector
+from pegel_broker.replication.metadata import apply_metadata
 
 
 class FakeGc:
@@ -65,3 +68,16 @@ def test_full_collections_are_rare_but_come(gc: FakeGc) -> None:
         assert gc.thresholds[2] - gc.since_full == GC_THRESHOLDS[2]
     assert gc.collected.index(2) >= FULL_AFTER
     assert gc.collected.count(2) == 1
+
+
+async def test_young_objects_are_collected_while_many_replicas_are_deleted(monkeypatch):
+    monkeypatch.setattr(apply_metadata, "gc", fake := FakeGc())
+    monkeypatch.setattr(apply_metadata, "DROPS_PER_COLLECTION", 2)
+    async with unhurried_node() as node:
+        await node.create("t", partitions=5)
+        assert fake.collected == []
+        client = await node.connect()
+        await client.ask(
+            DeleteTopicsRequest(topic_names=["t"], timeout_ms=60_000), 4, DeleteTopicsResponse
+        )
+    assert fake.collected == [1, 1]

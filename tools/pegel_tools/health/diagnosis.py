@@ -278,10 +278,11 @@ async def examine(client: AsyncClient, timeout: float) -> Examination:
         PegelError: the cluster does not respond.
     """
     facts = await collect(client, timeout)
+    # Each step goes through all partitions, and the live page runs on a node's event loop.
+    await asyncio.sleep(0)
     verdict = judge(facts)
     if not facts.can_foresee:
         return _examined(verdict)
-    # Each step goes through all partitions, and the live page runs on a node's event loop.
     await asyncio.sleep(0)
     losses = facts.losses()
     await asyncio.sleep(0)

@@ -105,6 +105,12 @@ class Checks:
             self._published = told
             self._tell(told, "" if self._undecided is None else self._undecided.text)
 
+    async def judge_in_turn(self) -> None:
+        """Like ``judge``, in a later turn of the event loop: a verdict looks at all partitions."""
+        async with self._judging:
+            await asyncio.sleep(0)
+            self.judge()
+
     async def watch(
         self, deciding: AsyncClient, checking: AsyncClient, probing: AsyncClient
     ) -> None:
@@ -196,6 +202,4 @@ class Checks:
         with suppress(AuthorizationError):  # the page shows what its viewer may see
             await reading.take(self._collector, client)
         if self._collector.facts != before:
-            async with self._judging:  # A verdict on thousands of partitions needs its own turn.
-                await asyncio.sleep(0)
-                self.judge()
+            await self.judge_in_turn()

@@ -232,8 +232,7 @@ class Live:
                             _REFRESH_WITH_EVENTS if self._has_events else _REFRESH
                         )
                     if await self._look(look, whole=whole):
-                        await asyncio.sleep(0)  # both steps go through all partitions
-                        checks.judge()
+                        await checks.judge_in_turn()
                     else:
                         refresh_at = 0.0
                     look_at = now() + self._pause(look.view)
@@ -259,6 +258,7 @@ class Live:
         except PegelError as error:
             self._tell_trouble(str(error))
             return False
+        await asyncio.sleep(0)  # both steps go through all partitions
         self._show(look.view)
         return True
 

@@ -6,7 +6,7 @@ Neither has many more than another. Members keep what they have where that permi
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from heapq import heapify, heapreplace
 from itertools import groupby
@@ -23,7 +23,7 @@ Place = tuple[int, int]
 class _Least(Generic[K]):
     """Finds the choice that was counted least often; counts must not go down."""
 
-    def __init__(self, choices: Iterable[K], counts: Counter[K]) -> None:
+    def __init__(self, choices: Iterable[K], counts: defaultdict[K, int]) -> None:
         self._counts = counts
         self._heap = [(counts[choice], place, choice) for place, choice in enumerate(choices)]
         heapify(self._heap)
@@ -43,8 +43,8 @@ class _Draft:
     def __init__(self, members: Sequence[Subscriber], counts: Mapping[int, int]) -> None:
         self.members = sorted(members, key=lambda member: member.member_id)
         self.places = [(topic, n) for topic in sorted(counts) for n in range(counts[topic])]
-        self.loads: Counter[str] = Counter()
-        self.sharing: Counter[Place] = Counter()
+        self.loads: defaultdict[str, int] = defaultdict(int)
+        self.sharing: defaultdict[Place, int] = defaultdict(int)
         self.given: dict[str, dict[int, set[int]]] = {m.member_id: {} for m in self.members}
         self._counts = counts
 
@@ -87,6 +87,8 @@ class _Draft:
     def employ(self) -> None:
         """Every member gets a partition."""
         idle = [member for member in self.members if not self.loads[member.member_id]]
+        if not idle:
+            return
         most = -(-len(self.members) // max(len(self.places), 1))
         for member in idle:
             kept = next((p for p in self.had(member) if self.sharing[p] < most), None)
