@@ -7,11 +7,10 @@ from random import Random
 
 import pytest
 
-from dev.support.node import unhurried_node
-from pegel.protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicsResponse
+from dev.support.logs import TOPIC_ID, Harness, config, drain
+from pegel_broker.log.write import deleting
 from pegel_broker.node import garbage
 from pegel_broker.node.garbage import FULL_AFTER, GC_THRESHOLDS, YOUNG_AFTER, Collector
-from pegel_broker.replication.metadata import apply_metadata
 
 
 class FakeGc:
@@ -70,14 +69,12 @@ def test_full_collections_are_rare_but_come(gc: FakeGc) -> None:
     assert gc.collected.count(2) == 1
 
 
-async def test_young_objects_are_collected_while_many_replicas_are_deleted(monkeypatch):
-    monkeypatch.setattr(apply_metadata, "gc", fake := FakeGc())
-    monkeypatch.setattr(apply_metadata, "DROPS_PER_COLLECTION", 2)
-    async with unhurried_node() as node:
-        await node.create("t", partitions=5)
-        assert fake.collected == []
-        client = await node.connect()
-        await client.ask(
-            DeleteTopicsRequest(topic_names=["t"], timeout_ms=60_000), 4, DeleteTopicsResponse
-        )
-    assert fake.collected == [1, 1]
+async def test_young_objects_are_collected_while_many_logs_are_deleted(monkeypatch):
+    monkeypatch.setattr(deleting, "gc", fake := FakeGc())
+    monkeypatch.setattr(deleting, "STEPS_PER_COLLECTION", 4)
+    manager = await Harness().manager(config())
+    logs = [manager.create("t", number, TOPIC_ID) for number in range(6)]
+    await drain()
+    assert fake.collected == []
+    await asyncio.gather(*(log.delete() for log in logs))
+    assert fake.collected == [1, 1, 1]

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import gc
+from itertools import count
 
 from pegel_broker.log.checkpoint_files import (
     DELETED_DIRECTORY_SUFFIX,
@@ -11,6 +13,16 @@ from pegel_broker.log.checkpoint_files import (
 )
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.state import LogState
+
+# Each step of a deletion creates about 25 objects that wait for the disk, and frees more old ones.
+# Python collects only when the total grows, so it would later look at all in one long pause.
+STEPS_PER_COLLECTION = 500
+_steps = count(1)
+
+
+def _collect_if_due() -> None:
+    if next(_steps) % STEPS_PER_COLLECTION == 0:
+        gc.collect(1)
 
 
 def remove_directory(
@@ -28,6 +40,7 @@ def remove_directory(
     """
     directory = checkpoints.directory
     disk = directory.disk
+    _collect_if_due()
     checkpoints.forget(state)
     segments = list(state.segments.all)
     for segment in segments:
@@ -45,6 +58,7 @@ def remove_directory(
         checkpoints.rename_away(state.folder, target, renamed)
 
     def renamed(there: bool) -> None:
+        _collect_if_due()
         if there and keeps_files:
             checkpoints.set_aside.add(target)
         elif there:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import gc
 import logging
 from collections import Counter, deque
 from collections.abc import Callable
@@ -37,9 +36,6 @@ from pegel_controller.metadata.image import INTERNAL_TOPICS
 _log = logging.getLogger("pegel.broker")
 
 _Key = tuple[UUID, int]
-# Deleting a log creates about 25 objects that wait for the disk, and frees more old ones. Python
-# collects only when the total grows, so it would later look at all of them in one long pause.
-DROPS_PER_COLLECTION = 500
 
 
 class MetadataApplier:
@@ -73,7 +69,6 @@ class MetadataApplier:
         # How many replicas were created, and how many were changed. These counts are logged when no
         # more changes are pending.
         self._made = self._changed = 0
-        self._dropped = 0
         # The logs that belong to no replica and are still to be deleted.
         self._strays: deque[PartitionLog] | None = None
         self._next_slice: asyncio.Handle | None = None
@@ -281,9 +276,6 @@ class MetadataApplier:
         """Remove a replica that the metadata no longer assigns to this broker."""
         self._remove(replica)
         drop_log(self._logs, self._metadata.image, replica.log, was_in_sync=replica.in_sync)
-        self._dropped += 1
-        if self._dropped % DROPS_PER_COLLECTION == 0:
-            gc.collect(1)
 
     def _find_strays(self) -> None:
         """Delete logs of topics that were deleted while this broker was down.
