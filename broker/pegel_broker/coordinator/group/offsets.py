@@ -89,9 +89,7 @@ class _TopicOffsets:
             log_epoch,
             stale_up_to,
         )
-        return tuple.__new__(
-            CommittedOffset, fields
-        )  # The constructor takes several times as long.
+        return CommittedOffset._make(fields)  # Keyword arguments take several times as long.
 
     def get(self, partition: int) -> CommittedOffset | None:
         row, is_there = self._find(partition)

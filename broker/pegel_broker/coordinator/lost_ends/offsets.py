@@ -113,7 +113,7 @@ class OffsetCheck:
         for an election.
         """
         if wanted is None:
-            return self._is_any_being_checked(shard, group_id)
+            return any(self._is_being_checked(*one) for one in shard.all_offsets(group_id))
         recovering = []
         for topic, partitions in wanted:
             for partition in partitions:
@@ -207,15 +207,6 @@ class OffsetCheck:
             return False
         self.task.wake()
         return True
-
-    def _is_any_being_checked(self, shard: GroupShard, group_id: str) -> bool:
-        group, topics = shard.groups.get(group_id), self._image().topics_by_name
-        for name in () if group is None else group.offsets.topics:
-            for partition, state in enumerate(topics[name].partitions if name in topics else ()):
-                offset = shard.offset(group_id, name, partition) if state.unclean_epochs else None
-                if offset is not None and self._is_being_checked(name, partition, offset):
-                    return True
-        return False
 
     def _is_recovering(self, topic: str, partition: int, offset: CommittedOffset) -> bool:
         """Whether the partition may have lost its end, and no leader can tell yet."""

@@ -6,7 +6,6 @@ need.
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -27,7 +26,7 @@ from pegel_broker.handlers.context import Answer
 from pegel_broker.handlers.produce import is_transactional
 from pegel_broker.handlers.response_fields import OPERATIONS_NOT_ASKED, identity
 from pegel_broker.handlers.transaction_requests import why_none_joins
-from pegel_broker.handlers.turns import ELEMENTS_PER_TURN
+from pegel_broker.handlers.turns import ELEMENTS_PER_TURN, Steps, answer_later, completed
 from pegel_controller.metadata.image import INTERNAL_TOPICS
 
 _O, _R = Operation, Resource
@@ -46,17 +45,18 @@ def metadata(asking: AuthorizedRequest) -> Answer:
 
 
 async def _metadata_of_many(asking: AuthorizedRequest) -> Message:
+    return await answer_later(completed(_check_names_first(asking)))
+
+
+def _check_names_first(asking: AuthorizedRequest) -> Steps[Answer]:
     """Check names in turns. Ids are checked last, because their topics may be created meanwhile."""
     checked = {}
-    for number, topic in enumerate(asking.message.topics, 1):
+    for topic in asking.message.topics:
         if topic.name:
             checked[topic.name] = _may_describe(asking, topic)
-        if number % ELEMENTS_PER_TURN == 0:
-            await asyncio.sleep(0)
+        yield 1
     asking.image = asking.request.broker.image
-    answer = _metadata(asking, checked)
-    assert answer is not None
-    return answer if isinstance(answer, Message) else await answer
+    return _metadata(asking, checked)
 
 
 def _metadata(asking: AuthorizedRequest, checked: Mapping[str, bool]) -> Answer:
