@@ -1,6 +1,7 @@
 import pytest
 
 from pegel_tools.addons.mirror import inspection, session, switching
+from tests.tools.addons.mirror.fake_site import FakeSite, mirrored_sites
 
 
 @pytest.fixture(autouse=True)
@@ -9,3 +10,20 @@ def short_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(inspection, "_POLL", 0.01)
     monkeypatch.setattr(inspection, "_SETTLE", 0.05)
     monkeypatch.setattr(switching, "_POLL", 0.01)
+
+
+@pytest.fixture
+def fake_sites(monkeypatch: pytest.MonkeyPatch) -> tuple[FakeSite, FakeSite]:
+    return mirrored_sites(monkeypatch)
+
+
+@pytest.fixture
+def a(fake_sites: tuple[FakeSite, FakeSite]) -> FakeSite:
+    """The source."""
+    return fake_sites[0]
+
+
+@pytest.fixture
+def b(fake_sites: tuple[FakeSite, FakeSite]) -> FakeSite:
+    """The destination."""
+    return fake_sites[1]

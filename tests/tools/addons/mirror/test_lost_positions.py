@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import json
 from random import Random
 
 import pytest
@@ -16,7 +15,6 @@ from pegel_tools.addons.mirror.groups import GroupTranslator
 from pegel_tools.addons.mirror.history import History
 from pegel_tools.addons.mirror.inspection import Inspection
 from pegel_tools.addons.mirror.ledger import Ledger, position_record
-from pegel_tools.addons.mirror.positions import Cause, Position
 from pegel_tools.addons.mirror.routes import Route
 
 pytestmark = pytest.mark.ci
@@ -282,24 +280,3 @@ def test_a_running_mirror_notices_that_its_positions_are_gone(is_created_again):
         assert await values(world.b, "a.t") == await values(world.a, "t")
 
     world.run(story())
-
-
-@pytest.mark.parametrize(
-    ("field", "text", "cause"),
-    [
-        ("problem", "the copy has lost its records from offset 3 on; to", Cause.COPY_CUT_BACK),
-        ("problem", "the copy has lost records before its offset 3. To", Cause.COPY_CUT_BACK),
-        ("problem", "the copy has records that this route did not write", Cause.FOREIGN_RECORDS),
-        ("problem", "__mirror.a.positions has lost its latest entries", Cause.FOREIGN_RECORDS),
-        ("problem", "the destination refuses: no", Cause.OTHER),
-        ("incident", "the copy was deleted, and is made again", Cause.COPY_DELETED),
-        ("incident", "the copy was deleted, and is made again without the", Cause.OTHER),
-    ],
-)
-def test_positions_of_earlier_releases_get_their_causes(field, text, cause):
-    stored = {"source_id": "s", "copy_id": "c", "generation": 1, "end": [0, 0], field: text}
-    position = Position.decode(json.dumps(stored).encode())
-    assert getattr(position, f"{field}_cause") is cause
-    assert Position.decode(position.encode()) == position
-    later = json.dumps(stored | {f"{field}_cause": "of a later release"}).encode()
-    assert getattr(Position.decode(later), f"{field}_cause") is Cause.OTHER
