@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 import subprocess
 from collections.abc import Iterator
@@ -31,9 +32,18 @@ class FakeHost(System):
         self.registry_restarts = 0
         self.restarts: list[str] = []
         self.said = ""
+        self.programs: set[str] = set()
+        # Exit code, output and errors of the commands that contain one of these texts.
+        self.answers: dict[str, tuple[int, str, str]] = {}
+        # Of the last installation, with paths as the host sees them.
+        self.commands: list[str] = []
+        self.options: dict[str, dict[str, Any]] = {}
+        self.urls: list[str] = []
+        self.given_to_service: set[int] = set()  # inodes
 
     def install(self, name: str = "h1", *, now: bool = False, discard_edits: bool = False) -> str:
         """The error, if there is one."""
+        self.commands, self.options, self.urls = [], {}, []
         try:
             Installer(
                 self.plan / name, self.root, self, now=now, discard_edits=discard_edits
@@ -57,30 +67,44 @@ class FakeHost(System):
     def run(
         self, *command: str | Path, check: bool = True, **options: Any
     ) -> subprocess.CompletedProcess[str]:
+        line = " ".join(map(str, command)).replace(str(self.root), "")
+        line = re.sub("/opt/pegel-releases/[0-9a-f]{16}", "RELEASE", line)
+        self.commands.append(line)
+        self.options[line] = options
+        answer = next((answer for text, answer in self.answers.items() if text in line), None)
+        done = subprocess.CompletedProcess(command, *answer) if answer else self._play(*command)
+        if check and done.returncode:
+            raise InstallError(f"{line} failed")
+        return done
+
+    def ran(self, text: str) -> list[str]:
+        return [line for line in self.commands if text in line]
+
+    def _play(self, *command: str | Path) -> subprocess.CompletedProcess[str]:
         output = ""
         match [Path(command[0]).name, *map(str, command[1:])]:
-            case ["cp", *_, source, target]:
+            case ["cp", "--archive", "--dereference", source, target]:
                 shutil.copytree(source, target)
             case [_, "-m", "venv", _, folder]:
                 Path(folder).mkdir(parents=True)
             case ["pegel", "server", *words]:
                 done = run_pegel("server", *words)
                 return subprocess.CompletedProcess(command, done.exit_code, "", done.stderr)
-            case ["pegel", "cluster", "health", _]:
+            case ["pegel", "cluster", "health", "--json"]:
                 output = json.dumps(self.health)
             case ["pegel", name, "--help"]:
                 return subprocess.CompletedProcess(command, 2 * (name in self.lacking), "", "")
-            case ["systemctl", "is-enabled", *_]:
+            case ["systemctl", "is-enabled", "--quiet", "pegel-mirror.service"]:
                 return subprocess.CompletedProcess(command, int(not self.mirror_is_enabled), "", "")
-            case ["systemctl", "is-active", *_]:
+            case ["systemctl", "is-active", "--quiet", "pegel-mirror.service"]:
                 return subprocess.CompletedProcess(command, int(not self.mirror_runs), "", "")
-            case ["systemctl", "try-restart", _]:
+            case ["systemctl", "try-restart", "pegel-mirror.service"]:
                 self.mirror_runs &= self.mirror_restarts
             case ["systemctl", "restart", "pegel-registry.service"]:
                 self.registry_restarts += 1
             case ["systemctl", "restart", _, unit]:
                 self.restarts.append(unit)
-            case ["systemctl", "show", _, unit]:
+            case ["systemctl", "show", "--property=ActiveState,SubState,InvocationID", unit]:
                 output = self._shown(self.restarts.count(unit))
         return subprocess.CompletedProcess(command, 0, output, "")
 
@@ -93,22 +117,23 @@ class FakeHost(System):
         return f"ActiveState={active}\nSubState={sub}\nInvocationID={starts}"
 
     def why_not_ready(self, url: str) -> str | None:
+        self.urls.append(url)
         return self.pages.pop(0) if len(self.pages) > 1 else self.pages[0]
 
     def has(self, program: str) -> bool:
-        return False
+        return program in self.programs
 
     def give_to_service(self, path: Path) -> None:
-        pass
+        self.given_to_service.add(path.stat().st_ino)
 
     def is_own(self, name: str) -> bool:
         return name == "h1"
 
     def listens(self, address: tuple[str, int]) -> bool:
-        return address[0] in self.listening
+        return address in {(name, 9093) for name in self.listening}
 
     def polls(self, seconds: float) -> Iterator[float]:
-        yield from range(0, int(seconds), 5)
+        yield from range(0, min(int(seconds), 60), 5)
 
     def say(self, text: str) -> None:
         self.said += f"{text}\n"
