@@ -86,3 +86,59 @@ def test_a_conflict_counts_only_in_what_is_restored(field, name, harmless, confl
 def test_a_topic_with_other_contents_is_refused(finding):
     checked = CHECKED._replace(partitions=(PARTITION._replace(**{finding: True}),))
     assert is_refused(replace(CLUSTER, topics={"orders": EMPTY_TOPIC}), checked)
+
+
+@pytest.mark.parametrize(
+    ("asked", "keeps_all"),
+    [
+        ({"retention.bytes": "100", "retention.ms": "30"}, True),
+        ({"retention.bytes": "99"}, False),
+        ({"retention.ms": "29"}, False),
+        ({"retention.ms": "29", "cleanup.policy": "compact"}, True),
+        ({"retention.ms": None, "retention.bytes": None}, True),
+    ],
+)
+def test_retention_that_will_delete_restored_records_is_noted(asked, keeps_all):
+    checked = CHECKED._replace(partitions=(PARTITION._replace(oldest_ms=20), PARTITION))
+    asked = {"cleanup.policy": None} | asked
+    plan = plan_restore(MOMENT, [checked], CLUSTER, asked, is_whole=True, now_ms=50)
+    assert (plan.topics[0].keeps_all, plan.topics[0].size) == (keeps_all, 200)
+    assert ["orders" in note for note in plan.notes] == ([] if keeps_all else [True])
+
+
+def test_what_a_restore_cannot_bring_back_is_noted():
+    behind = replace(MOMENT, behind=(("orders", 0, 1), ("other", 0, 1)))
+    for plan in (
+        planned(replace(CLUSTER, brokers=2)),
+        planned(replace(CLUSTER, topics={"orders": EMPTY_TOPIC._replace(ends=(10,))})),
+        planned(CLUSTER, CHECKED._replace(topic=replace(ORDERS, inherited={}))),
+        planned(CLUSTER, CHECKED._replace(partitions=(PARTITION._replace(has_deleted=True),))),
+        plan_restore(behind, [CHECKED], CLUSTER, {}, is_whole=True, now_ms=2),
+    ):
+        assert ["orders" in note for note in plan.notes] == [True]
+
+
+def test_settings_are_adapted_to_a_smaller_cluster_of_apache_kafka():
+    own = {
+        "min.insync.replicas": "3",
+        FENCING_LOCK: "job",
+        "message.timestamp.type": "LogAppendTime",
+    }
+    kafka = Survey(brokers=2, same_offsets=False, can_fence=False, defaults=INHERITED)
+    (topic,) = planned(kafka, CHECKED._replace(topic=replace(ORDERS, settings=own))).topics
+    assert (topic.replication, topic.is_complete) == (2, False)
+    assert topic.settings == {"min.insync.replicas": "2", "message.timestamp.type": "LogAppendTime"}
+    assert topic.meanwhile == topic.settings | {"message.timestamp.type": "CreateTime"}
+
+
+def test_a_topic_is_unfinished_as_long_as_it_is_fenced():
+    fenced = ExistingTopic(3, TopicSettings({FENCING_LOCK: RESTORE_LOCK}, INHERITED), ends=(10,))
+    plan = planned(replace(CLUSTER, topics={"orders": fenced}, groups={"billing": IDLE_GROUP}))
+    assert (plan.topics[0].settings, plan.groups["billing"]) == (OWN, (IN_ORDERS,))
+
+
+def test_an_empty_topic_is_not_fenced_and_keeps_its_offsets():
+    empty = CHECKED._replace(partitions=(CheckedPartition(end=0, size=0),))
+    plan = planned(replace(CLUSTER, defaults=INHERITED, groups={"billing": IDLE_GROUP}), empty)
+    assert (plan.topics[0].meanwhile, list(plan.groups)) == (OWN, ["shipping"])
+    assert planned(CLUSTER, CHECKED._replace(partitions=())).groups == {}

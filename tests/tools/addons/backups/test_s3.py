@@ -7,14 +7,15 @@ import struct
 import threading
 import time
 from collections.abc import Iterator
-from datetime import timedelta
+from datetime import datetime, timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from unittest.mock import Mock
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
 from pegel.runtime.clock import RealClock
-from pegel_tools.addons.backups import s3_client
+from pegel_tools.addons.backups import s3, s3_client
 from pegel_tools.addons.backups.format import BackupError
 from pegel_tools.addons.backups.s3 import Lease
 from pegel_tools.addons.backups.s3_client import S3Client
@@ -261,3 +262,36 @@ def test_an_upload_without_an_answer_is_repeated(bucket: Bucket, impatient: Stor
     bucket.faults = ["silent"]
     impatient.create("data/1", [b"records"])
     assert impatient.read("data/1") == b"records"
+
+
+def test_a_file_is_never_replaced_and_is_removed_alone(bucket: Bucket) -> None:
+    writer = bucket.open()
+    writer.create("moments/1", [b"fir", b"st"])
+    writer.create("moments/2", [b"second"])
+    with pytest.raises(BackupError):
+        writer.create("moments/1", [b"other"])
+    reader = open_store("s3://bucket", environment=bucket.environment)
+    reader.create("data/note", [b"damaged"])
+    reader.remove("moments/2")
+    assert (reader.sizes("moments"), reader.sizes("data")) == ({"moments/1": 5}, {"data/note": 7})
+    reader._client.get_range = lambda name, start, size: reader.read(name)[start : start + size]
+    assert (reader.read("moments/1", 1, 2), reader.read("missing", 1, 0)) == (b"ir", b"")
+
+
+def test_a_lease_lasts_as_long_as_it_is_renewed_in_time(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(s3, "threading", threads := Mock())
+    client, clock = Mock(), Mock(**{"wall_ms.return_value": 0})
+    client.list = lambda _: {client.put.call_args.args[0]: datetime(2026, 1, 1)}
+    lease, minutes = Lease(client, clock), [2, 4, 7]
+
+    def pause(seconds: float) -> bool:
+        assert seconds <= 60
+        lease.require()
+        clock.wall_ms.return_value = minutes.pop(0) * 60_000
+        return False
+
+    threads.Event().wait = pause
+    threads.Thread.call_args.kwargs["target"]()
+    assert client.put.mock_calls == client.put.mock_calls[:1] * 3
+    with pytest.raises(BackupError):
+        lease.require()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+from contextlib import closing
 from pathlib import Path
 from random import Random
 
@@ -14,9 +15,13 @@ from pegel.protocol.record_batch.batch import read_header, write_header
 from pegel.protocol.record_batch.control import EndMarker, encode_marker
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_tools.addons.backups.command import backup
+from pegel_tools.addons.backups.contents import moments
+from pegel_tools.addons.backups.format import BackupError, Extent, Moment, TopicBackup
 from pegel_tools.addons.backups.log_folders import examine, find_folders
 from pegel_tools.addons.backups.restore import restore
+from pegel_tools.addons.backups.salvage import salvage
 from pegel_tools.addons.backups.stores import open_store
+from pegel_tools.copying.pace import Progress
 from tests.tools.addons.backups.cluster import new_cluster, records_of
 
 STRAY = f".{1:032x}-stray"
@@ -131,3 +136,21 @@ def test_no_damaged_byte_makes_records_disappear_without_notice(tmp_path: Path) 
 def test_a_directory_that_does_not_exist_is_named(tmp_path: Path) -> None:
     result = _salvage(tmp_path, tmp_path / "typo")
     assert (result.exit_code, "typo cannot be read: No such file" in result.output) == (1, True)
+
+
+async def test_the_backup_describes_what_was_found_and_replaces_no_other(
+    tmp_path: Path, monkeypatch
+) -> None:
+    monkeypatch.setattr("pegel_tools.addons.backups.salvage._PORTION_BATCHES", 1)
+    data, seen = _batch(5, b"a", b"b") + _batch(7, b"c"), []
+    places = [_folder(tmp_path / f"{name}-1{STRAY}", data) for name in "tu"]
+    with closing(open_store(str(tmp_path / "backup"), create=True)) as store:
+        done = await salvage(places, store, 9, on_progress=seen.append)
+        with pytest.raises(BackupError):
+            await salvage(places, store, 10)
+        (moment,) = moments(store)
+    assert (done.records, done.missing) == ({("t", 1): 3, ("u", 1): 3}, [("t", 0), ("u", 0)])
+    assert seen[-1] == Progress(4 * len(data), 4 * len(data), 2 * len(data))
+    keep = {"cleanup.policy": "delete", "retention.bytes": "-1", "retention.ms": "-1"}
+    topics = tuple(TopicBackup(name, "", 9, 3, keep, (Extent(0, 0), Extent(5, 8))) for name in "tu")
+    assert moment == Moment("salvaged", 9, 9, 1, topics, {}, (), (), ())

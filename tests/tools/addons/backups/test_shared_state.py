@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -11,6 +13,7 @@ import pegel
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import state_session as s
 from pegel.protocol.messages import state_transaction as t
+from pegel.protocol.messages.watch_state import WatchStateResponse
 from pegel.protocol.shared_state import EVERYTHING, LAST_BACKUP, OperationKind, SessionRequestKind
 from pegel_tools.addons.backups import shared_state as backup
 from pegel_tools.addons.backups.format import ValueBackup
@@ -93,3 +96,46 @@ async def test_a_transaction_is_in_a_backup_as_a_whole(monkeypatch: pytest.Monke
         found = {one.key: one.value for one in await values_of(client, TIMEOUT)}
         assert found.keys() == values.keys() - {"001", "248"}
         assert found["000"] == found["249"] != found["002"]
+
+
+async def test_a_restore_does_not_overwrite_the_time_of_a_later_backup() -> None:
+    async with new_cluster() as client:
+        await put(client, {"other": b""})
+        for time_ms, only_first, noted in (1, True, b"1"), (3, False, b"3"), (2, True, b"3"):
+            await backup.note_backup(client, time_ms, TIMEOUT, only_first=only_first)
+            assert await everything(client) == {"other": b"", LAST_BACKUP: noted}
+
+
+@pytest.mark.parametrize("limit", ["_WRITTEN_AT_ONCE", "_BYTES_AT_ONCE"])
+async def test_values_are_written_in_portions(limit: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(backup, limit, 2)
+    monkeypatch.setattr(backup.StateRequests, "transact", transact := AsyncMock())
+    client, values = AsyncMock(), [ValueBackup(key, "MQ==") for key in "abcde"]
+    assert await restore_values(client, values, TIMEOUT) == 0
+    requests, _, timeouts = zip(*(call.args for call in transact.await_args_list), strict=True)
+    assert ["".join(put.key for put in one.success) for one in requests] == ["ab", "cd", "e"]
+    assert set(timeouts) == {TIMEOUT}
+    transact.side_effect = pegel.errors.broker_error(ErrorCode.UNSUPPORTED_VERSION, "state")
+    assert await restore_values(client, values, TIMEOUT) == 5
+
+
+async def test_values_are_read_again_if_their_changes_are_forgotten(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def page(revision: int, *keys: str) -> SimpleNamespace:
+        entries = [t.StateEntryData(key=key, value=b"1") for key in keys]
+        return SimpleNamespace(revision=revision, results=[SimpleNamespace(entries=entries)])
+
+    transact = AsyncMock(side_effect=[page(1, "a", "deleted"), page(9), page(9, "a")] * 2)
+    monkeypatch.setattr(backup.StateRequests, "transact", transact)
+    monkeypatch.setattr(backup, "_READ_AT_ONCE", 2)
+    client, codes = AsyncMock(), [ErrorCode.OFFSET_OUT_OF_RANGE, ErrorCode.INVALID_REQUEST]
+    client._cluster.ask_any.side_effect = [WatchStateResponse(error_code=code) for code in codes]
+    assert await values_of(client, TIMEOUT) == (ValueBackup("a", "MQ=="),)
+    assert {(call.args[0].success[0].limit, call.args[2]) for call in transact.await_args_list} == {
+        (2, TIMEOUT)
+    }
+    watch = client._cluster.ask_any.await_args
+    assert (watch.args[0].from_revision, watch.kwargs) == (2, {"timeout": TIMEOUT})
+    with pytest.raises(pegel.PegelError):
+        await values_of(client, TIMEOUT)

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import urllib.request
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from pegel.runtime.disk import RealDisk
 from pegel_tools.addons.backups.contents import data_files, next_number
 from pegel_tools.addons.backups.create import create
-from pegel_tools.addons.backups.format import BackupError
+from pegel_tools.addons.backups.format import BackupError, DamagedFileError
 from pegel_tools.addons.backups.prune import prune
 from pegel_tools.addons.backups.restore import restore
 from pegel_tools.addons.backups.stores import DirectoryStore, Store, open_store
@@ -196,3 +198,30 @@ def test_credentials_are_required(missing: str, monkeypatch: pytest.MonkeyPatch)
 def test_an_empty_name_is_not_the_root_of_the_file_system() -> None:
     with pytest.raises(BackupError, match="is empty: write"):
         open_store("", create=True)
+
+
+def test_only_the_owner_may_read_a_file(tmp_path: Path) -> None:
+    store = DirectoryStore(str(tmp_path), create=True)
+    store.create("data/1", [b"secret"])
+    (tmp_path / "data/2.tmp").touch()
+    (tmp_path / "data/0").symlink_to("removed meanwhile")
+    assert store.sizes("data") == {"data/1": 6}
+    assert (tmp_path / "data/1").stat().st_mode & 0o777 == 0o600
+    store.close()
+
+
+def test_failures_of_the_disk_name_the_file(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    store = DirectoryStore(str(tmp_path), create=True)
+    store.close()
+    for method in "read_file", "write_file", "remove", "make_directories":
+        monkeypatch.setattr(RealDisk, method, Mock(side_effect=OSError(errno.EIO, "broken")))
+    with pytest.raises(DamagedFileError, match="data/1"):
+        store.read("data/1")
+    with pytest.raises(BackupError, match="data/1"):
+        store.create("data/1", [])
+    with pytest.raises(BackupError, match="data/1"):
+        store.remove("data/1")
+    with pytest.raises(BackupError, match=tmp_path.name):
+        DirectoryStore(str(tmp_path), create=True)

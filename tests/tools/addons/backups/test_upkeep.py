@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -11,6 +12,7 @@ from pegel_tools.addons.backups.contents import each_data_file
 from pegel_tools.addons.backups.format import (
     DATA,
     MOMENTS,
+    BackupError,
     Extent,
     Moment,
     Piece,
@@ -132,3 +134,46 @@ def test_only_the_damaged_backup_is_blamed_until_it_is_repaired(store, tmp_path,
     found = verify(store)
     assert (found.moments, found.problems, found.is_last_sound) == (2, [], True)
     assert paths_in(store) == before
+
+
+def test_rewritten_files_are_joined_up_to_the_limit_unless_they_are_damaged(
+    store, tmp_path, monkeypatch
+):
+    for number in range(1, 7):
+        add_file(store, number, f"expired-{number}", f"needed-{number}")
+        add_moment(store, number, f"needed-{number}")
+    size = store.sizes(DATA)[batches_path(1)]
+    monkeypatch.setattr("pegel_tools.addons.backups.prune.FILE_BYTES", size)
+    flip_a_bit(tmp_path / batches_path(3))
+    assert prune(store, 0, execute=True) == (0, 5 * size // 2)
+    assert {
+        file.number: [piece.topic for piece in file.pieces] for file in each_data_file(store)
+    } == {
+        3: ["expired-3", "needed-3"],
+        7: ["needed-1", "needed-2"],
+        8: ["needed-4"],
+        9: ["needed-5", "needed-6"],
+    }
+    assert damage_path(3) in paths_in(store)
+
+
+def test_remains_of_unneeded_files_are_removed(store):
+    store.create(batches_path(1), [b"never described"])
+    add_file(store, 2, "expired")
+    store.remove(batches_path(2))
+    needed = add_backup(store, 3)
+    assert prune(store, MUCH_LATER, execute=True) == (0, len(b"never described"))
+    assert paths_in(store) == needed
+
+
+def test_verify_reads_all_files_even_in_a_store_that_it_cannot_write(store, tmp_path):
+    add_backup(store, 1)
+    add_backup(store, 2)
+    size, seen = store.sizes(DATA)[batches_path(1)], []
+    flip_a_bit(tmp_path / batches_path(1))
+    store.create(damage_path(2), [])
+    store.create = store.remove = Mock(side_effect=BackupError("read-only"))
+    found = verify(store, lambda *progress: seen.append(progress))
+    assert seen == [(size, 2 * size), (2 * size, 2 * size)]
+    assert (found.data_files, found.size, found.not_noted) == (2, 2 * size, "read-only")
+    assert (found.is_last_sound, found.is_last_incomplete) == (True, False)
