@@ -358,3 +358,45 @@ def _scrape(output: Path, host: str, token: str) -> int:
             return int(page.status)
     except urllib.error.HTTPError as error:
         return error.code
+
+
+def test_the_files_of_a_plan_and_who_may_read_them(tmp_path: Path) -> None:
+    def names(folder: Path) -> set[str]:
+        return set(os.listdir(folder))
+
+    output = tmp_path / "new" / "plan"
+    home, etc = output / "broker-1", output / "broker-1/etc"
+    assert _plan(output, "broker-1", "--registry") == ""
+    for path in output, output / "cluster.properties", *etc.iterdir():
+        assert not path.stat().st_mode & 0o077, path
+    assert (etc / "registry.password").read_text() == (output / "admin.password").read_text()
+    assert str(output / "admin.password") in (output / "admin.env").read_text()
+    certificate = x509.load_pem_x509_certificate((etc / "node.pem").read_bytes())
+    valid_for = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    assert {str(name.value) for name in valid_for} == {"broker-1", "localhost", "127.0.0.1", "::1"}
+    assert names(output / "prometheus") == {
+        "authority.pem",
+        "prometheus.token",
+        "prometheus.yml",
+        "rules",
+    }
+    assert names(output / "grafana")
+
+    before = names(home) | names(etc)
+    assert _plan(output, "--no-registry") == ""
+    assert before - names(home) - names(etc) == {
+        "pegel-registry.service",
+        "registry.env",
+        "registry.password",
+    }
+    assert names(home) == {
+        "etc",
+        "firewalld.xml",
+        "install.py",
+        "install.sh",
+        "pegel-mirror.service",
+        "pegel.service",
+        "pegel@.service",
+        "requirements.txt",
+        "ufw.profile",
+    }

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import socket
 from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
 from typing import cast
+from unittest.mock import Mock
 
 import click
 import pytest
@@ -19,12 +21,14 @@ from pegel_broker.local_cluster.directory_lock import NODE_LOCK
 from pegel_broker.local_cluster.layout import (
     ARBITER,
     BOTH,
+    FILE,
     OBSERVER,
     Layout,
     NodeLayout,
     load,
     load_current,
     plan,
+    write_durably,
 )
 from pegel_broker.local_cluster.supervisor import Supervisor
 from pegel_broker.membership.known_controllers import write_controllers
@@ -275,3 +279,33 @@ def test_ports_that_were_chosen_at_an_earlier_start_do_not_move(tmp_path: Path) 
     _start(tmp_path, Anywhere(), 9100)
     with Beside(9100) as ports, pytest.raises(click.ClickException, match="port 9100 is in use"):
         _start(tmp_path, ports)
+
+
+def test_a_layout_is_read_back_also_from_the_first_release(tmp_path: Path) -> None:
+    layout = Layout("id", {4: NodeLayout((1, 2, 3), ARBITER)}, 2, True, 9, [3], [4])
+    layout.save(tmp_path)
+    assert load(tmp_path) == layout
+    (tmp_path / FILE).write_text('{"cluster_id": "id", "ports": {"1": [1, 2, 3]}}')
+    assert load(tmp_path) == Layout("id", {1: NodeLayout((1, 2, 3), BOTH)})
+
+
+def test_taking_a_node_back_leaves_the_others_and_can_be_repeated(tmp_path: Path) -> None:
+    node = NodeLayout((1, 2, 3))
+    layout = Layout("id", {1: node, 2: node}, joining=[1, 2])
+    for name in "node-1", "node-2":
+        (tmp_path / name).mkdir()
+    for _ in range(2):
+        layout.take_back(tmp_path, 2)
+    assert load(tmp_path) == Layout("id", {1: node}, joining=[1])
+    assert sorted(os.listdir(tmp_path)) == [FILE, "node-1"]
+
+
+def test_on_a_full_disk_only_an_unchanged_file_counts_as_written(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    write_durably(tmp_path / "file", "old")
+    monkeypatch.setattr(RealDisk, "write_file", Mock(side_effect=OSError(errno.ENOSPC, "full")))
+    write_durably(tmp_path / "file", "old")
+    for name in "file", "missing":
+        with pytest.raises(OSError, match="full"):
+            write_durably(tmp_path / name, "new")

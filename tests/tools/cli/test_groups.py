@@ -4,18 +4,24 @@ from __future__ import annotations
 
 import json
 import signal
+from contextlib import nullcontext
+from dataclasses import replace
+from types import SimpleNamespace
+from unittest.mock import AsyncMock, call
 
 import pytest
 
 from dev.support.fake_broker import FakeCluster
 from pegel.admin.types import GroupDescription, GroupMember, PartitionLag
-from pegel.errors import PegelError
+from pegel.errors import GroupNotFoundError, PegelError
 from pegel.producer.lines import JsonLines, PlainLines
 from pegel.protocol.record_batch import decode_batch, encode_batch
-from pegel.types import TopicPartition
+from pegel.types import CommittedOffset, TopicPartition
+from pegel_tools.cli import groups
 from pegel_tools.cli.groups import _print_group
 from pegel_tools.cli.times import show_seconds
 from tests.tools.cli.harness import fake_cluster, pegel, start
+from tests.tools.cli.mocked import TIMEOUT, MockedCommand
 
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 
@@ -307,3 +313,132 @@ def test_lines_are_parsed_into_columns() -> None:
 def test_durations_are_readable() -> None:
     shown = [show_seconds(s) for s in (0.42, 12.7, 200, 18060, 187200)]
     assert shown == ["0.4 s", "12 s", "3 m 20 s", "5 h 1 m", "2 d 4 h"]
+
+
+MEMBER = GroupMember("id", "instance", "client", "host", (T0,), "consumer", 4)
+GROUP = GroupDescription("g", "Stable", "consumer", "range", 2, (MEMBER,), "consumer", 5)
+
+
+@pytest.fixture
+def command() -> MockedCommand:
+    """Both partitions of ``t`` have the offsets 2 to 8. The group is at 5 in the first one."""
+    command, consumer = MockedCommand(groups, groups.groups), AsyncMock()
+    topic = SimpleNamespace(partitions=[T0, T1])
+    command.admin.describe_topic.side_effect = lambda name, timeout: {"t": topic}[name]
+    command.admin.describe_group.side_effect = lambda name, timeout: {"g": GROUP}[name]
+    command.admin.group_offsets.return_value = {T0: CommittedOffset(5)}
+    consumer.beginning_offsets.return_value = {T0: 2, T1: 2}
+    consumer.end_offsets.return_value = {T0: 9, T1: 9}
+    consumer.offsets_at.return_value = {T0: 4, T1: 9}
+    command.client.consumer.return_value = nullcontext(consumer)
+    return command
+
+
+@pytest.mark.parametrize(
+    ("options", "offsets", "noted"),
+    [
+        ("--to-earliest", {T0: 2}, ["t:1"]),
+        ("--to-latest --topic=t:1", {T1: 9}, []),
+        ("--to-offset=3 --topic=t", {T0: 3, T1: 3}, []),
+        ("--to-offset=99 --topic=t:0,1", {T0: 9, T1: 9}, ["t:0,1"]),
+        ("--shift-by=-1 --topic=t", {T0: 4, T1: 8}, []),
+        ("--shift-by=-4 --topic=t", {T0: 2, T1: 5}, ["t:0"]),
+        ("--to-time=1h --topic=t", {T0: 4, T1: 9}, ["t:1"]),
+    ],
+)
+def test_only_the_chosen_offsets_are_reset(command, options, offsets, noted) -> None:
+    rows = command.rows("reset-offsets", "g", *options.split(), "--execute")
+    command.admin.alter_group_offsets.assert_awaited_once_with("g", offsets, timeout=TIMEOUT)
+    assert [row.partition(": ")[0] for row in rows if row.startswith("t:")] == noted
+
+
+def test_a_reset_shows_what_it_would_change(command) -> None:
+    words = "reset-offsets", "g", "--to-earliest"
+    assert command.rows(*words, "--topic=t")[1:3] == ["t 0 5 2 -3", "t 1 2"]
+    shown = {"group": "g", "offsets": [{"topic": "t", "partition": 0, "before": 5, "after": 2}]}
+    assert command.json(*words) == shown | {"executed": False, "members": 1}
+    command.admin.alter_group_offsets.assert_not_called()
+    assert command.json(*words, "--execute") == shown | {"executed": True, "members": 0}
+    command.admin.describe_group.side_effect = GroupNotFoundError("g")
+    assert command.json(*words)["members"] == 0
+
+
+@pytest.mark.parametrize(
+    ("mistake", "code"), [("--topic=t:2", 2), ("--topic=t:x", 2), ("--to-latest", 2), ("--json", 1)]
+)
+def test_a_reset_without_a_clear_target_changes_nothing(command, mistake, code) -> None:
+    command.admin.group_offsets.return_value = {}
+    command.run("reset-offsets", "g", "--to-earliest", "--execute", mistake, code=code)
+    command.admin.alter_group_offsets.assert_not_called()
+
+
+def test_only_the_named_group_is_deleted(command) -> None:
+    assert command.json("delete", "g") == {"deleted": ["g"]}
+    assert command.admin.mock_calls == [call.delete_group("g", timeout=TIMEOUT)]
+
+
+def test_the_values_of_the_list(command) -> None:
+    others = [
+        replace(GROUP, group=f"of-{kind}", protocol_type=kind) for kind in ("connect", "share", "")
+    ]
+    command.admin.list_groups.return_value = [GROUP, *others]
+    command.admin.describe_groups.return_value = {"g": GROUP}
+    assert command.rows("list", "--state=STABLE")[1:3] == [
+        "g Stable consumer 1 range 2",
+        "of-connect Stable consumer",
+    ]
+    assert command.admin.mock_calls == [
+        call.list_groups(states=("Stable",), timeout=TIMEOUT),
+        call.describe_groups(["g", "of-share", "of-"], timeout=TIMEOUT),
+    ]
+    assert command.json("list")["groups"][0] == {
+        "group": "g",
+        "state": "Stable",
+        "type": "consumer",
+        "members": 1,
+        "assignor": "range",
+        "coordinator": 2,
+    }
+    command.run("list", "--state=typo", code=2)
+
+
+def test_the_values_of_a_description(command) -> None:
+    command.admin.group_lag.return_value = [
+        PartitionLag("t", 0, CommittedOffset(5), 2, 9, 4, 1.23456),
+        PartitionLag("t", 1, None, 9, 9, 0, 0.0),
+    ]
+    summary, _, *rows = command.rows("describe", "g")
+    assert [digit for digit in summary if digit.isdigit()] == ["5", "1", "2", "4"]
+    assert rows == [f"t 0 5 9 4 {show_seconds(1.23456)} instance host 4", "t 1 none 9 0"]
+    command.admin.group_lag.assert_awaited_once_with("g", seconds=True, timeout=TIMEOUT)
+    found = command.json("describe", "g")
+    assert found.pop("members") == [
+        {
+            "member_id": "id",
+            "instance_id": "instance",
+            "client_id": "client",
+            "host": "host",
+            "type": "consumer",
+            "epoch": 4,
+            "partitions": [["t", 0]],
+        }
+    ]
+    assert found.pop("partitions")[0] == {
+        "topic": "t",
+        "partition": 0,
+        "committed": 5,
+        "start_offset": 2,
+        "end_offset": 9,
+        "lag": 4,
+        "lost": 0,
+        "lag_seconds": 1.235,
+    }
+    assert found == {
+        "group": "g",
+        "state": "Stable",
+        "type": "consumer",
+        "epoch": 5,
+        "assignor": "range",
+        "coordinator": 2,
+        "lag": 4,
+    }

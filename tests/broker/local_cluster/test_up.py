@@ -1,0 +1,110 @@
+"""The files that ``pegel up`` writes and removes, without starting its nodes."""
+
+from pathlib import Path
+from unittest.mock import ANY, Mock
+
+import pytest
+from click.testing import CliRunner, Result
+
+from pegel_broker.config import properties_file
+from pegel_broker.local_cluster import up
+from pegel_broker.local_cluster.layout import ARBITER, BOTH, OBSERVER, REPLICAS, load
+from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
+from tests.broker.local_cluster.fake_ports import Anywhere
+
+
+@pytest.fixture
+def data(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setattr(up, "Supervisor", Mock(**{"return_value.run.return_value": 0}))
+    monkeypatch.setattr(up, "Ports", Anywhere)
+    monkeypatch.setattr(up, "claim", lambda directory: f"the lock of {directory}")
+    monkeypatch.setattr(up, "reserve_port", lambda port, ports: ports.hold(port) and port)
+    registry = Mock(url="https://127.0.0.1:5000", user_info="admin:secret")
+    monkeypatch.setattr(up, "RegistryProcess", Mock(return_value=registry))
+    return tmp_path / "new" / "data"
+
+
+def start(data: Path, *options: str, code: int = 0) -> Result:
+    done = CliRunner().invoke(up.up, [f"--data-dir={data}", *options], catch_exceptions=False)
+    assert done.exit_code == code, done.output
+    return done
+
+
+def settings_of(data: Path, node: int = 1) -> dict[str, str]:
+    return properties_file.parse((data / f"node-{node}/server.properties").read_text())
+
+
+def test_nodes_keep_their_roles_and_ports(data):
+    start(
+        data,
+        "--brokers=1",
+        "--arbiters=1",
+        "--observers=1",
+        "--racks=a, b",
+        "--base-port=4000",
+        "--page-port=4100",
+    )
+    layout, nodes = load(data), [settings_of(data, node) for node in (1, 2, 3)]
+    assert [(node["process.roles"], node["broker.rack"]) for node in nodes] == [
+        (BOTH, "a"),
+        (ARBITER, "b"),
+        (OBSERVER, "a"),
+    ]
+    assert (layout.nodes[2].ports, layout.page, layout.replicas) == ((4001, 4004, 4007), 4100, 2)
+    for option in "--brokers=2", "--arbiters=0", "--observers=0", "--sasl":
+        start(data, option, code=1)
+    assert load(data) == layout
+
+
+def test_a_mistake_removes_only_a_directory_that_it_has_created(data):
+    mistake = "--brokers=1", "--topic=orders:1:2"
+    start(data, *mistake, code=2)
+    assert list(data.parent.iterdir()) == []
+    start(data, "--brokers=1", "--topic=orders:1:1")
+    start(data, *mistake, code=2)
+    assert load(data) is not None
+
+
+def test_only_the_number_of_replicas_outlasts_a_start(data):
+    start(data, "--brokers=2", f"--set={REPLICAS}=1", "--set=num.partitions=7", "--topic=orders")
+    told = start(data).stderr
+    assert [word for word in told.split() if "=" in word] == ["num.partitions=7"]
+    assert settings_of(data)[REPLICAS] == "1"
+
+
+def test_a_secured_cluster_stays_secured_and_keeps_its_secrets(data):
+    start(
+        data,
+        "--brokers=1",
+        "--rights",
+        "--tls",
+        "--registry-port=5000",
+        "--log-level=info",
+        "--log-format=json",
+    )
+    password = (data / "admin.password").read_text().strip()
+    for name in "admin.password", "users", "node.secret", "node-1/server.properties":
+        assert (data / name).stat().st_mode & 0o777 == 0o600
+    authority, certificate = data / "authority.pem", data / "node-1/certificate.pem"
+    access = "127.0.0.1:9092", ("admin", password), (authority, certificate)
+    up.RegistryProcess.assert_called_once_with(5000, access, data / "registry.log")
+    up.Supervisor.assert_called_once_with(
+        data, f"the lock of {data}", ANY, "info", "json", registry=up.RegistryProcess()
+    )
+    assert {"https://127.0.0.1:5000", "admin:secret"} <= set(settings_of(data).values())
+
+    assert "admin:secret" not in start(data, "--sasl").output
+    assert (data / "users").read_text() == f"admin:{password}\n"
+    expected = {
+        "listeners": "SASL_SSL://127.0.0.1:9092",
+        "listener.security.protocol.map": "CONTROLLER:SSL",
+        "ssl.keystore.location": str(certificate),
+        "ssl.truststore.location": str(authority),
+        "node.secret.file": str(data / "node.secret"),
+        "sasl.bootstrap.users.file": str(data / "users"),
+        "authorizer.class.name": STANDARD_AUTHORIZER,
+        "super.users": "User:admin",
+    }
+    assert expected.items() <= settings_of(data).items()
+    start(data, "--no-rights")
+    assert expected.keys() - settings_of(data).keys() == {"authorizer.class.name", "super.users"}
