@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+import pytest
+
 from dev.support.compaction_history import marker, records_of
 from dev.support.logs import (
     NOW,
     PATH,
     TOPIC_ID,
     Harness,
+    admit,
     config,
     drain,
     read_all,
@@ -25,10 +28,15 @@ from pegel_broker.log.compaction.cleaner import Cleaner
 from pegel_broker.log.compaction.decisions import (
     KeyMap,
     Rules,
+    SegmentSpan,
     Transactions,
+    cleanable,
     compact,
+    group,
+    is_due,
     written_between,
 )
+from pegel_broker.log.expiry import Jumps
 from pegel_broker.log.producers.aborted_transactions import AbortedTransaction
 
 DAY_MS = 86_400_000
@@ -441,3 +449,96 @@ async def test_the_lost_end_of_a_segment_is_not_a_gap() -> None:
     manager = await h.manager(_compacted(), page_cache_lost=True)
     found = manager.get("t", 0)
     assert (found.offline, found.log_end_offset) == (None, header.base_offset)
+
+
+def test_the_limits_of_age_and_size_are_exact() -> None:
+    spans = [SegmentSpan(base, base + 10, 100, newest_ms=50, oldest_ms=40) for base in (10, 20, 30)]
+    for min_lag_ms, count in (10, 2), (11, 1):
+        assert (
+            cleanable(spans, 20, safe_offset=30, now_ms=60, min_lag_ms=min_lag_ms) == spans[:count]
+        )
+    assert cleanable(spans, 0, safe_offset=40, now_ms=0, min_lag_ms=0) == spans
+    for first_dirty, max_lag_ms, due in (20, 20, False), (20, 19, True), (30, 19, False):
+        assert (
+            is_due(spans[:2], first_dirty, min_ratio=0.5, now_ms=60, max_lag_ms=max_lag_ms) == due
+        )
+    assert group(spans, max_bytes=200, max_offsets=99) == [spans[:2], spans[2:]]
+    assert group(spans, max_bytes=999, max_offsets=20) == [spans[:2], spans[2:]]
+
+
+def test_a_marker_gets_a_new_horizon_on_each_replica() -> None:
+    inside = _batch(
+        0, (b"k", b"1"), producer_id=7, producer_epoch=0, base_sequence=0, transactional=True
+    )
+    end = bytearray(_with_horizon(marker(1, 0, 7, commit=True)))
+    late = RULES._replace(now_ms=NOW + 2 * DAY_MS)
+    for chunk in inside + end, end:
+        *_, left = compact(chunk, _keys(1, end), late, ends_segment=False).batches
+        assert read_header(left).base_timestamp == late.horizon_ms
+    assert not compact(inside + end, _clean_below(2), late, ends_segment=False).changed
+    assert _left([end], _clean_below(2), late) == []
+    assert _left([end], _clean_below(2), late._replace(marked_epochs={7: 0})) == [(1, b"commit")]
+
+
+@pytest.mark.parametrize(
+    ("options", "stays"),
+    [
+        ({}, False),
+        ({"all_in_sync": lambda *key: key != ("t", 0)}, True),
+        ({"expiry_ms": lambda: NOW}, True),
+        ({"expiry_ms": lambda: NOW, "jumps": lambda: Jumps(((NOW, DAY_MS),))}, False),
+    ],
+)
+async def test_a_tombstone_expires_by_the_trusted_time_if_all_replicas_have_it(
+    options, stays
+) -> None:
+    harness = Harness()
+    manager = await harness.manager(config(cleanup_policy="compact", delete_retention_ms=DAY_MS))
+    log, cleaner = manager.create("t", 0, TOPIC_ID), Cleaner(harness.world, manager, **options)
+    for pair in (b"deleted", None), (b"other", b"1"):
+        log.append_as_leader(_batch(0, pair), 0, NOW)
+        log.high_watermark = log.log_end_offset
+        log.roll(NOW)
+        await drain()
+        assert await cleaner.clean(log)
+        harness.clock.now_ms += DAY_MS
+    assert [r.offset for r in records_of(await read_all(log))] == ([0, 1] if stays else [1])
+
+
+@pytest.mark.parametrize("policy", ["compact", "delete"])
+async def test_neither_an_open_transaction_nor_another_policy_is_compacted(policy) -> None:
+    harness = Harness()
+    manager = await harness.manager(config(cleanup_policy=policy))
+    log = manager.create("t", 0, TOPIC_ID)
+    admit(log, 7)
+    for more in (
+        {},
+        {},
+        {"producer_id": 7, "producer_epoch": 0, "base_sequence": 0, "transactional": True},
+    ):
+        log.append_as_leader(_batch(0, (b"k", b"1"), **more), 0, NOW)
+        log.high_watermark = log.log_end_offset
+        log.roll(NOW)
+    await drain()
+    assert await Cleaner(harness.world, manager).clean(log)
+    left = [r.offset for r in records_of(await read_all(log))]
+    assert left == ([1, 2] if policy == "compact" else [0, 1, 2])
+
+
+async def test_a_segment_keeps_its_last_offset_and_batches_larger_than_a_chunk(monkeypatch) -> None:
+    """After a crash, the last offset tells which segments a new one replaces."""
+    monkeypatch.setattr("pegel_broker.log.segments.rewriting.CHUNK_BYTES", 64)
+    harness = Harness()
+    manager = await harness.manager(config(cleanup_policy="compact"))
+    log = manager.create("t", 0, TOPIC_ID)
+    for keys in [b"other", b"k", b"k"], [b"k"]:
+        for key in keys:
+            log.append_as_leader(_batch(0, (key, b"1")), 0, NOW)
+        log.roll(NOW)
+    log.high_watermark = log.log_end_offset
+    await drain()
+    assert await Cleaner(harness.world, manager).clean(log)
+    left = [
+        (header.base_offset, header.record_count) for _, header in iter_batches(await read_all(log))
+    ]
+    assert left == [(0, 1), (2, 0), (3, 1)]

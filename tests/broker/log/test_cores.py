@@ -175,4 +175,5 @@ def test_retention_by_age_size_and_log_start_offset() -> None:
     assert expired(retention_ms=0, high_watermark=29) == 2
     assert expired(retention_bytes=250) == 2
     assert expired(retention_bytes=0) == 5
-    assert expired(log_start_offset=25) == 2
+    assert expired(log_start_offset=25) == expired(log_start_offset=20) == 2
+    assert expired(retention_bytes=300) == expired(retention_ms=3000) == 2

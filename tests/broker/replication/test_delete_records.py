@@ -126,3 +126,13 @@ async def test_the_low_watermark_is_that_of_the_slowest_live_replica() -> None:
         state = replica.core.state
         state.followers[2] = replace(state.followers[2], log_start_offset=2)
         assert await _trim(replicas, 1, 1) == DeleteRecordsResult(ErrorCode.NONE, 2)
+
+
+async def test_nothing_to_delete_and_a_partition_elsewhere_are_answered_at_once() -> None:
+    async with Replicas() as replicas:
+        await _with_ten_records(replicas)
+        manager = replicas.members[1].manager
+        assert manager.delete_records(TOPIC, 0, 0, 0) == DeleteRecordsResult(ErrorCode.NONE, 0)
+        replicas.commit([r.PartitionRecord(TOPIC_ID, 1, (2,), (2,), 2)])
+        replicas.tell()
+        assert manager.delete_records(TOPIC, 1, 0, 0).error is ErrorCode.NOT_LEADER_OR_FOLLOWER

@@ -6,10 +6,13 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.logs import NOW, Harness, batch, config, drain, settle
 from dev.support.replicas import TOPIC, TOPIC_ID, Member, Replicas
 from dev.support.waiting import until
+from pegel_broker.replication.metadata.open_replica import drop_log, open_log
 from pegel_controller.metadata import MetadataDelta, MetadataImage, image
 from pegel_controller.metadata import records as r
+from pegel_controller.metadata.quorum_recovery import EPOCH_STEP
 from pegel_controller.metadata.snapshot import decode_snapshot, encode_snapshot
 
 
@@ -65,3 +68,63 @@ def test_deleted_topics_are_remembered_in_snapshots_for_a_limited_time(
         known = known.apply([r.TopicRecord("t", UUID(int=n)), r.TopicRemovedRecord(UUID(int=n))], n)
     assert [topic.int for topic in known.removed_topics] == [6, 7, 8, 9, 10]
     assert decode_snapshot(encode_snapshot(known)) == known
+
+
+def _image(topic_id: UUID, epoch: int, isr: tuple[int, ...] = (2,)) -> MetadataImage:
+    return MetadataImage().apply(
+        [
+            r.TopicRecord(TOPIC, topic_id),
+            r.PartitionRecord(topic_id, 0, (1, 2), isr, 2),
+            r.PartitionChangeRecord(topic_id, 0, isr, (), (), 2, epoch, 1),
+        ],
+        1,
+    )
+
+
+@pytest.mark.parametrize(
+    ("partition", "written", "leader_epoch", "was_in_sync", "is_kept"),
+    [
+        pytest.param(0, [5], 5, False, False, id="moved away"),
+        pytest.param(0, [5], 4, True, True, id="newer than the metadata"),
+        pytest.param(0, [5], EPOCH_STEP, False, True, id="from before a recovery"),
+        pytest.param(0, [5], EPOCH_STEP, True, False, id="in sync since the recovery"),
+        pytest.param(0, [5, EPOCH_STEP], EPOCH_STEP, False, False, id="written since the recovery"),
+        pytest.param(1, [5], 5, False, True, id="unknown partition"),
+        pytest.param(1, [], 5, False, False, id="empty"),
+    ],
+)
+async def test_a_log_is_deleted_only_if_others_have_its_records(
+    partition, written, leader_epoch, was_in_sync, is_kept
+):
+    logs = await Harness().manager()
+    log, bystander = logs.create(TOPIC, partition, TOPIC_ID), logs.create(TOPIC, 2, TOPIC_ID)
+    for epoch in written:
+        log.append_as_leader(batch(), epoch, NOW)
+    await settle(log)
+    drop_log(logs, _image(TOPIC_ID, leader_epoch), log, was_in_sync=was_in_sync)
+    await drain()
+    assert (logs.logs(), len(logs.set_aside())) == ([bystander], is_kept)
+
+
+@pytest.mark.parametrize(
+    ("topic_id", "epoch", "isr", "is_offline", "end"),
+    [
+        (TOPIC_ID, 5, (1, 2), False, 1),
+        (TOPIC_ID, 4, (2,), True, 1),
+        (UUID(int=5), 5, (1, 2), True, 1),
+        (UUID(int=5), 5, (2,), False, 0),
+    ],
+)
+async def test_a_log_that_contradicts_the_metadata_is_not_used(
+    topic_id, epoch, isr, is_offline, end
+):
+    logs, known, settings = (
+        await Harness().manager(),
+        _image(topic_id, epoch, isr),
+        config(retention_ms=5),
+    )
+    logs.create(TOPIC, 0, TOPIC_ID).append_as_leader(batch(), 5, NOW)
+    await drain()
+    log = open_log(logs, known, 1, (TOPIC, 0), topic_id, known.partition(TOPIC, 0), settings)
+    assert (log.offline is not None, log.log_end_offset) == (is_offline, end)
+    assert is_offline or (log.topic_id, log.config) == (topic_id, settings)

@@ -1,0 +1,188 @@
+"""What a follower appends, truncates or ignores for one response of its leader."""
+
+from contextlib import asynccontextmanager
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from dev.support.logs import NOW, TOPIC_ID, Harness, drain, settle
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.fetch import EpochEndOffset, PartitionData
+from pegel.protocol.record_batch import encode_batch
+from pegel_broker.log.errors import NoRoomError
+from pegel_broker.log.stats import ReplicationStats
+from pegel_broker.replication.follower import copying
+from pegel_broker.replication.follower.fetcher_session import FetcherSession
+from pegel_broker.replication.partition.partition import Follower, Idle
+from pegel_controller.metadata import MetadataImage
+from pegel_controller.metadata.quorum_recovery import EPOCH_STEP
+
+KEY = TOPIC_ID.int, 0
+OUT_OF_RANGE = ErrorCode.OFFSET_OUT_OF_RANGE
+
+
+def batches(*offsets: int, epoch: int = 2) -> memoryview:
+    encoded = (
+        encode_batch([b"x"], timestamps=NOW, base_offset=n, leader_epoch=epoch) for n in offsets
+    )
+    return memoryview(bytearray().join(encoded))
+
+
+def diverging(epoch: int, end: int, start: int = 0) -> dict:
+    return {
+        "diverging_epoch": EpochEndOffset(epoch=epoch, end_offset=end),
+        "log_start_offset": start,
+    }
+
+
+class Following:
+    """The log has offsets 0 to 2 of epoch 0, which are committed, and 3 to 5 of epoch 2."""
+
+    def __init__(self, logs, epoch: int, is_throttled: bool) -> None:
+        self.logs, self.log = logs, logs.create("t", 0, TOPIC_ID)
+        self.log.append_as_follower(batches(0, 1, 2, epoch=0), 9)
+        self.log.append_as_follower(batches(3, 4, 5), 9)
+        self.log.high_watermark = 3
+        core = Mock(partition=0, state=Follower(1, epoch), high_watermark=3)
+        self.replica = Mock(topic_id=TOPIC_ID, key=("t", 0), core=core, log=self.log)
+        self.session, self.stats, self.told = FetcherSession(1000), ReplicationStats(), Mock()
+        self.copier = copying.RecordCopier(
+            self.session,
+            SimpleNamespace(monotonic=lambda: 0),
+            SimpleNamespace(image=MetadataImage()),
+            self.stats,
+            on_caught_up=self.told.caught_up if is_throttled else None,
+            on_refused=self.told.refused,
+            on_no_room=self.told.no_room,
+            on_resumed=self.told.resumed,
+        )
+        self.timers = []
+        self.copier._loop = SimpleNamespace(call_later=lambda *timer: self.timers.append(timer))
+        self.copier.add(self.replica)
+        self.partition = self.session.partitions[KEY]
+
+    def receive(self, *, asked: int = 6, after_others: int = 1, **fields) -> int:
+        """Returns the number of turns that the response has taken."""
+        self.partition.asked = (asked, 0, 0, 0, 0)
+        self.session.dirty.clear()
+        partitions = [PartitionData(partition_index=9)] * after_others + [PartitionData(**fields)]
+        self.copier.take(
+            SimpleNamespace(responses=[SimpleNamespace(topic_id=TOPIC_ID, partitions=partitions)])
+        )
+        return next(turns for turns in range(1, 9) if not self.copier.copy_some())
+
+    def run_timer(self) -> float:
+        self.session.dirty.clear()
+        seconds, callback, *arguments = self.timers.pop(0)
+        callback(*arguments)
+        return seconds
+
+    def is_fetched_next(self) -> bool:
+        return self.partition.may_fetch and list(self.session.dirty) == [KEY]
+
+
+@asynccontextmanager
+async def following(epoch: int = 3, *, is_throttled: bool = False):
+    follower = Following(await Harness().manager(), epoch, is_throttled)
+    assert follower.copier.unwritten() == [KEY]
+    await settle(follower.log)
+    assert (follower.copier.unwritten(), follower.copier.has_stored) == ([], False)
+    yield follower
+    await follower.logs.close()
+
+
+@pytest.mark.parametrize("limit", ["TAKEN_AT_ONCE", "THROTTLED_AT_ONCE"])
+async def test_a_large_response_is_appended_in_turns(limit, monkeypatch):
+    monkeypatch.setattr(copying, limit, 2)
+    monkeypatch.setattr(copying, "PARTITIONS_AT_ONCE", 2)
+    records, is_throttled = batches(6, 7, 8, 9), limit == "THROTTLED_AT_ONCE"
+    async with following(is_throttled=is_throttled) as follower:
+        assert follower.receive(records=records, high_watermark=10, after_others=2) == 3
+        assert follower.log.log_end_offset == follower.partition.leader_high_watermark == 10
+        assert follower.copier.taken == follower.stats.received_bytes == len(records)
+        assert (follower.copier.unwritten(), follower.copier.has_stored) == ([KEY], True)
+        assert follower.is_fetched_next()
+        assert [call.args for call in follower.told.mock_calls] == [
+            (follower.replica,)
+        ] * is_throttled
+
+
+@pytest.mark.parametrize("change", ["no leader", "new epoch", "truncating"])
+async def test_a_response_for_an_earlier_state_is_ignored(change):
+    async with following() as follower:
+        if change == "truncating":
+            follower.partition.truncating = True
+        else:
+            follower.replica.core.state = Idle(3) if change == "no leader" else Follower(1, 4)
+        assert follower.receive(records=batches(6)) == 1
+        assert follower.log.log_end_offset == 6
+
+
+async def test_a_repeated_response_counts_only_for_its_offsets():
+    async with following() as follower:
+        for refusal in (
+            {"error_code": OUT_OF_RANGE, "log_start_offset": 2},
+            diverging(0, 1, start=2),
+        ):
+            follower.receive(asked=5, **refusal)
+            assert follower.log.log_start_offset == 0
+        follower.receive(asked=5, records=batches(5, 6), log_start_offset=5)
+        assert (follower.log.log_start_offset, follower.log.log_end_offset) == (3, 6)
+        assert follower.copier.has_stored
+        assert follower.is_fetched_next()
+
+
+@pytest.mark.parametrize("epoch", [3, EPOCH_STEP], ids=["usually", "after a recovery"])
+@pytest.mark.parametrize(
+    ("response", "start", "end"),
+    [
+        (diverging(2, 4), 0, 4),
+        (diverging(1, 5), 0, 3),
+        (diverging(0, 0), 0, 0),
+        (diverging(0, 1, start=1), 1, 1),
+        ({"error_code": OUT_OF_RANGE, "log_start_offset": 9}, 9, 9),
+    ],
+)
+async def test_a_log_is_cut_where_it_leaves_the_leaders(epoch, response, start, end):
+    async with following(epoch) as follower:
+        assert follower.receive(**response) == 1
+        assert (follower.partition.may_fetch, list(follower.session.dirty)) == (False, [KEY])
+        follower.session.dirty.clear()
+        await drain()
+        assert (follower.log.log_start_offset, follower.log.log_end_offset) == (start, end)
+        follower.replica.on_truncated.assert_called_once_with(6, restarted=start > 0)
+        assert follower.stats.high_watermark_backwards == (end == 0)
+        assert len(follower.logs.set_aside()) == (epoch == EPOCH_STEP)
+        assert follower.is_fetched_next()
+
+
+async def test_errors_double_the_pause_until_a_fetch_succeeds():
+    async with following() as follower:
+        pauses = []
+        for _ in range(6):
+            follower.receive(error_code=ErrorCode.NOT_LEADER_OR_FOLLOWER, log_start_offset=9)
+            assert (follower.partition.may_fetch, list(follower.session.dirty)) == (False, [KEY])
+            pauses.append(follower.run_timer())
+            assert follower.is_fetched_next()
+        assert pauses == [0.02, 0.04, 0.08, 0.16, 0.32, 0.5]
+        follower.receive()
+        follower.receive(records=batches(2))
+        follower.told.refused.assert_called_once_with(follower.replica)
+        assert (follower.run_timer(), follower.log.log_end_offset) == (0.02, 6)
+        assert follower.is_fetched_next()
+
+
+async def test_a_full_follower_asks_for_records_again_when_it_has_room():
+    async with following() as follower:
+        follower.replica.log = log = Mock(state=follower.log.state)
+        log.append_as_follower.side_effect = NoRoomError("full")
+        follower.receive(records=batches(6), log_start_offset=2)
+        log.delete_records_before.assert_called_once_with(2)
+        follower.told.no_room.assert_called_once()
+        assert list(follower.session.dirty) == [KEY]
+        for is_full in True, True, False:
+            log.checkpoints.directory.room.refuses_all = is_full
+            assert follower.run_timer() == copying.NO_ROOM_BACK_OFF
+            assert follower.partition.lacks_room == is_full
+        assert follower.is_fetched_next()
