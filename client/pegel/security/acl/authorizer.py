@@ -67,7 +67,7 @@ class Authorizer:
         self._rules: dict[_Place, dict[str, dict[Rule, None]]] = {}
         self._places: dict[str, dict[_Place, None]] = {}  # by principal
         self._lengths: dict[int, Counter[int]] = {}  # of prefixes, by resource type
-        self._remembered: dict[tuple[str, str, int, int, str], bool] = {}
+        self._remembered: dict[tuple[str, str, int, int, str | None], bool] = {}
         self._count = 0
         for rule in rules:
             self.add(rule)
@@ -171,8 +171,8 @@ class Authorizer:
         """Like ``allows``; a right without a name means any resource of its type."""
         if right.name:
             return self.allows(principal, address, *right)
-        # No resource has an empty name, so this cannot collide with other cached decisions.
-        asked = (principal, address, *right)
+        # A client can ask for a resource with an empty name, which is another question.
+        asked = (principal, address, right.operation, right.resource, None)
         known = self._remembered.get(asked)
         if known is None:
             known = self._remembered[asked] = self._decide_any(principal, address, right).allowed

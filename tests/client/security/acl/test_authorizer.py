@@ -327,3 +327,56 @@ def test_decisions_about_long_names_are_not_cached() -> None:
         assert tracemalloc.get_traced_memory()[0] < 1_000_000
     finally:
         tracemalloc.stop()
+
+
+WRITER = Rule(
+    Resource.TOPIC, Pattern.LITERAL, "orders", "User:a", "::1", Operation.WRITE, Permission.ALLOW
+)
+ANY_TOPIC = Right(Operation.WRITE, Resource.TOPIC, "")
+
+
+def test_a_request_for_an_empty_name_does_not_decide_about_any_topic() -> None:
+    authorizer = Authorizer(rules=[WRITER])
+    for _ in range(2):
+        assert not authorizer.allows("User:a", "::1", *ANY_TOPIC)
+        assert authorizer.has("User:a", "::1", ANY_TOPIC)
+
+
+@pytest.mark.parametrize(
+    ("change", "is_allowed"),
+    [
+        ({}, False),
+        ({"name": "*"}, False),
+        ({"name": "o", "pattern": Pattern.PREFIXED}, False),
+        ({"pattern": Pattern.PREFIXED}, False),
+        ({"name": "o"}, True),
+        ({"host": "::2"}, True),
+        ({"operation": Operation.READ}, True),
+        ({"resource": Resource.GROUP}, True),
+    ],
+)
+def test_some_topic_is_allowed_unless_a_denial_covers_it(change, is_allowed) -> None:
+    authorizer = Authorizer(rules=[WRITER._replace(permission=Permission.DENY, **change), WRITER])
+    assert authorizer.has("User:a", "0::1%lo", ANY_TOPIC) == is_allowed
+    decision = authorizer.explain(
+        "User:a", "::1", Right(Operation.IDEMPOTENT_WRITE, Resource.CLUSTER)
+    )
+    assert decision == ((True, BY_RULE, WRITER) if is_allowed else (False, NO_RULE, None))
+
+
+def test_each_decision_has_its_reason() -> None:
+    denial = WRITER._replace(principal="User:b", permission=Permission.DENY)
+    authorizer = Authorizer(["User:root"], rules=[WRITER, denial])
+    right = ANY_TOPIC._replace(name="orders")
+    assert [
+        authorizer.explain(f"User:{name}", "::1", right) for name in ("root", "a", "b", "c")
+    ] == [
+        (True, SUPER_USER, None),
+        (True, BY_RULE, WRITER),
+        (False, BY_RULE, denial),
+        (False, NO_RULE_ALLOWS, None),
+    ]
+
+
+def test_a_range_does_not_include_an_unknown_address() -> None:
+    assert not includes("0.0.0.0/0", "unknown")
