@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import asyncio
+from unittest.mock import AsyncMock
 
 import pytest
 
 from dev.support.node import NodeUnderTest, RawClient, running_node
+from pegel.errors import PegelError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import alter_share_group_offsets as a
 from pegel.protocol.messages import delete_groups as dg
 from pegel.protocol.messages import delete_share_group_offsets as d
+from pegel.protocol.messages import describe_share_group_offsets as s
 from pegel.protocol.messages import describe_share_partitions as dp
 from pegel.protocol.messages import offset_commit as oc
 from pegel.protocol.messages import offset_delete as od
@@ -332,3 +335,38 @@ async def test_nobody_joins_while_the_progress_is_deleted_or_changed(
         assert joined == [ErrorCode.COORDINATOR_LOAD_IN_PROGRESS] * 4
         await join()
         assert joined[-1] == 0
+
+
+async def test_what_is_unknown_of_a_partition_is_not_made_up(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    async def places(*names: str) -> list[tuple[int, ...]]:
+        topics = [
+            s.DescribeShareGroupOffsetsRequestTopic(topic_name=name, partitions=[1])
+            for name in names
+        ]
+        asked = s.DescribeShareGroupOffsetsRequestGroup(group_id="workers", topics=topics or None)
+        request = s.DescribeShareGroupOffsetsRequest(groups=[asked])
+        (group,) = (await client.ask(request, 1, s.DescribeShareGroupOffsetsResponse)).groups
+        return [
+            (p.partition_index, p.start_offset, p.lag, p.error_code)
+            for t in group.topics
+            for p in t.partitions
+        ]
+
+    async with running_node() as node:
+        await node.create("jobs", partitions=2)
+        client = await coordinator(node)
+        await jobs(node, b"a", b"b")
+        assert await alter(client, 1) == 0
+        assert await places() == [(0, 1, 1, 0)]
+        assert await places("jobs", "missing") == [(1, -1, -1, 0)] * 2
+        error = ErrorCode.NOT_COORDINATOR
+        summaries = [(error, 0, 0, -1, -1), *[(ErrorCode.NONE, 0, 0, 1, 0)] * 2]
+        monkeypatch.setattr(Persister, "summary", AsyncMock(side_effect=summaries))
+        assert await places() == [(0, -1, -1, error)]
+        assert await places("jobs") == [(1, 1, 0, 0)]
+        monkeypatch.setattr(
+            node.node.broker.peers, "ask", AsyncMock(side_effect=PegelError("down"))
+        )
+        assert await places() == [(0, 1, -1, 0)]

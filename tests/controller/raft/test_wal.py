@@ -256,3 +256,41 @@ def test_a_snapshot_that_a_crash_has_cut_short_is_removed(tmp_path: Path) -> Non
     log, found = _open(tmp_path)
     log.close()
     assert (found.snapshot, [*tmp_path.glob("*.tmp")]) == (None, [])
+
+
+def _reopened(disk: MemoryDisk) -> tuple[WriteAheadLog, Recovered]:
+    """With a segment for each append."""
+    log = WriteAheadLog(disk, "/wal", 1)
+    return log, log.recover()
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_exactly_the_covered_segments_are_removed(restarts: bool) -> None:
+    log, _ = _reopened(disk := MemoryDisk())
+    for first in 1, 4, 7:
+        log.append(None, [_entry(first + n, 1) for n in range(3)], None, sync=True)
+    if restarts:
+        log, _ = _reopened(disk)
+    for index, left in (0, 3), (2, 3), (3, 2), (5, 2), (9, 1):
+        log.compact(index)
+        assert len(disk.list_directory("/wal")) == left
+    with pytest.raises(RaftError):  # there is no snapshot in their place
+        _reopened(disk)
+
+
+@pytest.mark.parametrize("flag", [False, True])
+def test_a_vote_outlasts_its_segment_and_a_crash_in_the_next(flag: bool) -> None:
+    log, _ = _reopened(disk := MemoryDisk())
+    state = HardState(3, 2, 0, is_new=flag, knows_cluster=not flag)
+    log.append(None, [], state, sync=True)
+    disk.write_file(f"/wal/{3:020d}.wal", b"")
+    log, _ = _reopened(disk)
+    log.compact(0)
+    assert _reopened(disk)[1] == Recovered(state)
+
+
+def test_a_gap_between_entries_is_an_error() -> None:
+    log, _ = _reopened(disk := MemoryDisk())
+    log.append(None, [_entry(1, 1), _entry(3, 1)], None, sync=True)
+    with pytest.raises(RaftError, match=r"2\.wal"):
+        _reopened(disk)

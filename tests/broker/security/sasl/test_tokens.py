@@ -242,3 +242,18 @@ async def test_new_keys_are_loaded_and_old_ones_kept_while_their_location_is_una
         await issuer.prove(SigningKey("newer").token())
     assert place.looks == 3
     assert (await issuer.prove(new.token())).user == "alice"
+
+
+def test_a_token_is_valid_exactly_within_its_times_and_the_skew() -> None:
+    token = KEY.token(iat=0, nbf=1000, exp=1000, jti=5)
+    assert [prove(token, KEYS, RULES, now).lifetime for now in (970, 1029)] == [60, 1]
+    for now in 969, 1030:
+        with pytest.raises(TokenRefusedError):
+            prove(token, KEYS, RULES, now)
+
+
+def test_useless_keys_do_not_hide_a_good_one_without_an_id() -> None:
+    good = {name: value for name, value in KEY.public.items() if name != "kid"} | {"use": "sig"}
+    entries = [{"kty": "oct", "alg": "HS256"}, good | {"use": "enc"}, {"kty": "RSA"}, good]
+    (key,) = read_key_set(json.dumps({"keys": entries}).encode())
+    assert prove(KEY.token(), [key], RULES, time.time()).user == "alice"
