@@ -60,6 +60,9 @@ TOOLS = {
     "bit-flips": Tool(
         "dev.campaigns.bit_flips", "flip a bit on each broker under load; nobody intervenes"
     ),
+    "mutants": Tool(
+        "dev.mutants", "plant small bugs in dangerous code; list those that tests miss"
+    ),
     "check-cost": Tool("dev.measure.check_cost", "measure what the background check of logs costs"),
     "turns": Tool("dev.measure.turns", "measure how long each request holds the event loop"),
     "compatibility": Tool(
