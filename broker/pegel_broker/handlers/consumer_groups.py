@@ -20,6 +20,7 @@ from pegel.protocol.messages.consumer_group_heartbeat import (
     ConsumerGroupHeartbeatResponse,
 )
 from pegel.protocol.schema import Message
+from pegel.runtime.steps import Steps
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.coordinator.feature_levels import consumer_groups_offered
 from pegel_broker.coordinator.group.consumer.group import ConsumerGroup
@@ -28,7 +29,7 @@ from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.group_membership import caller_of, group_response, modern_group
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
-from pegel_broker.handlers.turns import Steps, stepwise
+from pegel_broker.handlers.turns import stepwise
 from pegel_controller.metadata import MetadataImage
 
 NOT_OFFERED = (
@@ -119,8 +120,8 @@ def _describe(broker: Broker, group_id: str, operations: int) -> DescribedGroup:
 
 def _member(group: ConsumerGroup, member: ConsumerMember, image: MetadataImage) -> Member:
     held: dict[UUID, set[int]] = {}
-    for topic_id, partition in member.holds():
-        held.setdefault(topic_id, set()).add(partition)
+    for topic_id, partitions in (*member.assigned.items(), *member.revoking.items()):
+        held.setdefault(topic_id, set()).update(partitions)
     return Member(
         member_id=member.member_id,
         instance_id=member.instance_id,

@@ -202,8 +202,10 @@ class Request(NamedTuple):
     close: Callable[[Exception], None] | None = None
     # Whether responses to other requests of the connection are ready, and wait for their turn.
     holds_up_responses: Callable[[], bool] = bool
-    # Runs the rest of a produce request, and handles no later request of the connection meanwhile.
-    run_alone: Callable[[Coroutine[Any, Any, Answer]], asyncio.Future[Answer]] | None = None
+    # Runs the rest of a request, and handles no later request of the connection meanwhile.
+    run_alone: Callable[[Coroutine[Any, Any, Answer]], asyncio.Future[Answer]] = (
+        asyncio.ensure_future
+    )
 
     @property
     def address(self) -> str:

@@ -16,6 +16,8 @@ from pegel.protocol.messages.find_coordinator import (
     FindCoordinatorResponse,
 )
 from pegel.protocol.schema import Message
+from pegel.runtime.steps import Steps, listed
+from pegel.runtime.turns import completed, in_turns
 from pegel_broker.coordinator.manager import internal_topic
 from pegel_broker.coordinator.runtime.kinds import FOR_CLIENTS, TRANSACTIONS, CoordinatorKind
 from pegel_broker.coordinator.transaction.level import transactions_offered
@@ -40,14 +42,14 @@ def find_coordinator(request: Request) -> Answer:
         kind = None
     if kind is not None and kind.topic not in broker.image.topics_by_name:
         return _create_then_respond(request, message, kind)
-    return _respond(request, message, kind)
+    return in_turns(_respond(request, message, kind))
 
 
 async def _create_then_respond(
     request: Request, message: FindCoordinatorRequest, kind: CoordinatorKind
 ) -> Message:
     await ensure_topic(request.broker, kind.topic)
-    return _respond(request, message, kind)
+    return await completed(_respond(request, message, kind))
 
 
 async def ensure_topic(broker: Broker, name: str) -> None:
@@ -78,7 +80,7 @@ async def _create(broker: Broker, name: str) -> None:
 
 def _respond(
     request: Request, message: FindCoordinatorRequest, kind: CoordinatorKind | None
-) -> FindCoordinatorResponse:
+) -> Steps[Message]:
     if request.version < 4:
         found = _find(request, message, kind, message.key)
         return FindCoordinatorResponse(
@@ -89,9 +91,8 @@ def _respond(
             port=found.port,
         )
     keys = message.coordinator_keys[:MAX_KEYS]
-    return FindCoordinatorResponse(
-        coordinators=[_find(request, message, kind, key) for key in keys]
-    )
+    coordinators = yield from listed(_find(request, message, kind, key) for key in keys)
+    return FindCoordinatorResponse(coordinators=coordinators)
 
 
 def _find(

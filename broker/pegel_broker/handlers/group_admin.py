@@ -22,6 +22,7 @@ from pegel.protocol.messages.describe_groups import (
 )
 from pegel.protocol.messages.list_groups import ListedGroup, ListGroupsRequest, ListGroupsResponse
 from pegel.protocol.schema import Message
+from pegel.runtime.steps import Steps
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
 from pegel_broker.coordinator.group.classic.states import State
 from pegel_broker.coordinator.group.registry import Group, state_of, type_of
@@ -29,7 +30,7 @@ from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.group_membership import ask_group
 from pegel_broker.handlers.registry import delete_addon_group, handles
 from pegel_broker.handlers.response_fields import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
-from pegel_broker.handlers.turns import Steps, stepwise
+from pegel_broker.handlers.turns import stepwise
 
 SAYS_THAT_A_GROUP_IS_MISSING = 6  # from this version of DescribeGroups on (KIP-1043)
 # After this many, other tasks get a turn.

@@ -7,9 +7,10 @@ returns only such offsets. From version 10 on, both have topic ids instead of na
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Sequence
-from itertools import groupby, starmap
+from collections.abc import Callable, Iterable, Sequence
+from itertools import groupby, islice, starmap
 from operator import itemgetter
+from typing import TypeVar
 from uuid import UUID
 
 from pegel.protocol.api_keys import ApiKey
@@ -40,21 +41,25 @@ from pegel.protocol.messages.offset_fetch import (
 )
 from pegel.protocol.messages.txn_offset_commit import TxnOffsetCommitRequestTopic
 from pegel.protocol.schema import Message
+from pegel.runtime.steps import Steps, listed
+from pegel.runtime.turns import completed, in_turns
 from pegel_broker.coordinator.group.consumer.offsets import may_fetch
 from pegel_broker.coordinator.group.offsets import NO_EXPIRY, CommittedOffset
 from pegel_broker.coordinator.group.records import OffsetCommitValue
 from pegel_broker.coordinator.group.shard import GroupShard, OffsetToCommit
-from pegel_broker.coordinator.lost_ends.offsets import OffsetCheck
+from pegel_broker.coordinator.lost_ends.offsets import OffsetCheck, StoredOffsets
 from pegel_broker.coordinator.runtime.runtime import coordinator_error
 from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.group_membership import group_response
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import partition_errors
-from pegel_broker.handlers.turns import Steps, completed, in_turns
+from pegel_broker.handlers.turns import in_order
 from pegel_controller.config.kinds import LONG_MAX
 
 PartitionKey = tuple[str, int]
 _Row = tuple[int, CommittedOffset, ErrorCode]
+_Rows = list[tuple[str, list[_Row]]]
+T = TypeVar("T")
 _BY_ID = 10
 _STABLE = ErrorCode.NONE
 _NOTHING = CommittedOffset(-1, -1, "", -1, -1, UUID(int=0))
@@ -62,9 +67,13 @@ _NOTHING = CommittedOffset(-1, -1, "", -1, -1, UUID(int=0))
 
 @handles(ApiKey.OFFSET_COMMIT)
 def offset_commit(request: Request) -> Answer:
+    return in_order(request, _commit(request))
+
+
+def _commit(request: Request) -> Steps[Answer]:
     message, broker = request.message, request.broker
     assert isinstance(message, OffsetCommitRequest)
-    offsets, unknown = known_offsets(
+    offsets, unknown = yield from known_offsets(
         broker,
         message.topics,
         message.retention_time_ms,  # in versions 2 to 4
@@ -95,7 +104,7 @@ def known_offsets(
     retention_ms: int = -1,
     *,
     by_id: bool = False,
-) -> tuple[list[OffsetToCommit], dict[PartitionKey, ErrorCode]]:
+) -> Steps[tuple[list[OffsetToCommit], dict[PartitionKey, ErrorCode]]]:
     """The offsets that can be committed, and errors for partitions that do not exist.
 
     ``by_id``: the topics have only ids. Those that exist are given their names here.
@@ -106,8 +115,10 @@ def known_offsets(
     expires = min(now_ms + retention_ms, LONG_MAX) if retention_ms >= 0 else NO_EXPIRY
     offsets: list[OffsetToCommit] = []
     unknown: dict[PartitionKey, ErrorCode] = {}
+    # The offsets must not pass to a topic that is created again between two steps.
+    known = broker.image.topics_by_name
     for topic in topics:
-        state = broker.image.topics_by_name.get(topic.name)
+        state = known.get(topic.name)
         for p in topic.partitions:
             if state is None or not 0 <= p.partition_index < len(state.partitions):
                 unknown[topic.name, p.partition_index] = (
@@ -126,6 +137,7 @@ def known_offsets(
                 log_epoch=state.partitions[p.partition_index].leader_epoch,
             )
             offsets.append(OffsetToCommit(topic.name, p.partition_index, value))
+        yield 1 + len(topic.partitions)
     return offsets, unknown
 
 
@@ -199,59 +211,40 @@ def _fetched(
         fetch = _fetch_group_by_ids if request.version >= _BY_ID else _fetch_group
         response = OffsetFetchResponse()
         for group in groups.values():
-            found = fetch(broker, unsettled, group, message.require_stable)
+            found = yield from fetch(broker, unsettled, group, message.require_stable)
             response.groups.append(found)
-            yield 2 + sum(len(topic.partitions) for topic in found.topics)
+            yield 2
         return response
     wanted = (
         None if message.topics is None else [(t.name, t.partition_indexes) for t in message.topics]
     )
-    error, shard = _shard_of(broker, unsettled, message.group_id, wanted)
+    error, shard = _shard_of(broker, unsettled, message.group_id)
+    rows: _Rows = []
+    if shard is not None:
+        error, rows = _offsets(
+            broker.coordinators.offset_check,
+            shard,
+            message.group_id,
+            wanted,
+            message.require_stable,
+        )
     if error and request.version >= 2:
         return OffsetFetchResponse(error_code=error)
-    return OffsetFetchResponse(
-        topics=[
-            OffsetFetchResponseTopic(
-                name=topic,
-                partitions=[
-                    OffsetFetchResponsePartition(
-                        partition_index=partition,
-                        committed_offset=found.offset,
-                        committed_leader_epoch=found.leader_epoch,
-                        metadata=found.metadata,
-                        error_code=error or unstable,
-                    )
-                    for partition, found, unstable in partitions
-                ],
-            )
-            for topic, partitions in _offsets(
-                shard,
-                message.group_id,
-                wanted,
-                message.require_stable,
-                broker.coordinators.offset_check,
-            )
-        ]
-    )
+    if error:
+        rows = [(topic, [(p, _NOTHING, error) for p in asked]) for topic, asked in wanted or ()]
+    topics = yield from _topics(rows, OffsetFetchResponseTopic, OffsetFetchResponsePartition)
+    return OffsetFetchResponse(topics=topics)
 
 
 def _shard_of(
-    broker: Broker,
-    unsettled: frozenset[int],
-    group_id: str,
-    wanted: list[tuple[str, list[int]]] | None,
+    broker: Broker, unsettled: frozenset[int], group_id: str
 ) -> tuple[ErrorCode, GroupShard | None]:
     coordinators = broker.coordinators
     partition = coordinators.group_partition(group_id)
     error = coordinators.groups.check(partition)
     if not error and partition in unsettled:
         error = ErrorCode.NOT_COORDINATOR  # all clients retry after this error
-    if error:
-        return error, None
-    shard = coordinators.groups.machine(partition)
-    if coordinators.offset_check.must_wait(shard, group_id, wanted):
-        return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, None
-    return ErrorCode.NONE, shard
+    return error, None if error else coordinators.groups.machine(partition)
 
 
 def _fetch_group(
@@ -259,38 +252,41 @@ def _fetch_group(
     unsettled: frozenset[int],
     asked: OffsetFetchRequestGroup,
     require_stable: bool,
-) -> OffsetFetchResponseGroup:
+) -> Steps[OffsetFetchResponseGroup]:
     group_id = asked.group_id
     wanted = None
     if asked.topics is not None:
         wanted = [(topic.name, topic.partition_indexes) for topic in asked.topics]
-    error, shard = _shard_of(broker, unsettled, group_id, wanted)
-    group = None if shard is None else shard.consumers.get(group_id)
-    if group is not None:
-        error = may_fetch(group, asked.member_id, asked.member_epoch)
+    error, shard = _shard_of(broker, unsettled, group_id)
+    if shard is not None:
+        error, rows = _offsets(
+            broker.coordinators.offset_check, shard, group_id, wanted, require_stable
+        )
+        if not error and (group := shard.consumers.get(group_id)) is not None:
+            error = may_fetch(group, asked.member_id, asked.member_epoch)
     if error:
         return OffsetFetchResponseGroup(group_id=group_id, error_code=error)
-    return OffsetFetchResponseGroup(
-        group_id=group_id,
-        topics=[
-            OffsetFetchResponseTopics(
-                name=topic,
-                partitions=[
-                    OffsetFetchResponsePartitions(
-                        partition_index=partition,
-                        committed_offset=found.offset,
-                        committed_leader_epoch=found.leader_epoch,
-                        metadata=found.metadata,
-                        error_code=unstable,
-                    )
-                    for partition, found, unstable in partitions
-                ],
+    topics = yield from _topics(rows, OffsetFetchResponseTopics, OffsetFetchResponsePartitions)
+    return OffsetFetchResponseGroup(group_id=group_id, topics=topics)
+
+
+def _topics(
+    rows: _Rows, topic_response: Callable[..., T], partition_response: Callable[..., object]
+) -> Steps[list[T]]:
+    topics = []
+    for name, of_topic in rows:
+        partitions = yield from listed(
+            partition_response(
+                partition_index=partition,
+                committed_offset=found.offset,
+                committed_leader_epoch=found.leader_epoch,
+                metadata=found.metadata,
+                error_code=error,
             )
-            for topic, partitions in _offsets(
-                shard, group_id, wanted, require_stable, broker.coordinators.offset_check
-            )
-        ],
-    )
+            for partition, found, error in of_topic
+        )
+        topics.append(topic_response(name=name, partitions=partitions))
+    return topics
 
 
 def _fetch_group_by_ids(
@@ -298,14 +294,14 @@ def _fetch_group_by_ids(
     unsettled: frozenset[int],
     asked: OffsetFetchRequestGroup,
     require_stable: bool,
-) -> OffsetFetchResponseGroup:
+) -> Steps[OffsetFetchResponseGroup]:
     unknown = [topic for topic in asked.topics or () if not topic.name]
     if asked.topics is not None:
         asked.topics = [topic for topic in asked.topics if topic.name]
-    answer = _fetch_group(broker, unsettled, asked, require_stable)
+    known = broker.image.topics_by_name  # as it is when the offsets are read
+    answer = yield from _fetch_group(broker, unsettled, asked, require_stable)
     if answer.error_code:
         return answer
-    known = broker.image.topics_by_name
     answer.topics = [topic for topic in answer.topics if topic.name in known]
     for topic in answer.topics:
         topic.topic_id = known[topic.name].topic_id
@@ -328,33 +324,37 @@ def _unknown_topic(asked: OffsetFetchRequestTopics) -> OffsetFetchResponseTopics
 
 
 def _offsets(
-    shard: GroupShard | None,
+    check: OffsetCheck,
+    shard: GroupShard,
     group_id: str,
     wanted: list[tuple[str, list[int]]] | None,
     require_stable: bool,
-    check: OffsetCheck | None = None,
-) -> Iterable[tuple[str, list[_Row]]]:
-    """Committed offsets by topic; -1 if there is none. ``wanted`` None: all of them.
+) -> tuple[ErrorCode, _Rows]:
+    """Read the committed offsets by topic; -1 if there is none. ``wanted`` None: all of them.
 
-    The error is for offsets that an open transaction may replace, if that matters.
+    A row's error is for an offset that an open transaction may replace, if that matters. This takes
+    no turns, because a shard that is unloaded meanwhile would seem to have no offsets.
     """
-    if shard is None:
-        return [(topic, [(p, _NOTHING, _STABLE) for p in asked]) for topic, asked in wanted or ()]
+    stored: StoredOffsets
+    if wanted is None:
+        stored = shard.all_offsets(group_id)
+    else:
+        stored = [(t, p, shard.offset(group_id, t, p)) for t, asked in wanted for p in asked]
+    if check.must_wait(shard, group_id, stored, is_tool=wanted is None):
+        return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, []
 
     def one(topic: str, partition: int, found: CommittedOffset | None) -> _Row:
         if require_stable and shard.is_open(group_id, topic, partition):
             return partition, _NOTHING, ErrorCode.UNSTABLE_OFFSET_COMMIT
-        if found is not None and check is not None:
-            found = check.with_epoch(shard, group_id, topic, partition, found)
-        return partition, found or _NOTHING, _STABLE
+        if found is None:
+            return partition, _NOTHING, _STABLE
+        return partition, check.with_epoch(shard, group_id, topic, partition, found), _STABLE
 
     if wanted is None:
-        by_topic = groupby(shard.all_offsets(group_id), itemgetter(0))
-        return [(topic, list(starmap(one, offsets))) for topic, offsets in by_topic]
-    return [
-        (topic, [one(topic, p, shard.offset(group_id, topic, p)) for p in partitions])
-        for topic, partitions in wanted
-    ]
+        by_topic = groupby(stored, itemgetter(0))
+        return ErrorCode.NONE, [(topic, list(starmap(one, found))) for topic, found in by_topic]
+    rows = starmap(one, stored)
+    return ErrorCode.NONE, [(topic, list(islice(rows, len(asked)))) for topic, asked in wanted]
 
 
 # -- OffsetDelete

@@ -23,16 +23,12 @@ from pegel.protocol.messages.write_txn_markers import (
 )
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.schema import Message
+from pegel.runtime.steps import ELEMENTS_PER_TURN, Steps
+from pegel.runtime.turns import in_turns
 from pegel_broker.coordinator.lost_ends.receipts import Receipt, receipt_key
 from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.turns import (
-    ELEMENTS_PER_TURN,
-    WRITES_PER_TURN,
-    Steps,
-    answer_later,
-    in_turns,
-)
+from pegel_broker.handlers.turns import WRITES_PER_TURN, answer_later
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.results import PartitionProduceResult
 

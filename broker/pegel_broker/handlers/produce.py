@@ -86,7 +86,7 @@ def produce(request: Request) -> Answer:
     for topic in message.topic_data:
         for partition in topic.partition_data:
             batches.append((topic, partition))  # noqa: PERF401 (a comprehension is another call)
-    if len(batches) <= BATCHES_PER_TURN or request.run_alone is None:
+    if len(batches) <= BATCHES_PER_TURN:
         return _answer(request, message, _append(request, message, batches))
     # The connection's next request must not overtake these batches.
     appended = request.run_alone(_append_in_turns(request, message, batches))

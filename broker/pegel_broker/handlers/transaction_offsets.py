@@ -18,6 +18,7 @@ from pegel.protocol.messages.txn_offset_commit import (
     TxnOffsetCommitResponsePartition,
     TxnOffsetCommitResponseTopic,
 )
+from pegel.runtime.steps import Steps
 from pegel_broker.coordinator.group.shard import OffsetToCommit
 from pegel_broker.coordinator.runtime.kinds import GROUPS
 from pegel_broker.coordinator.transaction.level import transactions_offered
@@ -27,6 +28,7 @@ from pegel_broker.handlers.group_membership import ask_group
 from pegel_broker.handlers.group_offsets import PartitionKey, known_offsets
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import partition_errors
+from pegel_broker.handlers.turns import in_order
 
 # Producers before Kafka 2.0 may crash on COORDINATOR_LOAD_IN_PROGRESS.
 _KNOWS_LOADING = 2
@@ -44,10 +46,14 @@ _ASK_AGAIN = {
 
 @handles(ApiKey.TXN_OFFSET_COMMIT)
 def txn_offset_commit(request: Request) -> Answer:
+    return in_order(request, _begin(request))
+
+
+def _begin(request: Request) -> Steps[Answer]:
     message = request.message
     assert isinstance(message, TxnOffsetCommitRequest)
     # At once: an id that was unknown when the rights were checked may be known a moment later.
-    offsets, unknown = known_offsets(
+    offsets, unknown = yield from known_offsets(
         request.broker, message.topics, by_id=request.version >= _BY_ID
     )
     return _commit(request, message, offsets, unknown) if offsets else _answer(message, unknown)

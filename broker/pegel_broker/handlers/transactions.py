@@ -32,6 +32,7 @@ from pegel.protocol.messages.list_transactions import (
 from pegel.protocol.messages.list_transactions import TransactionState as ListedTransaction
 from pegel.protocol.schema import Message
 from pegel.runtime import World
+from pegel.runtime.steps import Steps
 from pegel_broker.coordinator.regex import Pattern, PatternError
 from pegel_broker.coordinator.runtime.kinds import TRANSACTIONS
 from pegel_broker.coordinator.transaction.level import transactions_offered
@@ -41,7 +42,7 @@ from pegel_broker.coordinator.transaction.shard import TransactionShard
 from pegel_broker.coordinator.transaction.states import BY_NAME, NAMES
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.turns import Steps, stepwise
+from pegel_broker.handlers.turns import stepwise
 
 # After this many, other tasks get a turn: a partition may have a hundred thousand.
 TOLD_PER_TURN = 1_000

@@ -357,6 +357,9 @@ class ClientConnection(FrameProtocol):
         else:
             answer = handler(request)
         slot.returned = slot.ready = self._now()
+        if self._alone is not None:
+            self._receiving.on_queued(size)
+            self._alone.add_done_callback(partial(self._after_alone, message, size))
         if isinstance(message, ProduceRequest):
             if message.topic_data:  # different applications often have the same default client id
                 self.line = message.topic_data[0].name or message.topic_data[0].topic_id
@@ -391,24 +394,21 @@ class ClientConnection(FrameProtocol):
         self._hold()
         return self._alone
 
-    def _after_alone(self, message: ProduceRequest, size: int, work: asyncio.Task[Answer]) -> None:
+    def _after_alone(self, message: Message, size: int, work: asyncio.Task[Answer]) -> None:
         self._alone = None
         self._receiving.on_queued(-size)
         if work.cancelled():
             return
         if isinstance(error := work.exception(), Exception):
-            self._close_for(error)
+            self._on_failed(error)
             return
-        self._await_room(message, size)
+        if isinstance(message, ProduceRequest):
+            self._await_room(message, size)
         self._release()
 
     def _await_room(self, message: ProduceRequest, size: int) -> None:
         """Stop reading from a producer if the disk or the checks of batches cannot keep up."""
-        if self._alone is not None:
-            self._receiving.on_queued(size)
-            self._alone.add_done_callback(partial(self._after_alone, message, size))
-            return
-        if self._queued_bytes:
+        if self._queued_bytes or self._alone is not None:
             return
         replicas = self._broker.replicas
         unchecked = replicas.validation_queue

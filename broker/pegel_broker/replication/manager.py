@@ -10,11 +10,14 @@ from __future__ import annotations
 import asyncio
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Mapping
+from itertools import starmap
 from typing import Any, TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.runtime import World
+from pegel.runtime.steps import listed
+from pegel.runtime.turns import completed
 from pegel_broker.log.append_check import AppendCheck
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.log.stats import ReplicationStats
@@ -255,7 +258,7 @@ class ReplicaManager:
 
     async def count_all(self, asked: Iterable[tuple[str, int]]) -> None:
         """Wait briefly until the high watermarks cover the records written with acks=1."""
-        found = [self._partitions.get(*key) for key in asked]
+        found = await completed(listed(starmap(self._partitions.get, asked)))
         ends = [(replica, replica.alone_until) for replica in found if replica is not None]
         await followed_up_to(ends, self.clock.monotonic() + COUNTED_WITHIN)
 

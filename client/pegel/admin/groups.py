@@ -52,6 +52,8 @@ from pegel.protocol.messages.offset_delete import (
     OffsetDeleteResponse,
 )
 from pegel.runtime.plurals import span
+from pegel.runtime.steps import listed
+from pegel.runtime.turns import completed
 from pegel.types import CommittedOffset, TopicPartition
 
 # Groups per DescribeGroups request: the response includes the assignment of every member.
@@ -398,7 +400,7 @@ class GroupAdmin(AdminBase):
             if seconds and (topics := [lag.topic for lag in lags if lag.start_offset]):
                 with suppress(UnsupportedVersionError):
                     activity = (await self._activity(group, topics, wait)).topics
-            return with_losses(lags, activity)
+            return await completed(listed(with_losses(lags, activity)))
         kind = self._group_kinds[described.type]
         return await self._with_progress(kind, group, lags, known, wait)
 
@@ -445,7 +447,7 @@ class GroupAdmin(AdminBase):
             self._cluster, positions, readable, leaders, with_ages=seconds, timeout=wait
         )
         now = self._cluster.clock.wall_ms() / 1000
-        return [
+        lags = (
             PartitionLag(
                 topic=tp.topic,
                 partition=tp.partition,
@@ -466,7 +468,8 @@ class GroupAdmin(AdminBase):
                 seconds=None,
             )
             for tp in known
-        ]
+        )
+        return await completed(listed(lags))
 
     async def _existing(
         self, wanted: set[TopicPartition], wait: float, *, whole_topics: bool

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from pegel.admin.types import PartitionLag
@@ -12,6 +12,8 @@ from pegel.errors import PegelError
 from pegel.monitoring.lag import LagClock, Readable, RecordAt, Unread, deleted_unread
 from pegel.monitoring.leaders import Leader, LeaderQuestions
 from pegel.protocol.messages.describe_group_activity import TopicActivity
+from pegel.runtime.steps import listed
+from pegel.runtime.turns import completed
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.admin")
@@ -36,7 +38,9 @@ async def find_unread(
     If a partition cannot be read in time, all of its offsets count, and their age is unknown.
     """
     clock = LagClock()
-    places = [RecordAt(tp, positions.get(tp, known.start)) for tp, known in readable.items()]
+    places = await completed(
+        listed(RecordAt(tp, positions.get(tp, known.start)) for tp, known in readable.items())
+    )
     searches = clock.searches(places, readable)
     if not with_ages:
         small = sum(len(offsets) <= _FEW_MARKERS for offsets in searches.values())
@@ -44,12 +48,13 @@ async def find_unread(
         searches = dict(by_size[: small + _MORE_PARTITIONS])
     questions = LeaderQuestions(cluster.pool, cluster.random, timeout=timeout, on_error=_on_error)
     clock.note_found(await questions.next_records(searches, leaders, at_most=len(searches)))
-    return {place.partition: clock.unread(place, readable[place.partition]) for place in places}
+    unread = (clock.unread(place, readable[place.partition]) for place in places)
+    return dict(zip(readable, await completed(listed(unread)), strict=True))
 
 
 def with_losses(
     lags: Sequence[PartitionLag], activity: Sequence[TopicActivity]
-) -> list[PartitionLag]:
+) -> Iterator[PartitionLag]:
     """Add the lost records: those that the coordinator has counted, and those deleted since."""
     counts = {(t.topic_name, p.partition_index): p for t in activity for p in t.partitions}
 
@@ -62,7 +67,7 @@ def with_losses(
             return deleted_unread(offset, start)
         return count.lost_records + max(0, start - max(offset, count.counted_to))
 
-    return [replace(lag, lost=lost(lag)) for lag in lags]
+    return (replace(lag, lost=lost(lag)) for lag in lags)
 
 
 def _on_error(error: PegelError) -> None:

@@ -9,11 +9,13 @@ from typing import Concatenate, ParamSpec, TypeVar
 
 from pegel.monitoring.reasons import Reason
 from pegel.protocol.errors import ErrorCode
+from pegel.runtime.steps import Steps
 from pegel_controller.config import is_secret
 from pegel_controller.control import elections, features, handover, reassignment, replacement
 from pegel_controller.control.brokers import BrokerControl, check_epoch
 from pegel_controller.control.configs import named_twice, plan_configs
 from pegel_controller.control.credentials import plan_credentials
+from pegel_controller.control.drafts import current_plan
 from pegel_controller.control.extension import NewControlExtension
 from pegel_controller.control.move_limit import MoveLimit
 from pegel_controller.control.mutations import Mutations
@@ -22,16 +24,15 @@ from pegel_controller.control.proposed_state import ProposedState
 from pegel_controller.control.quotas import plan_quotas
 from pegel_controller.control.rack_return import RackReturn
 from pegel_controller.control.recovery import Recoveries
-from pegel_controller.control.rights import plan_rights
+from pegel_controller.control.rights import RightsDraft, draft_rights
 from pegel_controller.control.topics import (
     DUPLICATE_NAME,
     TopicError,
-    by_folded_name,
+    TopicsDraft,
     deletion_enabled,
-    folded,
+    draft_topics,
     plan_deletions,
     plan_growth,
-    plan_topic,
 )
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.history import History
@@ -365,38 +366,27 @@ class Controller:
 
     # -- topics and configs
 
+    def draft_topics(self, request: m.CreateTopicsRequest) -> Steps[TopicsDraft]:
+        return draft_topics(self.proposed, request, self._random, self.options)
+
     @_atomic
-    def create_topics(self, now: float, request: m.CreateTopicsRequest) -> ControllerResult:
-        room = self.options.partitions_per_request_max
-        named = Counter(topic.name for topic in request.topics)
-        taken = by_folded_name(self.proposed.image)
+    def create_topics(
+        self, now: float, request: m.CreateTopicsRequest, draft: TopicsDraft | None = None
+    ) -> ControllerResult:
         allowance = self.mutations.allowance(now, self.proposed.image, request.quota_client)
+        # The records are applied together, because each ``apply`` copies the map of all topics.
         records: list[r.Record] = []
         results = []
-        for topic in request.topics:
-            if named[topic.name] > 1:
-                continue
+        for result, made in current_plan(self.proposed.image, draft, self.draft_topics(request)):
             try:
-                topic_id, count, factor, made = plan_topic(
-                    self.proposed, topic, taken, room, self._random, self.options
-                )
-                allowance.take(count)
+                if made:
+                    allowance.take(result.num_partitions)
             except TopicError as e:
-                result = m.CreateTopicResult(topic.name, error=e.code, message=e.message)
+                results.append(m.CreateTopicResult(result.name, error=e.code, message=e.message))
             else:
-                room -= count
-                result = m.CreateTopicResult(topic.name, topic_id, 0, None, count, factor)
+                results.append(result)
                 if not request.validate_only:
-                    # The records are applied together at the end, because each ``apply`` copies the
-                    # map of all topics.
                     records += made
-                    taken[folded(topic.name)] = topic.name
-            results.append(result)
-        results += [
-            m.CreateTopicResult(name, error=ErrorCode.INVALID_REQUEST, message=DUPLICATE_NAME)
-            for name, times in named.items()
-            if times > 1
-        ]
         response = m.CreateTopicsResponse(tuple(results), throttle_ms=allowance.wait_ms)
         return self._done(records, response)
 
@@ -436,14 +426,13 @@ class Controller:
                 continue
             made, error = _attempt(lambda t=topic: plan(t))  # type: ignore[misc]
             if error is None and not request.validate_only:
-                self.proposed.apply(made or [])
                 records += made or []
             room -= len(made or [])
             results.append(_topic_result(topic.name, error))
         twice = TopicError(ErrorCode.INVALID_REQUEST, DUPLICATE_NAME)
         results += [_topic_result(name, twice) for name, times in named.items() if times > 1]
         response = m.CreatePartitionsResponse(tuple(results), throttle_ms=allowance.wait_ms)
-        return ControllerResult(tuple(records), response)
+        return self._done(records, response)
 
     @_atomic
     def alter_configs(self, now: float, request: m.AlterConfigsRequest) -> ControllerResult:
@@ -472,8 +461,11 @@ class Controller:
         return self._done(records, AlterCredentialsResponse(tuple(results)))
 
     @_atomic
-    def alter_rights(self, now: float, request: AlterRightsRequest) -> ControllerResult:
-        return self._done(*plan_rights(self.proposed, request))
+    def alter_rights(
+        self, now: float, request: AlterRightsRequest, draft: RightsDraft | None = None
+    ) -> ControllerResult:
+        anew = draft_rights(self.proposed, request)
+        return self._done(*current_plan(self.proposed.image, draft, anew))
 
     @_atomic
     def alter_quotas(self, now: float, request: AlterQuotasRequest) -> ControllerResult:

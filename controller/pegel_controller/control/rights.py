@@ -2,8 +2,10 @@
 
 from collections.abc import Mapping
 from functools import cached_property
+from itertools import compress
 
 from pegel.protocol.errors import ErrorCode
+from pegel.runtime.steps import Steps, listed
 from pegel.security.acl.hosts import problem_of_host
 from pegel.security.acl.rules import (
     Filter,
@@ -12,6 +14,7 @@ from pegel.security.acl.rules import (
     problem_of,
     problem_of_filter,
 )
+from pegel_controller.control.drafts import Draft
 from pegel_controller.control.proposed_state import ProposedState
 from pegel_controller.metadata.records import Record
 from pegel_controller.metadata.rights import forget_removed_rules, kept, key_of, record_of, rule_of
@@ -30,6 +33,8 @@ MAX_RULE_BYTES = 4096
 # as one Raft entry.
 MAX_CHANGES = 10_000
 
+RightsDraft = Draft[tuple[list[Record], AlterRightsResponse]]
+
 
 class _RuleSearch:
     """Finds rules by filter. Tools send hundreds of filters at once, so most must need no scan."""
@@ -37,14 +42,15 @@ class _RuleSearch:
     def __init__(self, keys: Mapping[str, None]) -> None:
         self._keys = keys
 
-    def matching(self, wanted: Filter) -> list[str]:
+    def matching(self, wanted: Filter) -> Steps[list[str]]:
         if wanted.is_one_rule:
             key = key_of(Rule(*wanted))  # type: ignore[arg-type]
             return [key] if key in self._keys else []
         is_named = wanted.name is not None and wanted.pattern != Pattern.MATCH
         word = wanted.name if is_named else wanted.principal
         candidates = self._keys if word is None else self._by_name_or_principal.get(word, ())
-        return [key for key in candidates if wanted.takes(rule_of(key))]
+        matches = yield from listed(map(wanted.takes, map(rule_of, candidates)))
+        return list(compress(candidates, matches))
 
     @cached_property
     def _by_name_or_principal(self) -> dict[str, list[str]]:
@@ -57,27 +63,27 @@ class _RuleSearch:
         return found
 
 
-def plan_rights(
-    proposed: ProposedState, request: AlterRightsRequest
-) -> tuple[list[Record], AlterRightsResponse]:
+def draft_rights(proposed: ProposedState, request: AlterRightsRequest) -> Steps[RightsDraft]:
     """Plan the changes of ACLs.
 
     Adding a rule that already exists is not an error, and writes no record.
     """
-    keys = dict.fromkeys(kept(proposed.image))
+    basis = proposed.image
+    keys = dict.fromkeys(kept(basis))
     forget_removed_rules(len(keys))
     gone: dict[str, None] = {}
     removed, search = [], _RuleSearch(keys)
     for fields in request.remove:
         wanted = Filter(*fields)
         problem = problem_of_filter(wanted)
-        found = [] if problem else search.matching(wanted)
+        found = [] if problem else (yield from search.matching(wanted))
         if len(gone) + sum(key not in gone for key in found) > MAX_CHANGES:
             found, problem = [], f"Cannot remove more than {MAX_CHANGES} rules in a single request"
         gone.update(dict.fromkeys(found))
         code = ErrorCode.INVALID_REQUEST if problem else ErrorCode.NONE
         rules = tuple([rule[:] for rule in sorted(map(rule_of, found))])
         removed.append(FilterResult(code, problem, rules))
+        yield 1 + len(found)
     for key in gone:
         del keys[key]
     made: dict[str, None] = {}
@@ -95,6 +101,8 @@ def plan_rights(
             else:
                 keys[key] = made[key] = None
         added.append(RuleResult(ErrorCode.INVALID_REQUEST if problem else 0, problem))
+        yield 1
     records: list[Record] = [record_of(key, removed=True) for key in gone]
     records += [record_of(key) for key in made]
-    return records, AlterRightsResponse(tuple(added), tuple(removed))
+    yield len(records)
+    return Draft(basis, (records, AlterRightsResponse(tuple(added), tuple(removed))))

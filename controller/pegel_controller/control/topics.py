@@ -7,11 +7,13 @@ from random import Random
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
+from pegel.runtime.steps import Steps
 from pegel_controller.config import (
     InvalidConfigError,
     validate_topic_configs,
 )
 from pegel_controller.config.topic_keys import FENCING_LOCK
+from pegel_controller.control.drafts import Draft
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.control.placement import place
 from pegel_controller.control.proposed_state import ProposedState
@@ -28,6 +30,8 @@ from pegel_controller.metadata.records import (
 from pegel_controller.rpc.messages import (
     CreatableTopic,
     CreatePartitionsTopic,
+    CreateTopicResult,
+    CreateTopicsRequest,
     DeletableTopic,
     DeleteTopicResult,
 )
@@ -94,6 +98,45 @@ def folded(name: str) -> str:
 def by_folded_name(image: MetadataImage) -> dict[str, str]:
     """Return all topic names, keyed by their form in metric names, which must be unique."""
     return {folded(name): name for name in image.topics_by_name}
+
+
+# The result of each topic in a request, with the records that would create the topic.
+TopicsDraft = Draft[list[tuple[CreateTopicResult, list[Record]]]]
+
+
+def draft_topics(
+    proposed: ProposedState,
+    request: CreateTopicsRequest,
+    random: Random,
+    options: ControllerOptions,
+) -> Steps[TopicsDraft]:
+    draft: TopicsDraft = Draft(proposed.image, [])
+    room = options.partitions_per_request_max
+    named = Counter(topic.name for topic in request.topics)
+    taken = by_folded_name(proposed.image)
+    for topic in request.topics:
+        if named[topic.name] > 1:
+            continue
+        records: list[Record] = []
+        try:
+            topic_id, count, factor, records = plan_topic(
+                proposed, topic, taken, room, random, options
+            )
+        except TopicError as error:
+            result = CreateTopicResult(topic.name, error=error.code, message=error.message)
+        else:
+            room -= count
+            result = CreateTopicResult(topic.name, topic_id, 0, None, count, factor)
+            if not request.validate_only:
+                taken[folded(topic.name)] = topic.name
+        draft.plan.append((result, records))
+        yield 1 + len(records)
+    draft.plan.extend(
+        (CreateTopicResult(name, error=ErrorCode.INVALID_REQUEST, message=DUPLICATE_NAME), [])
+        for name, times in named.items()
+        if times > 1
+    )
+    return draft
 
 
 def plan_topic(

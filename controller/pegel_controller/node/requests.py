@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import partial
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
+from pegel.runtime.turns import completed
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.options import ControllerResult
+from pegel_controller.control.rights import draft_rights
 from pegel_controller.metadata.answers import Answer, Answers
 from pegel_controller.metadata.snapshot import snapshot_pieces
 from pegel_controller.metadata.wire import Wire
@@ -68,6 +71,8 @@ class ControllerRequests:
         self._node_links = node_links
         self._methods = methods
         self._extension = extension
+        # Keeps a small change from overtaking a large one that is being planned.
+        self._changing = asyncio.Lock()
         # Changes in progress, by request id.
         self._under_way: dict[bytes, asyncio.Future[Wire]] = {}
         # Responses to changes that had no effect, so that they are not in the log. A broker that
@@ -135,33 +140,6 @@ class ControllerRequests:
                 return await self._fetch(request)
             case m.AlterPartitionRequest():
                 return await respond(controller.alter_partition(now, request))
-            case m.CreateTopicsRequest():
-                result = controller.create_topics(now, request)
-                return await self._respond_when_propagated(result, request, request_id)
-            case m.DeleteTopicsRequest():
-                result = controller.delete_topics(now, request)
-                return await self._respond_when_propagated(result, request, request_id)
-            case m.CreatePartitionsRequest():
-                result = controller.create_partitions(now, request)
-                return await self._respond_when_propagated(result, request, request_id)
-            case m.AlterConfigsRequest():
-                result = controller.alter_configs(now, request)
-                return await self._respond_when_propagated(result, request, request_id)
-            case AlterCredentialsRequest():
-                result = controller.alter_credentials(now, request)
-                return await self._respond_when_propagated(result, request, request_id)
-            case AlterRightsRequest():
-                result = controller.alter_rights(now, request)
-                return await self._respond_when_propagated(result, request, request_id)
-            case AlterQuotasRequest():
-                result = controller.alter_quotas(now, request)
-                return await self._respond_when_propagated(result, request, request_id)
-            case UpdateFeaturesRequest():
-                result = controller.update_features(now, request)
-                return await self._respond_when_propagated(result, request, request_id)
-            case AlterReassignmentsRequest():
-                result = controller.alter_reassignments(now, request)
-                return await self._respond_when_propagated(result, request, request_id)
             case m.ElectLeadersRequest():
                 return await self._elect(request, request_id)
             case m.ResignRequest():
@@ -181,6 +159,38 @@ class ControllerRequests:
                 return self._node_links.describe()
             case m.EventsRequest():
                 return await self._events(request)
+        proposed = controller.proposed
+        async with self._changing:
+            change = await self._prepare(request)
+        if controller.proposed is not proposed:  # Another controller may have made the change.
+            raise self._leadership.not_controller()
+        result = change(self._clock.monotonic())
+        return await self._respond_when_propagated(result, request, request_id)
+
+    async def _prepare(self, request: Wire) -> Callable[[float], ControllerResult]:
+        """Return the function that makes an admin client's change. Large plans take turns."""
+        controller = self._controller
+        match request:
+            case m.CreateTopicsRequest():
+                topics = await completed(controller.draft_topics(request))
+                return partial(controller.create_topics, request=request, draft=topics)
+            case AlterRightsRequest():
+                rights = await completed(draft_rights(controller.proposed, request))
+                return partial(controller.alter_rights, request=request, draft=rights)
+            case m.DeleteTopicsRequest():
+                return partial(controller.delete_topics, request=request)
+            case m.CreatePartitionsRequest():
+                return partial(controller.create_partitions, request=request)
+            case m.AlterConfigsRequest():
+                return partial(controller.alter_configs, request=request)
+            case AlterCredentialsRequest():
+                return partial(controller.alter_credentials, request=request)
+            case AlterQuotasRequest():
+                return partial(controller.alter_quotas, request=request)
+            case UpdateFeaturesRequest():
+                return partial(controller.update_features, request=request)
+            case AlterReassignmentsRequest():
+                return partial(controller.alter_reassignments, request=request)
         raise RpcRefusedError(ErrorCode.UNSUPPORTED_VERSION, f"no rule for {type(request)}")
 
     async def _register(self, request: m.RegisterBrokerRequest, peer_host: str) -> Wire:
@@ -293,6 +303,7 @@ class ControllerRequests:
         now = self._clock.monotonic()
         result = self._controller.elect_leaders(now, request)
         response = await self._respond_when_propagated(result, request, request_id)
+        await asyncio.sleep(0)  # Encoding thousands of results takes as long as finding them.
         return await self._handed_over(response, now + _timeout_of(request))
 
     async def _handed_over(self, response: Wire, deadline: float) -> Wire:

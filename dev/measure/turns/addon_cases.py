@@ -20,9 +20,7 @@ async def queues(site: Site) -> None:
         "max_records": site.count(500),
         "batch_size": 500,
     }
-    fetched = await site.measure(
-        "ShareFetch", topics=site.partitions(site.some_topics), **member, **limits
-    )
+    fetched = await site.measure("ShareFetch", topics=site.partitions(), **member, **limits)
     accepted = [
         {
             "topic_id": topic.topic_id,

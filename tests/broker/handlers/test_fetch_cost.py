@@ -10,6 +10,7 @@ from dev.support.node import fetch, fetch_request, produce, records, size_of, un
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchResponse
+from pegel_broker.replication.leader import consumer_fetch
 from pegel_broker.replication.leader.reading import ConsumerReader
 
 LONG = 100_000  # ms
@@ -101,3 +102,32 @@ async def test_waiting_for_min_bytes_costs_each_write_the_same():
             costs.append(count.calls)
         assert [size_of(data) for data in await received(consumer)] == [50 * len(batch)] * 4
         assert min(costs[-20:]) < 1.1 * min(costs[10:30])
+
+
+@pytest.mark.parametrize("written", [[], [0], [7], [1, 2, 6]])
+async def test_a_fetch_that_takes_turns_gets_the_same_response(monkeypatch, written):
+    async with unhurried_node() as node:
+        await node.create("t", 8)
+        client, request = await node.connect(), fetch_request("t", *[0] * 8)
+        for partition in written:
+            await produce(client, "t", records(b"x"), partition=partition)
+        expected = await fetch(client, request)
+        monkeypatch.setattr(consumer_fetch, "READS_PER_TURN", 2)
+        assert await fetch(await node.connect(), request) == expected
+
+
+@pytest.mark.interpreted
+async def test_a_fetch_does_not_wait_for_a_record_that_arrived_during_its_pause(monkeypatch):
+    async with unhurried_node() as node:
+        await node.create("t", 3)
+        consumer, producer = await node.connect(), await node.connect()
+        monkeypatch.setattr(consumer_fetch, "READS_PER_TURN", 1)
+        go_on = consumer_fetch._fetch_in_turns
+
+        async def after_a_write(*given):
+            await produce(producer, "t", records(b"x"), partition=0)
+            return await go_on(*given)
+
+        monkeypatch.setattr(consumer_fetch, "_fetch_in_turns", after_a_write)
+        found = await fetch(consumer, fetch_request("t", 0, 0, 0, max_wait_ms=10 * LONG))
+        assert [p.partition_index for p in found if size_of(p)] == [0]

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from dev.support.node import NodeUnderTest, RawClient, produce, records, running_node
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_fetch as f
 from pegel.protocol.messages.incremental_alter_configs import (
@@ -13,6 +16,8 @@ from pegel.protocol.messages.incremental_alter_configs import (
     IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
 )
+from pegel.runtime import turns
+from pegel.runtime.steps import at_once
 from pegel_broker.addons.queues.service import Queues
 from pegel_controller.metadata.group_configs import groups_with_configs
 from pegel_controller.metadata.image import RESOURCE_GROUP
@@ -177,3 +182,32 @@ async def test_the_state_is_written_whole_after_some_changes() -> None:
         states = broker.service(Queues).states
         known = [k for p in states.partitions() for k in states.machine(p)._known.values()]
         assert [state.snapshot_epoch >= 2 for state in known] == [True]
+
+
+async def test_a_fetch_that_takes_turns_gets_the_jobs_of_all_partitions(monkeypatch) -> None:
+    monkeypatch.setattr(turns, "ELEMENTS_PER_TURN", 1)
+    async with running_node() as node:
+        client = await with_two_partitions(node, jobs=1)
+        assert await partitions(node, client, 1, wait_ms=60_000) == [0, 1]
+
+
+@pytest.mark.parametrize("is_cancelled", [False, True])
+async def test_a_session_that_ends_between_two_steps_leaves_nothing_behind(is_cancelled) -> None:
+    async with running_node() as node:
+        await with_two_partitions(node, jobs=0)
+        groups, owner = node.node.broker.service(Queues).groups, ("workers", "one")
+        steps = groups.fetch(
+            *owner,
+            groups.sessions.places(owner),
+            max_records=1,
+            max_bytes=1,
+            max_wait=0,
+            whole=False,
+        )
+        next(steps)
+        groups.on_disconnected(groups.sessions.get(owner).peer)
+        if is_cancelled:
+            steps.close()
+        else:
+            at_once(steps)
+        await until(lambda: not groups.leaders())

@@ -191,10 +191,21 @@ async def test_invalid_commits_are_rejected(word: Word, monkeypatch: pytest.Monk
         assert await commit(client, 5) == refused
 
 
+class NothingLost:
+    """An ``OffsetCheck`` for partitions that have had no unclean election."""
+
+    def must_wait(self, *_, is_tool):
+        return False
+
+    def with_epoch(self, shard, group_id, topic, partition, offset):
+        return offset
+
+
 def test_an_offset_is_unstable_while_a_transaction_may_replace_it() -> None:
     c = Coordinator()
     c.commit_offset(3)
     c.commit_in_transaction(7)
     for require_stable, told in ((False, (3, 0)), (True, (-1, ErrorCode.UNSTABLE_OFFSET_COMMIT))):
-        ((_, [(_, offset, error)]),) = group_offsets._offsets(c.shard, GROUP, None, require_stable)
+        _, rows = group_offsets._offsets(NothingLost(), c.shard, GROUP, None, require_stable)
+        ((_, [(_, offset, error)]),) = rows
         assert (offset.offset, error) == told

@@ -11,9 +11,11 @@ from dev.support.node import produce, produce_request, records, unhurried_node
 from pegel.protocol.codec import decode_response
 from pegel.protocol.messages import describe_producers as dp
 from pegel.protocol.messages import list_offsets as lo
+from pegel.protocol.messages import offset_commit as oc
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel.protocol.messages.consumer_group_describe import ConsumerGroupDescribeRequest
 from pegel.protocol.messages.describe_groups import DescribeGroupsRequest
+from pegel.protocol.messages.find_coordinator import FindCoordinatorRequest
 from pegel.protocol.messages.offset_fetch import (
     OffsetFetchRequest,
     OffsetFetchRequestGroup,
@@ -56,10 +58,28 @@ async def test_a_response_that_takes_turns_keeps_its_place() -> None:
         assert [first, second] == sent
 
 
+def _commit_of(offset, topics):
+    partitions = [oc.OffsetCommitRequestPartition(partition_index=0, committed_offset=offset)]
+    topic = oc.OffsetCommitRequestTopic(name="t", partitions=partitions)
+    return oc.OffsetCommitRequest(group_id="g0", topics=[topic] * topics)
+
+
+async def test_a_commit_that_takes_turns_is_not_overtaken() -> None:
+    async with node_with_coordinator() as (_, client):
+        await client.send(_commit_of(1, topics=1_500), 8)
+        await client.send(_commit_of(2, topics=1), 8)
+        for count in (1_500, 1):
+            _, response = await client.receive(oc.OffsetCommitResponse, 8)
+            assert [t.partitions[0].error_code for t in response.topics] == [0] * count
+        (group,) = (await client.ask(_offsets_of(1), 8, OffsetFetchResponse)).groups
+        assert group.topics[0].partitions[0].committed_offset == 2
+
+
 MANY = range(8_000)
 _LARGE: dict[str, Callable[[], Message]] = {
     "groups": lambda: DescribeGroupsRequest(groups=list(map(str, MANY))),
     "consumer groups": lambda: ConsumerGroupDescribeRequest(group_ids=list(map(str, MANY))),
+    "coordinators": lambda: FindCoordinatorRequest(coordinator_keys=list(map(str, MANY))),
     "producers": lambda: dp.DescribeProducersRequest(
         topics=[dp.TopicRequest(name="t", partition_indexes=list(MANY))]
     ),

@@ -144,3 +144,17 @@ async def test_removing_a_voter_again_with_another_controller_succeeds(
         other = await new.requests.dispatch(request.under(b"two"))
         assert isinstance(other, ChangeVoterResponse)
         assert other.error == ErrorCode.VOTER_NOT_FOUND
+
+
+async def test_a_change_that_takes_turns_is_neither_overtaken_nor_made_twice(
+    tmp_path: Path,
+) -> None:
+    async with running_cluster(tmp_path) as cluster:
+        await cluster.broker(7)
+        active = await cluster.active()
+        topics = m.CreatableTopic("large", 1_000, 1), m.CreatableTopic("t", 1, 1)
+        create = m.CreateTopicsRequest(topics).under(b"create")
+        delete = m.DeleteTopicsRequest((m.DeletableTopic("t"),)).under(b"delete")
+        answers = await asyncio.gather(*map(active.requests.dispatch, [create, delete, create]))
+        assert not any(error for answer in answers for error in _errors(answer))
+        assert list(active.image.topics_by_name) == ["large"]

@@ -118,7 +118,9 @@ class Collector:
     async def _read_view(self, client: AsyncClient) -> None:
         asked = self.facts.answering
         levels, silent = await reading.read_levels(client, asked, self._patience.request)
-        self.on_view(view_of(self.facts.cluster, self.facts.topics, levels, asked - silent, View()))
+        view = view_of(self.facts.cluster, self.facts.topics, levels, asked - silent, View())
+        await asyncio.sleep(0)  # both steps go through all partitions
+        self.on_view(view)
 
     async def read_moves(self, client: AsyncClient) -> None:
         moves = await reading.moves_if_supported(client, self._patience.request)

@@ -25,6 +25,7 @@ from pegel.errors import (
 )
 from pegel.protocol.partitioning import partition_for
 from pegel.runtime.plurals import no_partition
+from pegel.runtime.turns import completed
 from pegel_tools.health.addon_checks import GROUP_DIAGNOSES
 from pegel_tools.health.collector import collect
 from pegel_tools.health.damage import reported_damage
@@ -50,7 +51,7 @@ from pegel_tools.health.reading import (
     read_reserved,
     read_writable,
 )
-from pegel_tools.health.verdict import HealthVerdict, judge
+from pegel_tools.health.verdict import HealthVerdict, judge_in_steps
 
 _OFFSETS = "__consumer_offsets"
 
@@ -280,7 +281,7 @@ async def examine(client: AsyncClient, timeout: float) -> Examination:
     facts = await collect(client, timeout)
     # Each step goes through all partitions, and the live page runs on a node's event loop.
     await asyncio.sleep(0)
-    verdict = judge(facts)
+    verdict = await completed(judge_in_steps(facts))
     if not facts.can_foresee:
         return _examined(verdict)
     await asyncio.sleep(0)

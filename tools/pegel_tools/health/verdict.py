@@ -19,6 +19,7 @@ from pegel.admin.types import (
     TopicDescription,
 )
 from pegel.runtime.plurals import counted
+from pegel.runtime.steps import Steps, at_once
 from pegel_tools.health.config_mismatch import Settings, settings_problems
 from pegel_tools.health.health import (
     GroupState,
@@ -162,11 +163,17 @@ class HealthVerdict:
 
 
 def judge(facts: ClusterFacts) -> HealthVerdict:
+    return at_once(judge_in_steps(facts))
+
+
+def judge_in_steps(facts: ClusterFacts) -> Steps[HealthVerdict]:
+    """Each step goes through all partitions, and the live page runs on a node's event loop."""
     cluster, undecided = facts.cluster, facts.undecided
     topics = without_moves(facts.topics, facts.moves)
     brokers = _brokers(facts, topics)
     found = [] if undecided is None else [undecided]
     writes = count(topics, facts.min_insync_replicas, brokers)
+    yield writes.partitions
     has_stopped = undecided is not None and writes.nothing == writes.partitions
     found += find_problems(
         cluster,
@@ -179,6 +186,7 @@ def judge(facts: ClusterFacts) -> HealthVerdict:
         brokers=brokers,
         nodes=facts.nodes,
     )
+    yield writes.partitions
     if undecided is None:
         if facts.quorum is not None:
             found += quorum_problems(facts.quorum, facts.here)

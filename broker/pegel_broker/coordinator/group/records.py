@@ -26,7 +26,7 @@ from pegel.protocol.schema import (
     string,
     uuid_,
 )
-from pegel.protocol.wire import read_unsigned_varint, uuid_of
+from pegel.protocol.wire import read_unsigned_varint, unsigned_varint, uuid_of
 from pegel_broker.coordinator.group.offsets import NO_EXPIRY, CommittedOffset
 from pegel_broker.coordinator.runtime.effects import Record
 from pegel_broker.coordinator.runtime.record_codec import RecordError, decode, encode, version_of
@@ -49,6 +49,13 @@ _TOPIC_ID_TAG, _ID_BYTES = 0, 16
 _LOG_EPOCH_TAG, _STALE_TAG = 10_000, 10_001  # far above the tags that Kafka assigns
 _INT16, _INT64 = struct.Struct(">h"), struct.Struct(">q")
 _VERSION_AND_OFFSET = struct.Struct(">hq")
+_VERSION_OFFSET_AND_EPOCH, _TIME_AND_TAGS = struct.Struct(">hqi"), struct.Struct(">qB")
+_new = tuple.__new__  # The constructor of a named tuple takes several times as long.
+_EMPTY_STRING = b"\1"
+# A tagged field begins with its tag and its size.
+_BEFORE_TOPIC_ID = bytes([_TOPIC_ID_TAG, _ID_BYTES])
+_BEFORE_LOG_EPOCH = bytes([*unsigned_varint(_LOG_EPOCH_TAG), _INT32.size])
+_BEFORE_STALE = bytes([*unsigned_varint(_STALE_TAG), _INT64.size])
 
 
 class OffsetCommitKey(Struct):
@@ -129,18 +136,43 @@ def offset_record(
             value.log_epoch,
             -1 if expires else value.stale_up_to,
         )
-        offset = CommittedOffset._make(fields)  # Keyword arguments take several times as long.
-        # The only record version that can store an expiration time cannot store a leader epoch.
-        # Nothing is lost, because requests with a retention time have no leader epoch either.
-        assert not expires or value.leader_epoch == -1
-        version = OFFSET_COMMIT_WITH_EXPIRY_VERSION if expires else OFFSET_COMMIT_VERSION
-        encoded = _value(value, version)
-        if expires and value.topic_id.int:
-            encoded += value.topic_id.bytes
-            if value.log_epoch >= 0:
-                encoded += _INT32.pack(value.log_epoch)
+        offset = _new(CommittedOffset, fields)
+        encoded = _write_expiring_offset(value) if expires else _write_offset(value)
     key = _offset_key_prefix(group, topic) + _INT32.pack(partition)
-    return Record(key, encoded, OffsetRecord(group, topic, partition, offset))
+    return _new(Record, (key, encoded, _new(OffsetRecord, (group, topic, partition, offset))))
+
+
+def _write_offset(value: OffsetCommitValue) -> bytes:
+    """Encode an offset as the generic encoder does, which takes several times as long.
+
+    The thousands of offsets of a commit form one write, so they are encoded without a pause.
+    """
+    tagged = []
+    if topic_id := value.topic_id.int:
+        tagged.append(_BEFORE_TOPIC_ID + topic_id.to_bytes(_ID_BYTES))
+    if value.log_epoch != -1:
+        tagged.append(_BEFORE_LOG_EPOCH + _INT32.pack(value.log_epoch))
+    if value.stale_up_to != -1:
+        tagged.append(_BEFORE_STALE + _INT64.pack(value.stale_up_to))
+    text = value.metadata.encode()
+    return (
+        _VERSION_OFFSET_AND_EPOCH.pack(OFFSET_COMMIT_VERSION, value.offset, value.leader_epoch)
+        + (unsigned_varint(len(text) + 1) + text if text else _EMPTY_STRING)
+        + _TIME_AND_TAGS.pack(value.commit_timestamp, len(tagged))
+        + b"".join(tagged)
+    )
+
+
+def _write_expiring_offset(value: OffsetCommitValue) -> bytes:
+    # The only record version that can store an expiration time cannot store a leader epoch. Nothing
+    # is lost, because requests with a retention time have no leader epoch either.
+    assert value.leader_epoch == -1
+    encoded = _value(value, OFFSET_COMMIT_WITH_EXPIRY_VERSION)
+    if value.topic_id.int:
+        encoded += value.topic_id.bytes
+        if value.log_epoch >= 0:
+            encoded += _INT32.pack(value.log_epoch)
+    return encoded
 
 
 @lru_cache(maxsize=1)  # Requests list their partitions by topic.

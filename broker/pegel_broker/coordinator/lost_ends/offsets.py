@@ -15,7 +15,7 @@ rebalance.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
 
@@ -39,6 +39,9 @@ from pegel_controller.metadata import MetadataImage, PartitionState
 # Seconds for which a new coordinator keeps consumers waiting for a partition that is being
 # recovered. The wait is limited, because those consumers read none of their partitions meanwhile.
 RECOVERY_WAIT = 30.0
+
+# Topics and partitions, each with the offset that a group has committed there, if any.
+StoredOffsets = Sequence[tuple[str, int, CommittedOffset | None]]
 
 
 class _Unchecked(NamedTuple):
@@ -105,24 +108,21 @@ class OffsetCheck:
         await self._roll_call.task.close()
 
     def must_wait(
-        self, shard: GroupShard, group_id: str, wanted: Iterable[tuple[str, Sequence[int]]] | None
+        self, shard: GroupShard, group_id: str, stored: StoredOffsets, *, is_tool: bool
     ) -> bool:
         """Whether a client has to ask again, because one of these offsets may yet move back.
 
-        ``wanted`` has the partitions by topic. Tools pass None for all partitions; they do not wait
-        for an election.
+        Tools ask for all offsets of a group; they do not wait for an election.
         """
-        if wanted is None:
-            return any(self._is_being_checked(*one) for one in shard.all_offsets(group_id))
-        recovering = []
-        for topic, partitions in wanted:
-            for partition in partitions:
-                offset = shard.offset(group_id, topic, partition)
-                if offset is not None and self._is_being_checked(topic, partition, offset):
-                    return True
-                recovering.append(
-                    offset is not None and self._is_recovering(topic, partition, offset)
-                )
+        for topic, partition, offset in stored:
+            if offset is not None and self._is_being_checked(topic, partition, offset):
+                return True
+        if is_tool:
+            return False
+        recovering = [
+            offset is not None and self._is_recovering(topic, partition, offset)
+            for topic, partition, offset in stored
+        ]
         if not any(recovering):
             return False
         self._roll_call.task.wake()

@@ -19,6 +19,7 @@ from pegel.protocol.messages.describe_topic_partitions import (
 from pegel.protocol.messages.find_coordinator import Coordinator, FindCoordinatorResponse
 from pegel.protocol.messages.offset_delete import OffsetDeleteResponse
 from pegel.protocol.schema import Message
+from pegel.runtime.steps import Steps
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.coordinator.group.classic.states import join_refused
 from pegel_broker.handlers.authorization.authorized_request import ERRORS, AuthorizedRequest, after
@@ -26,7 +27,7 @@ from pegel_broker.handlers.context import Answer
 from pegel_broker.handlers.produce import is_transactional
 from pegel_broker.handlers.response_fields import OPERATIONS_NOT_ASKED, identity
 from pegel_broker.handlers.transaction_requests import why_none_joins
-from pegel_broker.handlers.turns import ELEMENTS_PER_TURN, Steps, answer_later, completed
+from pegel_broker.handlers.turns import in_order
 from pegel_controller.metadata.image import INTERNAL_TOPICS
 
 _O, _R = Operation, Resource
@@ -39,19 +40,13 @@ Special = Callable[[AuthorizedRequest], Answer]
 
 def metadata(asking: AuthorizedRequest) -> Answer:
     """Omit topics that the client may not describe; requesting one reveals nothing about it."""
-    if len(asking.message.topics or ()) > ELEMENTS_PER_TURN:
-        return _metadata_of_many(asking)
-    return _metadata(asking, {})
-
-
-async def _metadata_of_many(asking: AuthorizedRequest) -> Message:
-    return await answer_later(completed(_check_names_first(asking)))
+    return in_order(asking.request, _check_names_first(asking))
 
 
 def _check_names_first(asking: AuthorizedRequest) -> Steps[Answer]:
     """Check names in turns. Ids are checked last, because their topics may be created meanwhile."""
     checked = {}
-    for topic in asking.message.topics:
+    for topic in asking.message.topics or ():
         if topic.name:
             checked[topic.name] = _may_describe(asking, topic)
         yield 1

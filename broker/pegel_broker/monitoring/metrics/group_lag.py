@@ -242,6 +242,7 @@ class GroupLag:
         now = self._now()
         for tp, known in readable.items():
             lane.clock.note_end(*tp, known.end, now)
+            await self._give_way(1)
         rates = await self._note_offsets(committed, readable, now)
         self.read_rates = _only(self.read_rates, others) | rates
         await self._search(lane.clock, committed, readable)
@@ -359,6 +360,7 @@ class GroupLag:
                 found[tp] = here
             elif (leader := self._leader(tp)) is not None:
                 elsewhere[tp] = leader
+            await self._give_way(1)
         if elsewhere:
             ends = await self._leaders().offsets(elsewhere, LATEST)
             # If all groups have stayed at the end, the log start offset does not matter.

@@ -31,6 +31,8 @@ from pegel_broker.replication.results import FetchItem, FetchPlan, PartitionFetc
 T = TypeVar("T")
 _UNREAD = PartitionFetchResult()  # holds the place of a result that has yet to be read
 Results = list[PartitionFetchResult]
+# A consumer's fetch pauses when it has read this many partitions. Quiet partitions do not count.
+READS_PER_TURN = 2_000
 
 
 def fetch(
@@ -41,6 +43,7 @@ def fetch(
     quiet: QuietPartitions | None = None,
     *,
     is_first: bool = True,
+    may_pause: bool = True,
 ) -> T | asyncio.Future[T]:
     """Read the requested partitions, and wait for more data if there is too little and no error.
 
@@ -53,22 +56,15 @@ def fetch(
     function again with ``is_first=False``.
     """
     reader = _reader(source, plan)
-    # Without a lease, "nothing new" needs fresh evidence. Only one waiting fetch can use ``quiet``.
-    if quiet is not None and quiet.on_active is None and source.authority.holds_lease(reader.now):
-        quiet.on_fetch(plan, reader.now)
-        known = quiet.results
-    else:
-        quiet, known = None, {}
+    quiet = _usable(quiet, source, reader)
     results: Results = []
-    active: dict[int, LocalReplica] = {}
-    for item in plan.items:
-        result = known.get(item)
-        if result is None:
-            found = source.partitions.find(item)
-            result = reader.read(len(results), item, found)
-            if found is not None and (quiet is None or not quiet.keep(item, found, result)):
-                active[len(results)] = found
-        results.append(result)
+    # A follower's fetch is also its acknowledgement, which a later fetch must not overtake.
+    most = READS_PER_TURN if may_pause and plan.replica_id < 0 else len(plan.items)
+    active = _read_some(source, reader, quiet, results, most)
+    if len(results) < len(plan.items):
+        return asyncio.ensure_future(
+            _fetch_in_turns(source, purgatory, reader, respond, quiet, results, is_first)
+        )
     for replica in reader.contradicted:
         replica.ask_again(plan.replica_id)
     if reader.pending:
@@ -80,6 +76,70 @@ def fetch(
     if reader.urgent or reader.size >= plan.min_bytes or plan.max_wait_ms <= 0 or not plan.items:
         return respond(results)
     return DelayedFetch(source, purgatory, plan, respond, results).watch(active, quiet)
+
+
+def _usable(
+    quiet: QuietPartitions | None, source: ReadContext, reader: FetchReader
+) -> QuietPartitions | None:
+    # Without a lease, "nothing new" needs fresh evidence. Only one waiting fetch can use ``quiet``.
+    if quiet is None or quiet.on_active is not None or not source.authority.holds_lease(reader.now):
+        return None
+    quiet.on_fetch(reader.plan, reader.now)
+    return quiet
+
+
+def _read_some(
+    source: ReadContext,
+    reader: FetchReader,
+    quiet: QuietPartitions | None,
+    results: Results,
+    most: int,
+) -> dict[int, LocalReplica]:
+    """Extend ``results`` with at ``most`` so many reads. Return the replicas that are not quiet."""
+    known = {} if quiet is None else quiet.results
+    active: dict[int, LocalReplica] = {}
+    for item in reader.plan.items[len(results) :]:
+        result = known.get(item)
+        if result is None:
+            if not most:
+                break
+            most -= 1
+            found = source.partitions.find(item)
+            result = reader.read(len(results), item, found)
+            if found is not None and (quiet is None or not quiet.keep(item, found, result)):
+                active[len(results)] = found
+        results.append(result)
+    return active
+
+
+async def _fetch_in_turns(
+    source: ReadContext,
+    purgatory: Purgatory,
+    reader: FetchReader,
+    respond: Callable[[Results], T],
+    quiet: QuietPartitions | None,
+    results: Results,
+    is_first: bool,
+) -> T:
+    """Read the remaining items, and respond if they have enough records.
+
+    Otherwise the fetch begins again, because it must not wait for records that have arrived during
+    a pause. By then, the partitions without records are quiet, and need no second read.
+    """
+    plan = reader.plan
+    while len(results) < len(plan.items):
+        reader.now = source.clock.monotonic()
+        _read_some(source, reader, _usable(quiet, source, reader), results, READS_PER_TURN)
+        await Forwarded(asyncio.sleep(0))
+    if reader.pending:
+        return respond(await Forwarded(collect(results, reader.pending)))
+    if reader.held and is_first:
+        return await Forwarded(_fetch_counted(source, purgatory, plan, respond, reader.held))
+    if reader.urgent or reader.size >= plan.min_bytes:
+        return respond(results)
+    results.clear()
+    response = fetch(source, purgatory, plan, respond, quiet, is_first=is_first, may_pause=False)
+    return await Forwarded(response) if isinstance(response, asyncio.Future) else response
 
 
 def _reader(source: ReadContext, plan: FetchPlan, gathered: Gathered | None = None) -> FetchReader:

@@ -96,7 +96,7 @@ class FetchReader:
         """With ``gathered``, the reader skips those records, but counts their size."""
         self._gathered = gathered
         self._source = source
-        self.now = source.clock.monotonic()  # A reader is used in one turn of the event loop.
+        self.now = source.clock.monotonic()  # as of this turn of the event loop
         self.plan = plan
         self.size = 0 if gathered is None else gathered.size
         self._in_memory = 0  # bytes of records that the response holds in memory

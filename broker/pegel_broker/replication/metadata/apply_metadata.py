@@ -29,6 +29,7 @@ from pegel_broker.replication.partition.pending_replicas import (
 )
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
+from pegel_broker.replication.partition.throttle import throttled_by_role
 from pegel_broker.replication.purgatory import Purgatory
 from pegel_controller.metadata import MetadataDelta, PartitionState
 from pegel_controller.metadata.image import INTERNAL_TOPICS
@@ -88,8 +89,8 @@ class MetadataApplier:
         if self._closed:  # the logs are about to close
             return
         partitions, node_id = self._partitions, self._metadata.node_id
-        now: dict[_Key, LocalReplica | None] = {}
-        later: dict[_Key, LocalReplica | None] = {}
+        now: list[tuple[_Key, LocalReplica | None]] = []
+        later: list[tuple[_Key, LocalReplica | None]] = []
         for topic_id, gone in delta.topics_deleted.items():
             at_once = gone.name in INTERNAL_TOPICS
             for number in range(len(gone.partitions)):
@@ -99,7 +100,7 @@ class MetadataApplier:
                     # replica's role now, so that writes to a new topic of the same name cannot end
                     # up in those files.
                     replica.on_topic_deleted()
-                    (now if at_once else later)[topic_id, number] = replica
+                    (now if at_once else later).append(((topic_id, number), replica))
         for topic_id, topic in delta.topics_changed.items():
             at_once = topic.new.name in INTERNAL_TOPICS
             for number, change in topic.partitions.items():
@@ -108,15 +109,15 @@ class MetadataApplier:
                 replica = partitions.get_by_id(topic_id, number)
                 if replica is not None:
                     here = at_once or bool(delta.configs_changed)
-                    (now if here else later)[topic_id, number] = replica
+                    (now if here else later).append(((topic_id, number), replica))
                 elif node_id in change.new.replicas:
-                    (now if at_once else later)[topic_id, number] = None
+                    (now if at_once else later).append(((topic_id, number), None))
         if len(later) <= FEW:
-            now, later = now | later, {}
-        for key in now:
+            now, later = now + later, []
+        for key, _ in now:
             self._update_replica(key)
         now_ms = self._clock.wall_ms()
-        for key, replica in later.items():
+        for key, replica in later:
             self._pending_replicas.add(
                 key, in_use=replica is not None and replica.is_in_use(now_ms)
             )
@@ -218,7 +219,7 @@ class MetadataApplier:
         stats = self._partitions.topic_stats.setdefault(topic, TopicStats(topic))
         replica = LocalReplica(core, log, topic_id, self._purgatory, stats)
         replica.min_insync_replicas = metadata.min_insync_replicas(topic)
-        replica.set_throttled(node_id, values)
+        replica.set_throttled(node_id, *throttled_by_role(values))
         log.on_stable = replica.on_stable
         log.on_log_start = replica.on_log_start
         log.on_offline = self._on_log_offline

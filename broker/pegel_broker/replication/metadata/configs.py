@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from itertools import groupby
+from operator import attrgetter
+
 from pegel_broker.replication.follower.fetchers import ReplicaFetchers
 from pegel_broker.replication.partition.metadata_cache import TRANSACTION_LOGS, MetadataCache
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
-from pegel_broker.replication.partition.throttle import RateLimit
+from pegel_broker.replication.partition.throttle import RateLimit, throttled_by_role
 from pegel_controller.metadata import MetadataDelta
 from pegel_controller.metadata.image import RESOURCE_BROKER, RESOURCE_TOPIC
+
+_TOPIC = attrgetter("core.topic")
 
 
 class TopicConfigs:
@@ -40,15 +46,17 @@ class TopicConfigs:
         This method does not advance the high watermark, because a lower minimum must not be
         combined with the old ISR.
         """
-        for replica in self._concerned(delta):
-            replica.min_insync_replicas = self._metadata.min_insync_replicas(replica.core.topic)
+        for topic, replicas in groupby(self._concerned(delta), _TOPIC):
+            minimum = self._metadata.min_insync_replicas(topic)
+            for replica in replicas:
+                replica.min_insync_replicas = minimum
 
     def apply(self, delta: MetadataDelta) -> None:
         """Apply the remaining configs. Call this after applying the new partition states."""
         if _concerns_brokers(delta):
             self._set_limits()
-        for replica in self._concerned(delta):
-            self._configure(replica)
+        for topic, replicas in groupby(self._concerned(delta), _TOPIC):
+            self._configure(topic, replicas)
 
     def _concerned(self, delta: MetadataDelta) -> list[LocalReplica]:
         if _concerns_brokers(delta):
@@ -81,14 +89,16 @@ class TopicConfigs:
         self._leader_limit.set_rate(leader)
         self._fetchers.limit.set_rate(min(follower, moves))
 
-    def _configure(self, replica: LocalReplica) -> None:
-        values, config = self._metadata.topic_config(replica.core.topic)
-        replica.log.update_config(config)
-        throttled = replica.throttled
-        replica.set_throttled(self._metadata.node_id, values)
-        if replica.throttled != throttled:
-            self._fetchers.change_throttling(replica)
-        replica.advance()
+    def _configure(self, topic: str, replicas: Iterable[LocalReplica]) -> None:
+        values, config = self._metadata.topic_config(topic)
+        named = throttled_by_role(values)
+        for replica in replicas:
+            replica.log.update_config(config)
+            throttled = replica.throttled
+            replica.set_throttled(self._metadata.node_id, *named)
+            if replica.throttled != throttled:
+                self._fetchers.change_throttling(replica)
+            replica.advance()
 
 
 def _concerns_brokers(delta: MetadataDelta) -> bool:

@@ -48,8 +48,8 @@ class PendingReplicas:
         on_failed: Callable[[Exception], None] = _raise,
     ) -> None:
         # This is an OrderedDict because repeatedly popping from the front of a plain dict gets
-        # slower each time.
-        self._waiting: OrderedDict[tuple[UUID, int], None] = OrderedDict()
+        # slower each time. Its own keys have the topic id as a number, which is quicker to hash.
+        self._waiting: OrderedDict[tuple[int, int], tuple[UUID, int]] = OrderedDict()
         self._on_all_here = on_all_here
         self.on_failed = on_failed
         self._afterwards: dict[Callable[[], None], None] = {}
@@ -62,20 +62,19 @@ class PendingReplicas:
 
     def add(self, key: tuple[UUID, int], *, in_use: bool = False) -> None:
         """Add a replica. Replicas that are ``in_use`` are updated before all others."""
-        self._waiting[key] = None
+        place = key[0].int, key[1]
+        self._waiting[place] = key
         if in_use:
-            self._waiting.move_to_end(key, last=False)
+            self._waiting.move_to_end(place, last=False)
 
     def take(self) -> tuple[UUID, int]:
         """Remove and return the next replica."""
-        return self._waiting.popitem(last=False)[0]
+        return self._waiting.popitem(last=False)[1]
 
     def take_all(self, wanted: Callable[[tuple[UUID, int]], bool]) -> list[tuple[UUID, int]]:
         """Remove and return the replicas that match; the others stay pending."""
-        found = [key for key in self._waiting if wanted(key)]
-        for key in found:
-            del self._waiting[key]
-        return found
+        found = [place for place, key in self._waiting.items() if wanted(key)]
+        return [self._waiting.pop(place) for place in found]
 
     def afterwards(self, call: Callable[[], None]) -> None:
         """Run ``call`` when nothing is pending any more. A call that is added twice runs once."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
@@ -28,9 +28,8 @@ from pegel_broker.replication.partition.partition import (
     Leader,
     Partition,
 )
-from pegel_broker.replication.partition.throttle import throttled_replicas
+from pegel_broker.replication.partition.throttle import Throttled
 from pegel_broker.replication.purgatory import Purgatory
-from pegel_controller.config import Value
 from pegel_controller.metadata import PartitionState
 
 _log = logging.getLogger("pegel.broker")
@@ -183,14 +182,11 @@ class LocalReplica:
             self.caught_up = False  # the replica fell behind: throttle it again
         self.adding, self.in_sync = node_id in state.adding, in_sync
 
-    def set_throttled(self, node_id: int, values: Mapping[str, Value]) -> None:
+    def set_throttled(self, node_id: int, leaders: Throttled, followers: Throttled) -> None:
         """Apply the configs ``{leader,follower}.replication.throttled.replicas`` (KIP-73)."""
         own = (self.core.partition, node_id)
-        for side in ("leader", "follower"):
-            entries = values[f"{side}.replication.throttled.replicas"]
-            assert isinstance(entries, list)
-            named = throttled_replicas(entries)
-            setattr(self, f"throttled_as_{side}", named is None or own in named)
+        self.throttled_as_leader = leaders is None or own in leaders
+        self.throttled_as_follower = followers is None or own in followers
 
     @property
     def leader_hint(self) -> tuple[int, int]:

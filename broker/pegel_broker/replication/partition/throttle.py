@@ -5,7 +5,8 @@ In-sync replicas are never throttled: writes wait for them.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 from pegel.runtime import Clock
 
@@ -207,7 +208,19 @@ class ResponseDelays:
         return self._slow == BUSY_ANSWERS
 
 
-def throttled_replicas(entries: Iterable[str]) -> frozenset[tuple[int, int]] | None:
+# Pairs of partition and broker; None means all.
+Throttled = frozenset[tuple[int, int]] | None
+
+
+def throttled_by_role(values: Mapping[str, Any]) -> tuple[Throttled, Throttled]:
+    """Return the replicas that a topic's config throttles as leaders, and as followers."""
+    return (
+        throttled_replicas(values["leader.replication.throttled.replicas"]),
+        throttled_replicas(values["follower.replication.throttled.replicas"]),
+    )
+
+
+def throttled_replicas(entries: Iterable[str]) -> Throttled:
     """Parse ``*.replication.throttled.replicas`` into (partition, broker) pairs.
 
     Returns None for the wildcard ``*``.

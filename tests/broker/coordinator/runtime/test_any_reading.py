@@ -167,7 +167,7 @@ def test_a_member_that_changes_its_subscription_takes_no_partition_from_its_succ
     a.subscribe("topic")
     a.beat()
     replay_at_once(standby.shard, cluster.log, start=replayed)
-    assert standby.group.owners == dict.fromkeys(b.reading, "B")
+    assert standby.group.owners == {(topic.int, number): "B" for topic, number in b.reading}
     assert len(b.reading) == 4
 
 

@@ -8,6 +8,8 @@ from pegel.admin.types import ConfigResourceType
 from pegel.client import AsyncClient
 from pegel.runtime.parsing.settings import short_retention, without_unit
 from pegel.runtime.plurals import counted, span
+from pegel.runtime.steps import listed
+from pegel.runtime.turns import completed
 from pegel.security.acl import wording
 from pegel.types import TopicPartition
 from pegel_tools.addons.page.arguments import INT_MAX, ArgumentError, Arguments
@@ -153,4 +155,4 @@ async def forget_topic(client: AsyncClient, given: Arguments) -> Mapping[str, ob
 async def rights(client: AsyncClient, _given: Arguments) -> Mapping[str, object]:
     """All rules of the authorizer, in words."""
     found = await client.admin.rules(timeout=TIMEOUT)
-    return {"rules": [wording.sentence(rule) for rule in found]}
+    return {"rules": await completed(listed(map(wording.sentence, found)))}

@@ -19,12 +19,14 @@ from pegel.errors import (
     UnsupportedVersionError,
 )
 from pegel.runtime import Clock
+from pegel.runtime.steps import Steps
+from pegel.runtime.turns import after_pause
 from pegel_tools.addons.page.poller import ClusterPoller
 from pegel_tools.health.collector import READINGS, Collector, Patience, Reading, Subject
 from pegel_tools.health.problem import Health, Problem
 from pegel_tools.health.reading import NO_CONTROLLER, nobody_decides
 from pegel_tools.health.stalls import Majority
-from pegel_tools.health.verdict import judge, verdict_document
+from pegel_tools.health.verdict import judge_in_steps, verdict_document
 from pegel_tools.health.view import View
 
 # Seconds between looks at disks, links and moves, plus more for each partition.
@@ -90,26 +92,25 @@ class Checks:
         if any(e.kind in {"config changed", "topic created", "broker unfenced"} for e in events):
             self._settings_changed.set()
 
-    def judge(self) -> None:
+    async def judge(self) -> None:
         """Call this when the view, or anything else, has changed."""
-        cluster = self._look.cluster
+        async with self._judging:
+            await after_pause(self._judge())
+
+    def _judge(self) -> Steps[None]:
+        cluster, undecided = self._look.cluster, self._undecided
         if cluster is None:
             return
-        self._collector.on_metadata(cluster, self._look.topics, self._undecided)
+        self._collector.on_metadata(cluster, self._look.topics, undecided)
         if self._look.view is not self._seen:  # in an old one, nothing can have moved
             self._seen = self._look.view
             self._collector.on_view(self._seen)
-        others = [_OUTDATED] if self._undecided is None and self._is_outdated() else []
-        told = verdict_document(judge(replace(self._collector.facts, others=others)))
+        others = [_OUTDATED] if undecided is None and self._is_outdated() else []
+        verdict = yield from judge_in_steps(replace(self._collector.facts, others=others))
+        told = verdict_document(verdict)
         if told != self._published:
             self._published = told
-            self._tell(told, "" if self._undecided is None else self._undecided.text)
-
-    async def judge_in_turn(self) -> None:
-        """Like ``judge``, in a later turn of the event loop: a verdict looks at all partitions."""
-        async with self._judging:
-            await asyncio.sleep(0)
-            self.judge()
+            self._tell(told, "" if undecided is None else undecided.text)
 
     async def watch(
         self, deciding: AsyncClient, checking: AsyncClient, probing: AsyncClient
@@ -144,24 +145,24 @@ class Checks:
                     pass
                 lost = majority.is_lost(now())
                 if not lost:
-                    self._decide(None)
+                    await self._decide(None)
                 elif reason is None:
-                    self._decide(self._undecided or _UNDECIDED)
+                    await self._decide(self._undecided or _UNDECIDED)
                     reason = asyncio.create_task(nobody_decides(client, _REASON_TIMEOUT))
                 if reason is not None and reason.done():
                     found = reason.result()
                     reason = None
                     if lost and found is not None:
-                        self._decide(found)
+                        await self._decide(found)
                 await asyncio.sleep(_PULSE_INTERVAL)
         finally:
             if reason is not None:
                 reason.cancel()
 
-    def _decide(self, undecided: Problem | None) -> None:
+    async def _decide(self, undecided: Problem | None) -> None:
         if undecided != self._undecided:
             self._undecided = undecided
-            self.judge()
+            await self.judge()
 
     async def _watch_settings(self, client: AsyncClient) -> None:
         """The settings of topics that matter for the verdict, and those of all brokers."""
@@ -202,4 +203,4 @@ class Checks:
         with suppress(AuthorizationError):  # the page shows what its viewer may see
             await reading.take(self._collector, client)
         if self._collector.facts != before:
-            await self.judge_in_turn()
+            await self.judge()

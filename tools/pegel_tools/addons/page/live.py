@@ -232,7 +232,7 @@ class Live:
                             _REFRESH_WITH_EVENTS if self._has_events else _REFRESH
                         )
                     if await self._look(look, whole=whole):
-                        await checks.judge_in_turn()
+                        await checks.judge()
                     else:
                         refresh_at = 0.0
                     look_at = now() + self._pause(look.view)

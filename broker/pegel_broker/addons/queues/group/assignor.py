@@ -73,16 +73,13 @@ class _Draft:
 
     def cover(self) -> None:
         """Every partition gets a member."""
-        least: dict[int, _Least[str]] = {}
-        for topic, number in self.places:
-            if self.sharing[topic, number]:
+        for topic, places in groupby(self.places, key=itemgetter(0)):
+            if not (free := [place for place in places if not self.sharing.get(place)]):
                 continue
-            if topic not in least:
-                takers = [m.member_id for m in self.members if topic in m.topics]
-                least[topic] = _Least(takers, self.loads)
-            taker = least[topic].find()
-            if taker is not None:
-                self.give(taker, (topic, number))
+            least = _Least([m.member_id for m in self.members if topic in m.topics], self.loads)
+            for place in free:
+                if (taker := least.find()) is not None:
+                    self.give(taker, place)
 
     def employ(self) -> None:
         """Every member gets a partition."""

@@ -7,12 +7,15 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Mapping
+from itertools import groupby
+from operator import itemgetter
 from typing import Any, NamedTuple
 
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
+from pegel.runtime.turns import completed
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.addons.queues.feature import share_groups_offered
 from pegel_broker.addons.queues.handlers.share_groups import NOT_OFFERED, prepare_persister
@@ -75,7 +78,7 @@ async def share_fetch(request: Request) -> f.ShareFetchResponse:
         if message.dead_letter_topic:
             groups.on_members_letter_topic(owner[0], message.dead_letter_topic)
         if not message.is_renew_ack:
-            waiting, failed = groups.fetch(
+            asking = groups.fetch(
                 *owner,
                 allowed,
                 max_records=message.max_records,
@@ -84,6 +87,7 @@ async def share_fetch(request: Request) -> f.ShareFetchResponse:
                 whole=message.share_acquire_mode == _WHOLE_BATCHES,
                 waiting_from=message.waiting_from,
             )
+            waiting, failed = await completed(asking)
             errors |= failed
             deliveries = await waiting
     outcomes = await _settled(acknowledged)
@@ -161,9 +165,10 @@ def _readable(
 ) -> tuple[list[Place], dict[Place, ErrorCode]]:
     """What the client is authorized to read, and the rest."""
     authorizer, topics = request.broker.authorizer, request.broker.image.topics_by_id
-    allowed, refused = [], {}
-    for place in places:
-        topic = topics.get(place[0])
+    allowed: list[Place] = []
+    refused: dict[Place, ErrorCode] = {}
+    for topic_id, of_topic in groupby(places, itemgetter(0)):
+        topic = topics.get(topic_id)
         if (
             authorizer is None
             or topic is None
@@ -171,9 +176,9 @@ def _readable(
                 request.principal, request.address, Operation.READ, Resource.TOPIC, topic.name
             )
         ):
-            allowed.append(place)
+            allowed += of_topic
         else:
-            refused[place] = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+            refused |= dict.fromkeys(of_topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
     return allowed, refused
 
 

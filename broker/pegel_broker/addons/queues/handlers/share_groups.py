@@ -21,6 +21,7 @@ from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatResponse,
 )
 from pegel.protocol.schema import Message
+from pegel.runtime.steps import Steps
 from pegel_broker.addons.queues.feature import share_groups_offered
 from pegel_broker.addons.queues.group.group import ShareGroup, ShareMember
 from pegel_broker.addons.queues.group.groups import JOINS, ShareGroupMembers
@@ -32,7 +33,7 @@ from pegel_broker.handlers.find_coordinator import ensure_topic
 from pegel_broker.handlers.group_membership import ask_group, caller_of, modern_group
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
-from pegel_broker.handlers.turns import Steps, stepwise
+from pegel_broker.handlers.turns import stepwise
 from pegel_controller.metadata import MetadataImage
 
 NOT_OFFERED = (

@@ -18,6 +18,7 @@ from pegel.protocol.messages import read_share_group_state as r
 from pegel.protocol.messages import read_share_group_state_summary as s
 from pegel.protocol.messages import write_share_group_state as w
 from pegel.protocol.schema import Message
+from pegel.runtime.steps import ELEMENTS_PER_TURN
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import (
     SharePartitionKey,
@@ -29,7 +30,7 @@ from pegel_broker.coordinator.runtime.effects import Effects, Moment
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.turns import ELEMENTS_PER_TURN, WRITES_PER_TURN
+from pegel_broker.handlers.turns import WRITES_PER_TURN
 
 # With the moment, the key, the partition's part of the request, and who waits.
 Operation = Callable[[ShareStateShard, Moment, SharePartitionKey, Any, object], Effects]

@@ -9,6 +9,7 @@ from functools import partial
 from typing import NamedTuple
 
 from pegel.protocol.errors import ErrorCode
+from pegel.runtime.steps import Steps
 from pegel_broker.addons.queues.feature import dead_letters_offered
 from pegel_broker.addons.queues.leader.batch_cache import CacheMemory
 from pegel_broker.addons.queues.leader.dead_letters import DeadLetterWriter
@@ -35,6 +36,8 @@ from pegel_controller.config import Value
 
 # Groups whose settings are kept in the form that leaders need.
 _OPTIONS_MAX = 1_000
+# The weight of a partition in a fetch's ``Steps``. The partition's state may have to be loaded.
+_ELEMENTS_PER_PARTITION = 10
 # Share partitions without members of which it is known what has failed.
 _FAILURES_MAX = 1_000
 _NOTHING = 0, Failures()
@@ -211,7 +214,7 @@ class ShareGroups:
         max_wait: float,
         whole: bool,
         waiting_from: int = 0,
-    ) -> tuple[asyncio.Future[dict[SharePartitionKey, Delivery]], dict[Place, ErrorCode]]:
+    ) -> Steps[tuple[asyncio.Future[dict[SharePartitionKey, Delivery]], dict[Place, ErrorCode]]]:
         """Records for a member, as soon as there are any, and why some partitions have none."""
         fetch = ShareFetch(
             self._replicas.purgatory,
@@ -222,23 +225,33 @@ class ShareGroups:
             whole=whole,
             waiting_from=waiting_from,
         )
-        errors = {}
-        for place in places:
-            # Also if the fetch is full: a new group begins where the partition ends now.
-            key = SharePartitionKey(group_id, *place)
-            leader = self._leader(key)
-            if isinstance(leader, ShareLeader) and leader.may_be_outdated(member):
-                leader = self._read_again(leader)
-            if isinstance(leader, ErrorCode):
-                errors[place] = leader
-                continue
-            leader.members.add(member)
-            if fetch.takes_more:
-                leader.fetch(fetch)
+        errors, session = {}, self.sessions.get((group_id, member))
+        try:
+            for place in places:
+                if self.sessions.get((group_id, member)) is not session:
+                    break  # The session has ended, and nothing would release further partitions.
+                if error := self._join(fetch, SharePartitionKey(group_id, *place)):
+                    errors[place] = error
+                yield _ELEMENTS_PER_PARTITION
+        except GeneratorExit:  # The client has disconnected.
+            fetch.on_timeout()
+            raise
         if errors:  # the member should learn of them now
             fetch.deadline = 0.0
         fetch.started()
         return fetch.future, errors
+
+    def _join(self, fetch: ShareFetch, key: SharePartitionKey) -> ErrorCode:
+        # Also if the fetch is full: a new group begins where the partition ends now.
+        leader = self._leader(key)
+        if isinstance(leader, ShareLeader) and leader.may_be_outdated(fetch.member):
+            leader = self._read_again(leader)
+        if isinstance(leader, ErrorCode):
+            return leader
+        leader.members.add(fetch.member)
+        if fetch.takes_more:
+            leader.fetch(fetch)
+        return ErrorCode.NONE
 
     def acknowledge(
         self, key: SharePartitionKey, member: str, acknowledgements: Sequence[Acknowledgement]

@@ -62,6 +62,9 @@ class ShareSessions:
     def __len__(self) -> int:
         return len(self._sessions)
 
+    def get(self, owner: Owner) -> ShareSession | None:
+        return self._sessions.get(owner)
+
     def open(self, owner: Owner, peer: str, most: int) -> ClosedSession | None:
         """A request with epoch 0. Returns the member's earlier session, if there is one.
 

@@ -13,7 +13,7 @@ written anew, so that idle share partitions do not hold back the log.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 from uuid import UUID
@@ -190,7 +190,7 @@ class ShareStateShard:
         return StateResult(ErrorCode.NONE, self._stored(key))
 
     def forget_topics(
-        self, is_live: Callable[[UUID], bool], deleted: Iterable[UUID] | None = None
+        self, is_live: Callable[[UUID], bool], deleted: Collection[UUID] | None = None
     ) -> Effects:
         """Delete the state of deleted topics, in steps.
 
@@ -198,6 +198,8 @@ class ShareStateShard:
         """
         if deleted is None:
             deleted = [topic_id for topic_id in self._by_topic.topics if not is_live(topic_id)]
+        elif len(deleted) > len(self._by_topic.topics):  # every shard hears of all topics
+            deleted = [topic_id for topic_id in self._by_topic.topics if topic_id in deleted]
         self._by_topic.mark_deleted(deleted)
         return self._remove_leftovers()
 

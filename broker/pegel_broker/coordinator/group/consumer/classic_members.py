@@ -258,7 +258,7 @@ def heartbeat(work: GroupOperation, group: ConsumerGroup, request: HeartbeatRequ
 def _waits_for_partitions(group: ConsumerGroup, member: ConsumerMember) -> bool:
     """Whether other members still own partitions that are assigned to this member."""
     return any(
-        group.owners.get((topic_id, partition), member.member_id) != member.member_id
+        group.owners.get((topic_id.int, partition), member.member_id) != member.member_id
         for topic_id, partitions in group.target_of(member.member_id).items()
         for partition in partitions
     )

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from functools import partial
 from typing import NamedTuple
-from uuid import UUID
 
 from pegel_broker.coordinator.group.consumer import records as r
 from pegel_broker.coordinator.group.consumer.claims import Claims
@@ -54,7 +53,7 @@ class ConsumerGroup(ModernGroup[ConsumerMember]):
     def __init__(self, group_id: str, offsets: OffsetTable) -> None:
         super().__init__(group_id, offsets)
         self.static_ids: Claims[str] = Claims()
-        self.owners: Claims[tuple[UUID, int]] = Claims()
+        self.owners: Claims[tuple[int, int]] = Claims()
         self.patterns: Counter[str] = Counter()
         self.resolved: dict[str, ResolvedRegex] = {}
         self.assignors: Counter[str] = Counter()

@@ -98,12 +98,15 @@ class ConsumerMember(ModernMember):
 
     # -- queries
 
-    def holds(self) -> Iterator[tuple[UUID, int]]:
-        """Yield the partitions that the member may be reading."""
+    def holds(self) -> Iterator[tuple[int, int]]:
+        """Yield the partitions that the member may be reading.
+
+        The topic ids are numbers, because hashing a UUID is a call of a Python function.
+        """
         for owned in (self.assigned, self.revoking):
             for topic_id, partitions in owned.items():
                 for partition in partitions:
-                    yield topic_id, partition
+                    yield topic_id.int, partition
 
     def epoch_of(self, topic_id: UUID, partition: int) -> int | None:
         """Return the epoch in which the member got the partition.

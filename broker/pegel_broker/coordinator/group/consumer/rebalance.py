@@ -206,7 +206,7 @@ def advance(
         group.assignment_epoch,
         group.target_of(member_id),
         work.topics.ids(group.topics_of(member)),
-        lambda topic_id, partition: (topic_id, partition) not in group.owners,
+        lambda topic_id, partition: (topic_id.int, partition) not in group.owners,
     )
     updated = reconcile(member, aim, reported, resubscribed=resubscribed)
     if updated == member:

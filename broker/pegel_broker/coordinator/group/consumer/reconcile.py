@@ -7,7 +7,7 @@ partition has one reader at a time, and members that keep their partitions notic
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from typing import NamedTuple
 from uuid import UUID
@@ -90,14 +90,16 @@ def reconcile(
 _NO_EPOCHS: Mapping[int, int] = {}
 
 
-def _split(owned: Owned, keep: Callable[[UUID, int], bool]) -> tuple[Owned, Owned]:
+def _split(owned: Owned, keep: Mapping[UUID, Collection[int]]) -> tuple[Owned, Owned]:
     """Split the partitions into those that the member keeps and those that it loses."""
     kept: dict[UUID, dict[int, int]] = {}
     lost: dict[UUID, dict[int, int]] = {}
     for topic_id, partitions in owned.items():
-        for partition, epoch in partitions.items():
-            found = kept if keep(topic_id, partition) else lost
-            found.setdefault(topic_id, {})[partition] = epoch
+        numbers = keep.get(topic_id, ())
+        if staying := {p: epoch for p, epoch in partitions.items() if p in numbers}:
+            kept[topic_id] = staying
+        if leaving := {p: epoch for p, epoch in partitions.items() if p not in numbers}:
+            lost[topic_id] = leaving
     return kept, lost
 
 
@@ -112,7 +114,8 @@ def _unsubscribe(
 
     This does not wait for a new target assignment.
     """
-    kept, lost = _split(member.assigned, lambda topic_id, _: topic_id in aim.topic_ids)
+    subscribed = {t: numbers for t, numbers in member.assigned.items() if t in aim.topic_ids}
+    kept, lost = _split(member.assigned, subscribed)
     if not lost:
         return member
     revoking = _joined(member.revoking, lost)
@@ -126,7 +129,7 @@ def _advance(
     member: ConsumerMember, aim: MemberTarget, reported: ReportedPartitions
 ) -> ConsumerMember:
     wanted = {t: numbers for t, numbers in aim.partitions.items() if t in aim.topic_ids}
-    kept, lost = _split(member.assigned, lambda t, partition: partition in wanted.get(t, ()))
+    kept, lost = _split(member.assigned, wanted)
     if lost and reported.has_any(lost):
         return replace(
             member,
@@ -135,14 +138,14 @@ def _advance(
             assigned=kept,
             revoking=lost,
         )
-    missing = [(t, p) for t, p in _each(wanted) if p not in kept.get(t, _NO_EPOCHS)]
-    free = [
-        (t, p) for t, p in missing if p in member.revoking.get(t, _NO_EPOCHS) or aim.is_free(t, p)
-    ]
     new: dict[UUID, dict[int, int]] = {}
-    for topic_id, partition in free:
-        new.setdefault(topic_id, {})[partition] = aim.epoch
-    waits = len(free) < len(missing)
+    waits = False
+    for topic_id, numbers in wanted.items():
+        owned, revoking = kept.get(topic_id, _NO_EPOCHS), member.revoking.get(topic_id, _NO_EPOCHS)
+        missing = [p for p in sorted(numbers) if p not in owned]
+        if free := [p for p in missing if p in revoking or aim.is_free(topic_id, p)]:
+            new[topic_id] = dict.fromkeys(free, aim.epoch)
+        waits |= len(free) < len(missing)
     return replace(
         member,
         state=MemberState.UNRELEASED_PARTITIONS if waits else MemberState.STABLE,
@@ -151,7 +154,3 @@ def _advance(
         assigned=_joined(kept, new) if new else kept,
         revoking=NOTHING,
     )
-
-
-def _each(partitions: Partitions) -> Iterable[tuple[UUID, int]]:
-    return ((t, partition) for t, numbers in partitions.items() for partition in sorted(numbers))

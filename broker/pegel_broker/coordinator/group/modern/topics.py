@@ -119,7 +119,9 @@ class TopicIndex:
         if known is not None and known.topic is topic and known.brokers is brokers:
             return known.value
         racks = {node_id: broker.rack for node_id, broker in brokers.items()}
-        hosts = [sorted(filter(None, map(racks.get, p.replicas))) for p in topic.partitions]
+        placed = [p.replicas for p in topic.partitions]
+        racks_of = {one: sorted(filter(None, map(racks.get, one))) for one in set(placed)}
+        hosts = [racks_of[replicas] for replicas in placed]
         if known is not None and (known.topic.topic_id, known.racks) == (topic.topic_id, hosts):
             # The hash stays valid, because the change affects only data that is not hashed, such as
             # a partition's leader.
