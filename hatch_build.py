@@ -26,9 +26,11 @@ _TOOLS = ["mypy[mypyc]>=2.5", "setuptools>=77"]
 _OF_CLIENT = (
     "consumer/cursor",
     "consumer/subscription",
+    "metrics/histogram",
     "producer/accumulator",
     "producer/appender",
     "producer/batch",
+    "producer/frames",
     "producer/headers",
     "producer/idempotence",
     "producer/partitioner",

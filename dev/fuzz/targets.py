@@ -294,7 +294,7 @@ class ClientTarget:
         except ProtocolError:
             return  # cannot be sent with its defaults in that version
         self.futures.append(future)  # type: ignore[arg-type]
-        number = self.connection._correlation_id
+        number = self.connection.next_correlation_id - 1
         if self.r.random() < 0.02:
             number += 1
         body = struct.pack(">i", number) + data[5:]

@@ -18,26 +18,16 @@ from pegel.errors import (
 )
 from pegel.producer.accumulator import PartitionQueue
 from pegel.producer.batch import ProducerBatch
+from pegel.producer.frames import PRODUCE_KEY, TOPIC_IDS_FROM, Answers, read_response, write_request
 from pegel.producer.idempotence import NO_SEQUENCE
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.produce import (
-    PartitionProduceData,
-    PartitionProduceResponse,
-    ProduceRequest,
-    ProduceResponse,
-    TopicProduceData,
-)
 from pegel.protocol.record_batch import Codec
-from pegel.protocol.schema import NULL_UUID, factory
+from pegel.protocol.schema import Buffer
 from pegel.runtime.plurals import counted, span
 
 # The batches of one request, which has at most one from each queue.
 Batches = dict[PartitionQueue, ProducerBatch]
 
-_PRODUCE: Final = ApiKey.PRODUCE
-# From this version on, topics are identified by id.
-_TOPIC_ID_VERSION: Final = 13
 # Kafka before 2.1 does not know the codec (KIP-110): it would store records that none of its
 # consumers can read.
 _ZSTD_FROM: Final = 7
@@ -46,10 +36,6 @@ _ZSTD_FROM: Final = 7
 THROTTLED_FROM: Final = 6
 # The broker's own time-out for replicas expires before the client gives up on the response.
 _BROKER_SHARE: Final = 0.8
-
-_new_request: Final = factory(ProduceRequest)
-_new_topic: Final = factory(TopicProduceData)
-_new_partition: Final = factory(PartitionProduceData)
 
 
 class BatchAction(Enum):
@@ -195,7 +181,7 @@ class InFlight:
     ) -> None:
         self.broker, self.connection = broker, connection
         self.batches = batches
-        self.names: dict[int, str] = {}  # by topic id; numbers are hashed faster than UUIDs
+        self.names: dict[bytes, str] = {}  # of the topics, by their form in the request
         self.sent_at, self.deadline = sent_at, deadline
         self.done = False
         self.version = 0
@@ -209,8 +195,8 @@ class InFlight:
         codec: Codec,
         transactional_id: str | None = None,
         newest: int | None = None,
-    ) -> ProduceRequest:
-        """The request for encoded batches; also sets its ``version``.
+    ) -> list[Buffer]:
+        """The frame for encoded batches; also sets its ``version``.
 
         Args:
             timeout: seconds that the client waits for the response.
@@ -219,40 +205,40 @@ class InFlight:
         Raises:
             UnsupportedVersionError: the broker does not support Produce, or not with this codec.
         """
-        topics: dict[str, TopicProduceData] = {}
-        names_are_enough = False
-        for queue, batch in self.batches.items():
-            name, partition = queue.topic, queue.partition
-            leader = view.partition(name, partition)
-            queue.tried_epoch = -1 if leader is None else leader.leader_epoch
-            data = topics.get(name)
-            if data is None:
-                known = view.topics.get(name)
-                topic_id = NULL_UUID if known is None else known.topic_id
-                names_are_enough = names_are_enough or not topic_id.int
-                self.names[topic_id.int] = name
-                data = topics[name] = _new_topic(name=name, topic_id=topic_id)
-            data.partition_data.append(_new_partition(index=partition, records=batch.encoded))
-        if names_are_enough:
-            newest = min(newest or _TOPIC_ID_VERSION, _TOPIC_ID_VERSION - 1)
-        self.version = self.connection.version_for(_PRODUCE, newest)
+        ids: list[int] = []
+        for queue in self.batches:
+            known = view.topics.get(queue.topic)
+            ids.append(0 if known is None else known.topic_id.int)
+            if not ids[-1]:
+                newest = min(newest or TOPIC_IDS_FROM, TOPIC_IDS_FROM - 1)
+        connection = self.connection
+        self.version = connection.version_for(PRODUCE_KEY, newest)
         if self.version < _ZSTD_FROM and codec is Codec.ZSTD:
             raise UnsupportedVersionError(
                 f"{self.broker.endpoint} is too old for records compressed with zstd: use lz4, "
                 "snappy, gzip or none"
             )
-        return _new_request(
-            transactional_id=transactional_id,
-            acks=acks,
-            timeout_ms=int(timeout * _BROKER_SHARE * 1000),
-            topic_data=list(topics.values()),
+        topics: dict[bytes, list[ProducerBatch]] = {}
+        for number, batch in enumerate(self.batches.values()):
+            by_id = self.version >= TOPIC_IDS_FROM
+            topic = ids[number].to_bytes(16, "big") if by_id else batch.topic.encode()
+            topics.setdefault(topic, []).append(batch)
+            self.names[topic] = batch.topic
+        return write_request(
+            topics,
+            self.version,
+            connection.next_correlation_id,
+            connection.client_id,
+            transactional_id,
+            acks,
+            int(timeout * _BROKER_SHARE * 1000),
         )
 
-    def answers(self, response: ProduceResponse) -> dict[tuple[str, int], PartitionProduceResponse]:
-        """The results by topic and partition; a broker may omit some."""
-        found: dict[tuple[str, int], PartitionProduceResponse] = {}
-        for topic in response.responses:
-            name = topic.name or self.names.get(topic.topic_id.int, "")
-            for answer in topic.partition_responses:
-                found[name, answer.index] = answer
-        return found
+    def note_epochs(self, view: ClusterView) -> None:
+        """Remember which leaders were tried, so that a new leader can be recognized."""
+        for queue in self.batches:
+            leader = view.partition(queue.topic, queue.partition)
+            queue.tried_epoch = -1 if leader is None else leader.leader_epoch
+
+    def read(self, frame: memoryview) -> Answers:
+        return read_response(frame, self.version, self.names)

@@ -29,6 +29,7 @@ from pegel.errors import (
 from pegel.metrics import clients
 from pegel.producer.accumulator import BufferMemory, PartitionQueue
 from pegel.producer.batch import BatchResult, ProducerBatch
+from pegel.producer.frames import PRODUCE_KEY, Answers
 from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity, SequenceState
 from pegel.producer.losses import Losses
 from pegel.producer.partitioner import key_partitioner
@@ -48,10 +49,8 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import (
     NodeEndpoint,
     PartitionProduceResponse,
-    ProduceResponse,
 )
 from pegel.protocol.mypyc_support import Forwarded, mypyc_attr
-from pegel.protocol.schema import Message
 from pegel.runtime.plurals import counted
 
 _WATCH_INTERVAL = 0.1
@@ -449,6 +448,8 @@ class Sender:
         except PegelError as error:
             self._on_request_failed(sent, error)
             return
+        finally:
+            sent.note_epochs(self._view)
         if acks == 0:
             for queue, batch in batches.items():
                 queue.on_answered(batch)
@@ -460,7 +461,7 @@ class Sender:
 
     def _write(self, sent: InFlight, timeout: float) -> None:
         acks, gate, connection = self._acks, self._gate, sent.connection
-        request = sent.build(
+        frame = sent.build(
             self._view,
             acks=acks,
             timeout=timeout,
@@ -468,14 +469,12 @@ class Sender:
             transactional_id=None if gate is None else gate.transactional_id,
             newest=None if gate is None else gate.newest_produce,
         )
-        if acks == 0:
-            connection.send_no_response(request, sent.version)
-        else:
-            connection.send_to(partial(self._on_done, sent), request, sent.version)
+        pending = None if acks == 0 else (partial(self._on_done, sent), PRODUCE_KEY, sent.read)
+        connection.send_frame(frame, pending)
 
     # -- responses
 
-    def _on_done(self, sent: InFlight, response: Message | PegelError) -> None:
+    def _on_done(self, sent: InFlight, response: Answers | PegelError) -> None:
         """A response arrived, or it is certain that none will."""
         if sent.done:
             return
@@ -484,24 +483,20 @@ class Sender:
         self._unanswered -= 1
         if self._closed:
             return
-        if not isinstance(response, ProduceResponse):
-            assert isinstance(response, PegelError)
+        if not isinstance(response, Answers):
             self._on_request_failed(sent, response)
             return
         now = self._now()
         if response.throttle_time_ms > 0 and sent.version >= THROTTLED_FROM:
             sent.broker.pause(now, now + response.throttle_time_ms / 1000)
-        answers = sent.answers(response)
         for queue, batch in sent.batches.items():
-            answer = answers.get((queue.topic, queue.partition))
+            answer = response.results.get((queue.topic, queue.partition))
             if answer is None:
                 answer = PartitionProduceResponse(index=queue.partition, error_code=13)
-            if answer.error_code == 0:
-                self._on_written(
-                    queue, batch, BatchResult(answer.base_offset, answer.log_append_time_ms)
-                )
+            if isinstance(answer, BatchResult):
+                self._on_written(queue, batch, answer)
             else:
-                self._on_refused(queue, batch, answer, response.node_endpoints, now)
+                self._on_refused(queue, batch, answer, response.endpoints, now)
             if queue.idle:
                 self._active.pop(queue, None)
         if self._active:

@@ -43,7 +43,7 @@ MAX_RESPONSE_ELEMENTS = 5_000_000
 
 M = TypeVar("M", bound=Message)
 
-_DECODE_ERRORS = (ProtocolError, struct.error, IndexError, ValueError, OverflowError)
+DECODE_ERRORS = (ProtocolError, struct.error, IndexError, ValueError, OverflowError)
 _HEADER_SIZE: Final = 10
 _read_header: Final = struct.Struct(">hhih").unpack_from
 _read_int32: Final = struct.Struct(">i").unpack_from
@@ -63,6 +63,13 @@ class RequestHeader(NamedTuple):
     body_offset: int
 
 
+def request_head(api_key: int, version: int, correlation_id: int, client_id: str | None) -> bytes:
+    """Return room for a frame's size, and a request's header up to its tagged fields."""
+    name = b"" if client_id is None else client_id.encode()
+    length = -1 if client_id is None else len(name)
+    return _request_head(api_key, version, correlation_id, length) + name
+
+
 def encode_request(
     message: Message, version: int, correlation_id: int, client_id: str | None
 ) -> list[Buffer]:
@@ -72,9 +79,7 @@ def encode_request(
         ValueError: a number does not fit into its field.
     """
     cls = type(message)
-    name = b"" if client_id is None else client_id.encode()
-    length = -1 if client_id is None else len(name)
-    writer = Writer(_request_head(cls.api_key, version, correlation_id, length) + name)
+    writer = Writer(request_head(cls.api_key, version, correlation_id, client_id))
     if version >= cls.flexible_from:
         writer.buffer.append(0)  # no tagged fields
     try:
@@ -146,7 +151,7 @@ def decode_request(
         # Extra bytes after a request are ignored, as in Kafka: when librdkafka requests the
         # metadata of all topics, it leaves three bytes of an array's length there.
         message: Message = decode(frame, position, max_elements, read)[0]
-    except _DECODE_ERRORS as error:
+    except DECODE_ERRORS as error:
         raise ProtocolError(f"{cls.__name__} v{version}: {error}") from None
     return message
 
@@ -225,6 +230,6 @@ def decode_response(response_type: type[M], version: int, frame: memoryview) -> 
         message, position = decode(frame, position, MAX_RESPONSE_ELEMENTS, None)
         if position != len(frame):
             raise ProtocolError(f"{len(frame) - position} bytes after its end")
-    except _DECODE_ERRORS as error:
+    except DECODE_ERRORS as error:
         raise ProtocolError(f"{response_type.__name__} v{version}: {error}") from None
     return message

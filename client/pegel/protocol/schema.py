@@ -16,14 +16,11 @@ Version ranges are written as in Kafka's own schemas: ``"3+"``, ``"0-8"``.
 from __future__ import annotations
 
 import uuid
-from collections.abc import Callable, Sequence
-from typing import Any, ClassVar, ParamSpec, Protocol, TypeVar, dataclass_transform
+from collections.abc import Sequence
+from typing import Any, ClassVar, Protocol, dataclass_transform
 
 from pegel.protocol.api_keys import APIS, NEWEST, ApiKey
 from pegel.protocol.source import Source
-
-P = ParamSpec("P")
-S = TypeVar("S")
 
 Buffer = bytes | bytearray | memoryview
 
@@ -298,21 +295,6 @@ def _compile_init(cls: StructType) -> Any:
     with code.block(f"def __init__(self, {_parameters(cls, code)}):"):
         _assign_fields(cls, code)
     return code.function("__init__")
-
-
-def factory(cls: Callable[P, S]) -> Callable[P, S]:
-    """Return a function that creates structs like their class, in less time.
-
-    Calling a class packs the keyword arguments into a dictionary, and unpacks them again.
-    """
-    assert isinstance(cls, StructType)
-    code = Source()
-    with code.block(f"def create({_parameters(cls, code)}):"):
-        code.add(f"self = new({code.name(cls)})")
-        _assign_fields(cls, code)
-        code.add("return self")
-    create: Callable[P, S] = code.function("create")
-    return create
 
 
 def _parameters(cls: StructType, code: Source) -> str:

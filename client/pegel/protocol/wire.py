@@ -33,19 +33,23 @@ class Writer:
         self.buffer = bytearray(head)
         self._done: list[Buffer | Stored] = []
 
+    def put_length(self, length: int, compact: bool) -> None:
+        """Write the length of an array or of records; -1 means null."""
+        if compact:
+            _append_varint(self.buffer, length + 1)
+        else:
+            self.buffer += _INT32.pack(length)
+
     def put_records(self, records: Records, compact: bool) -> None:
         """Write their size, as a varint if ``compact``, and then the records."""
         if records is None:
-            self.buffer += b"\0" if compact else _INT32.pack(-1)
+            self.put_length(-1, compact)
             return
         pieces = (records,) if isinstance(records, _BUFFERS) else records
         size = 0
         for piece in pieces:
             size += len(piece)
-        if compact:
-            _append_varint(self.buffer, size + 1)
-        else:
-            self.buffer += _INT32.pack(size)
+        self.put_length(size, compact)
         for piece in pieces:
             if len(piece) < COPY_BELOW and isinstance(piece, _BUFFERS):
                 self.buffer += piece

@@ -6,7 +6,7 @@ import asyncio
 import functools
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from pegel.cluster.network.other_services import (
     CONTROLLER_APIS,
@@ -31,7 +31,7 @@ from pegel.protocol.framing import DEFAULT_MAX_FRAME_BYTES, FrameProtocol
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel.protocol.non_ignorable import UnsupportedFieldError
-from pegel.protocol.schema import Message
+from pegel.protocol.schema import Buffer, Message
 from pegel.runtime import Clock, Network
 from pegel.runtime.encryption import speaks_tls
 from pegel.runtime.handshakes import PASSING, Cause, HandshakeError
@@ -81,8 +81,9 @@ _TLS_ALERT = 0x1503
 
 # Called with a response, or with the reason why there will be none.
 OnAnswer = Callable[[Message | ConnectionFailedError], None]
-# An unanswered request: whom to call, and the type and version of the response.
-_Pending = tuple[OnAnswer, type[Message], int]
+# An unanswered request: whom to call, its API key, and the function that decodes its response.
+Pending = tuple[Callable[[Any], None], int, Callable[[memoryview], object]]
+_API_VERSIONS = int(ApiKey.API_VERSIONS)
 
 
 @functools.lru_cache(maxsize=16)  # the brokers of a cluster nearly always support the same versions
@@ -169,8 +170,8 @@ class Connection:
         # What the broker supports: API key, lowest and highest version.
         self._offered: tuple[tuple[int, int, int], ...] = ()
         self._wire = _Wire(self, max_frame_bytes)
-        self._pending: dict[int, _Pending] = {}
-        self._correlation_id = 0
+        self._pending: dict[int, Pending] = {}
+        self.next_correlation_id = 1
 
     @classmethod
     async def open(
@@ -361,16 +362,30 @@ class Connection:
             raise ConnectionFailedError(f"the connection to {self.address} is closed")
         if version is None:
             version = self.version_for(api_key)
-        self._correlation_id = correlation_id = (self._correlation_id + 1) & 0x7FFFFFFF
         try:
-            buffers = encode_request(message, version, correlation_id, self.client_id)
+            frame = encode_request(message, version, self.next_correlation_id, self.client_id)
         except UnsupportedFieldError as error:
             raise self._too_old(api_key, error) from None
-        self._pending[correlation_id] = (on_answer, RESPONSES[api_key], version)
-        if self._needs_watch:
-            self._needs_watch = False
-            asyncio.get_running_loop().call_later(_WATCH_INTERVAL, self._watch)
-        self._wire.write(buffers)
+        decode = _decode_greeting if api_key == _API_VERSIONS else decode_response
+        self.send_frame(frame, (on_answer, api_key, partial(decode, RESPONSES[api_key], version)))
+
+    def send_frame(self, frame: list[Buffer], pending: Pending | None) -> None:
+        """Send a request that was encoded with ``next_correlation_id``.
+
+        ``pending`` is None if there will be no response, as for Produce with acks=0.
+
+        Raises:
+            ConnectionFailedError: already closed.
+        """
+        if self.closed:
+            raise ConnectionFailedError(f"the connection to {self.address} is closed")
+        if pending is not None:
+            self._pending[self.next_correlation_id] = pending
+            if self._needs_watch:
+                self._needs_watch = False
+                asyncio.get_running_loop().call_later(_WATCH_INTERVAL, self._watch)
+        self.next_correlation_id = (self.next_correlation_id + 1) & 0x7FFFFFFF
+        self._wire.write(frame)
 
     def _watch(self) -> None:
         """Give up a connection whose packets get lost, so that a new one is made.
@@ -386,23 +401,6 @@ class Connection:
             self.withdraw()
         else:
             asyncio.get_running_loop().call_later(_WATCH_INTERVAL, self._watch)
-
-    def send_no_response(self, message: Message, version: int | None = None) -> None:
-        """Send a request that has no response (Produce with acks=0).
-
-        Raises:
-            ConnectionFailedError: already closed.
-        """
-        if self.closed:
-            raise ConnectionFailedError(f"the connection to {self.address} is closed")
-        if version is None:
-            version = self.version_for(message.api_key)
-        self._correlation_id = (self._correlation_id + 1) & 0x7FFFFFFF
-        try:
-            buffers = encode_request(message, version, self._correlation_id, self.client_id)
-        except UnsupportedFieldError as error:
-            raise self._too_old(message.api_key, error) from None
-        self._wire.write(buffers)
 
     def _too_old(self, api_key: int, error: UnsupportedFieldError) -> UnsupportedVersionError:
         return UnsupportedVersionError(
@@ -465,7 +463,7 @@ class Connection:
         """A value that changes while bytes leave or arrive."""
         transport = self._wire.transport
         unsent = 0 if transport is None else unacknowledged_bytes(transport)
-        return self._correlation_id - len(self._pending), self.partial_bytes, unsent
+        return self.next_correlation_id - len(self._pending), self.partial_bytes, unsent
 
     async def drain(self) -> None:
         """Wait until the transport accepts more data. Raises ConnectionFailedError."""
@@ -517,7 +515,7 @@ class Connection:
         self._wire.close()
 
     def _must_not_be_late(self) -> bool:
-        return any(kind.api_key in NEVER_LATE for _, kind, _ in self._pending.values())
+        return any(api_key in NEVER_LATE for _, api_key, _ in self._pending.values())
 
     def _reset(self) -> None:
         transport = self._wire.transport
@@ -526,15 +524,13 @@ class Connection:
         self._wire.abort()
 
     def _on_frame(self, frame: memoryview) -> None:
-        pending: _Pending | None = None
+        pending: Pending | None = None
         try:
             pending = self._pending.pop(read_correlation_id(frame), None)
             if pending is None:
                 raise ProtocolError("a response without a request")
-            on_answer, response_type, version = pending
-            if response_type is ApiVersionsResponse:
-                version = _api_versions_version(frame, version)
-            response = decode_response(response_type, version, frame)
+            on_answer, api_key, decode = pending
+            response = decode(frame)
         except ProtocolError as error:
             # Nothing that follows on this connection can be trusted.
             reason = f"broke the protocol: {error}"
@@ -544,7 +540,7 @@ class Connection:
             self._fail(reason)
             self._wire.abort()
             return
-        if response_type is not ApiVersionsResponse:
+        if api_key != _API_VERSIONS:
             self.admitted = True
         on_answer(response)
         if self._retiring and not self._pending:
@@ -573,7 +569,7 @@ def _settle(future: asyncio.Future[Message], answer: Message | ConnectionFailedE
         future.set_result(answer)
 
 
-def _api_versions_version(frame: memoryview, version: int) -> int:
+def _decode_greeting(response_type: type[M], version: int, frame: memoryview) -> M:
     """A broker that does not support ``version`` responds in version 0 (KIP-511)."""
     unsupported = int.from_bytes(frame[4:6], "big", signed=True) == ErrorCode.UNSUPPORTED_VERSION
-    return 0 if unsupported else version
+    return decode_response(response_type, 0 if unsupported else version, frame)
