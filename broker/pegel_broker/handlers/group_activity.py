@@ -13,14 +13,18 @@ from pegel.protocol.messages.describe_group_activity import (
     PartitionActivity,
     TopicActivity,
 )
+from pegel.protocol.schema import Message
+from pegel.runtime.steps import Steps
 from pegel_broker.coordinator.group.offsets import CommittedOffset
 from pegel_broker.coordinator.group.sessions import MemberConnections, Session
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.turns import stepwise
 
 
 @handles(ApiKey.DESCRIBE_GROUP_ACTIVITY)
-def describe(request: Request) -> DescribeGroupActivityResponse:
+@stepwise
+def describe(request: Request) -> Steps[Message]:
     message, broker = request.message, request.broker
     assert isinstance(message, DescribeGroupActivityRequest)
     group_id, coordinators = message.group_id, broker.coordinators
@@ -37,7 +41,7 @@ def describe(request: Request) -> DescribeGroupActivityResponse:
             _member(group_id, member_id, session, broker.member_connections)
             for member_id, session in shard.sessions(now, group).items()
         ],
-        topics=_topics(broker, message, shard.all_offsets(group_id)),
+        topics=(yield from _topics(broker, message, shard.all_offsets(group_id))),
     )
 
 
@@ -60,7 +64,7 @@ def _topics(
     broker: Broker,
     message: DescribeGroupActivityRequest,
     offsets: Iterable[tuple[str, int, CommittedOffset]],
-) -> list[TopicActivity]:
+) -> Steps[list[TopicActivity]]:
     found = {name: TopicActivity(topic_name=name) for name in message.topics}
     now_ms = broker.world.clock.wall_ms()
     for topic, partition, offset in offsets:
@@ -70,4 +74,5 @@ def _topics(
             if losses := broker.lost_records.of((message.group_id, topic)).get(partition):
                 activity.lost_records, activity.counted_to = losses.records, losses.counted_to
             found[topic].partitions.append(activity)
+        yield 1
     return list(found.values())

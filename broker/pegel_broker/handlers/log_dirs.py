@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_replica_log_dirs import (
@@ -17,6 +19,7 @@ from pegel.protocol.messages.describe_log_dirs import (
     DescribeLogDirsResult,
     DescribeLogDirsTopic,
 )
+from pegel.runtime.steps import ELEMENTS_PER_TURN
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
 
@@ -40,7 +43,9 @@ async def describe_log_dirs(request: Request) -> DescribeLogDirsResponse:
             )
             continue
         topics: dict[str, list[DescribeLogDirsPartition]] = {}
-        for log in logs.logs():
+        for number, log in enumerate(logs.logs(), 1):
+            if number % ELEMENTS_PER_TURN == 0:
+                await asyncio.sleep(0)
             key = (log.topic, log.partition)
             if log.checkpoints.directory is not directory or (
                 wanted is not None and key not in wanted

@@ -13,7 +13,7 @@ from pegel.runtime.ticks import TICK, next_tick
 # A topic with a thousand partitions creates about 100,000 objects that stay. With Python's default
 # thresholds, each such burst would trigger several full collections on the event loop. A collection
 # takes about 1 ms for 1,000 objects, so the middle generation may not pile up either.
-GC_THRESHOLDS = (10_000, 0, 750)
+GC_THRESHOLDS = (5_000, 0, 1_500)
 # Young objects are collected at the next beat after so many entries of the metadata log.
 YOUNG_AFTER = 200
 # After so many of these collections, or up to twice as many, comes a full one.

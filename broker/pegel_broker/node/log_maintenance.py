@@ -10,6 +10,7 @@ from functools import partial
 
 from pegel.runtime.log_events import Event
 from pegel.runtime.timeouts import BroadcastEvent
+from pegel.runtime.turns import completed
 from pegel_broker.handlers.context import Broker
 from pegel_broker.log.compaction.cleaner import Cleaner
 from pegel_broker.log.expiry import time_that_frees
@@ -97,7 +98,7 @@ class LogMaintenance:
             now_ms, jumps = self._clock.expiry_ms(), self._clock.jumps()
             if held_back_ms := self._clock.held_back_ms():
                 _log.warning(Event("expiry_held_back", by_ms=held_back_ms))
-            self._logs.retention(now_ms, self._leads, jumps)
+            await completed(self._logs.retention(now_ms, self._leads, jumps))
             if jumps.ahead_ms:
                 self._give_way(now_ms + jumps.ahead_ms)
             self._needs_room = False

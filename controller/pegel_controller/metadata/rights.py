@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from enum import IntEnum
 from functools import cache, lru_cache
 from urllib.parse import quote, unquote
 
@@ -53,15 +54,22 @@ def _key_form(permission: int, operation: int, resource: int, pattern: int) -> s
 def rule_of(key: str) -> Rule:
     """Inverse of ``key_of``."""
     permission, principal, operation, resource, pattern, name, host = key.split(" ")
+    if "%" in key:
+        name, principal, host = unquote(name), unquote(principal), unquote(host)
     return Rule(
-        resource=Resource[resource.upper()],
-        pattern=Pattern[pattern.upper()],
-        name=unquote(name),
-        principal=unquote(principal),
-        host=unquote(host),
-        operation=Operation[operation.upper()],
-        permission=Permission[permission.upper()],
+        _named(Resource, resource),
+        _named(Pattern, pattern),
+        name,
+        principal,
+        host,
+        _named(Operation, operation),
+        _named(Permission, permission),
     )
+
+
+@cache
+def _named(kind: type[IntEnum], word: str) -> int:
+    return kind[word.upper()]
 
 
 def forget_removed_rules(existing: int) -> None:

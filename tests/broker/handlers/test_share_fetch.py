@@ -211,3 +211,15 @@ async def test_a_session_that_ends_between_two_steps_leaves_nothing_behind(is_ca
         else:
             at_once(steps)
         await until(lambda: not groups.leaders())
+
+
+async def test_releasing_an_old_session_in_turns_takes_nothing_from_the_new_one(
+    monkeypatch,
+) -> None:
+    monkeypatch.setattr("pegel_broker.addons.queues.leader.groups.RELEASED_PER_TURN", 1)
+    async with running_node() as node:
+        client = await with_two_partitions(node, jobs=1)
+        assert await partitions(node, client, 1, wait_ms=60_000) == [0, 1]
+        await partitions(node, client, 0)
+        leaders = node.node.broker.service(Queues).groups.leaders()
+        assert [leader.members for leader in leaders] == [{"one"}, {"one"}]

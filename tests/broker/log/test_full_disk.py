@@ -24,6 +24,7 @@ from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime.disk import SyncError
 from pegel.runtime.disk_retry import TEMPORARY
 from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
+from pegel.runtime.steps import at_once
 from pegel_broker.log import LogError, LogManager, PartitionLog
 from pegel_broker.log.compaction.cleaner import Cleaner
 from pegel_broker.log.errors import NoRoomError
@@ -173,7 +174,7 @@ async def test_retention_makes_room_for_a_waiting_write() -> None:
     await drain()
     waiting = log.log_end_offset
     assert log.stable_offset < waiting
-    assert manager.retention(NOW) > 0
+    assert at_once(manager.retention(NOW)) > 0
     await until(lambda: log.stable_offset == waiting)
     await manager.close()
 

@@ -18,6 +18,7 @@ from dev.support.logs import (
     settle,
 )
 from dev.support.tiers import quick_first
+from pegel.runtime.steps import at_once
 
 
 @pytest.mark.parametrize("seed", quick_first(range(8), quick=6))
@@ -146,8 +147,8 @@ async def test_the_log_start_offset_after_retention_survives_a_restart() -> None
         log.append_as_leader(batch(2, timestamp=NOW + number), 0, NOW)
     await settle(log)
     log.high_watermark = 60
-    assert manager.retention(NOW + 500) == 0
-    assert manager.retention(NOW + 5000) > 3
+    assert at_once(manager.retention(NOW + 500)) == 0
+    assert at_once(manager.retention(NOW + 5000)) > 3
     assert (log.log_start_offset, log.log_end_offset, len(log.segments)) == (60, 60, 1)
     await manager.close()
     log = (await harness.manager()).get("t", 0)  # type: ignore[assignment]

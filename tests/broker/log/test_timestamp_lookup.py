@@ -18,6 +18,7 @@ from dev.support.logs import (
 )
 from pegel.protocol.record_batch import encode_batch, read_header
 from pegel.protocol.record_batch.batch import write_header
+from pegel.runtime.steps import at_once
 from pegel_broker.log import LogManager, PartitionLog
 from pegel_broker.log.checkpoint_files import UNCHECKED_FILE
 from pegel_broker.log.compaction.cleaner import Cleaner
@@ -35,7 +36,7 @@ def _without_maximum(timestamp: int, count: int = 2) -> bytearray:
 async def _retain(manager: LogManager, log: PartitionLog, now_ms: int) -> int:
     """The log start offset after retention at that time, and which segments it examined."""
     log.high_watermark = log.log_end_offset
-    manager.retention(now_ms)
+    at_once(manager.retention(now_ms))
     await drain()
     return log.log_start_offset
 

@@ -10,6 +10,7 @@ from functools import partial
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.reserved_space import AUTOMATIC
+from pegel.runtime.steps import Steps
 from pegel_broker.log.checkpoint_files import (
     HIGH_WATERMARK_FILE,
     PARTITION_METADATA_FILE,
@@ -360,9 +361,14 @@ class LogManager:
         now_ms: int,
         leads: Callable[[PartitionLog], bool] = lambda _log: True,
         jumps: Jumps = NO_JUMPS,
-    ) -> int:
+    ) -> Steps[int]:
         """Apply retention to every log. Returns how many segments were removed."""
-        return sum(log.retention(now_ms, jumps, leads=leads(log)) for log in self.logs())
+        removed = 0
+        for log in self.logs():
+            if self.get(log.topic, log.partition) is log:  # or it was deleted between two steps
+                removed += log.retention(now_ms, jumps, leads=leads(log))
+            yield 4
+        return removed
 
     def _on_directory_offline(self, directory: LogDirectory, reason: str) -> None:
         for checkpoints in self._checkpoints:

@@ -9,7 +9,7 @@ from functools import partial
 from typing import NamedTuple
 
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.steps import Steps
+from pegel.runtime.steps import ELEMENTS_PER_TURN, Steps
 from pegel_broker.addons.queues.feature import dead_letters_offered
 from pegel_broker.addons.queues.leader.batch_cache import CacheMemory
 from pegel_broker.addons.queues.leader.dead_letters import DeadLetterWriter
@@ -25,7 +25,7 @@ from pegel_broker.addons.queues.leader.partition import (
     ShareLimits,
 )
 from pegel_broker.addons.queues.leader.persister import Persister
-from pegel_broker.addons.queues.leader.sessions import ClosedSession, Place, ShareSessions
+from pegel_broker.addons.queues.leader.sessions import ClosedSession, Owner, Place, ShareSessions
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.coordinator.lost_ends.corrections import Corrections
 from pegel_broker.replication.manager import ReplicaManager
@@ -37,7 +37,9 @@ from pegel_controller.config import Value
 # Groups whose settings are kept in the form that leaders need.
 _OPTIONS_MAX = 1_000
 # The weight of a partition in a fetch's ``Steps``. The partition's state may have to be loaded.
-_ELEMENTS_PER_PARTITION = 10
+_ELEMENTS_PER_PARTITION = 20
+# The partitions of an ended session that are released in one turn of the event loop.
+RELEASED_PER_TURN = 200
 # Share partitions without members of which it is known what has failed.
 _FAILURES_MAX = 1_000
 _NOTHING = 0, Failures()
@@ -86,6 +88,7 @@ class ShareGroups:
         corrections: Corrections,
     ) -> None:
         self.sessions = ShareSessions()
+        self._unreleased: dict[Owner, tuple[Place, ...]] = {}
         self.counters = ShareCounters()
         self._replicas = replicas
         self.persister = persister
@@ -227,6 +230,9 @@ class ShareGroups:
         )
         errors, session = {}, self.sessions.get((group_id, member))
         try:
+            # Releasing an earlier session later would take this session's records away.
+            while self._release_some((group_id, member)):
+                yield ELEMENTS_PER_TURN
             for place in places:
                 if self.sessions.get((group_id, member)) is not session:
                     break  # The session has ended, and nothing would release further partitions.
@@ -328,11 +334,24 @@ class ShareGroups:
 
     def release(self, ended: ClosedSession) -> None:
         """What the member holds is available to others."""
-        (group_id, member), places = ended
-        for place in places:
+        owner, places = ended
+        self._unreleased[owner] = self._unreleased.get(owner, ()) + places
+        self._keep_releasing(owner)
+
+    def _keep_releasing(self, owner: Owner) -> None:
+        if self._release_some(owner):
+            self._replicas.purgatory.loop.call_soon(self._keep_releasing, owner)
+
+    def _release_some(self, owner: Owner) -> bool:
+        """Release partitions of the member's ended sessions; return whether more are left."""
+        (group_id, member), places = owner, self._unreleased.pop(owner, ())
+        for place in places[:RELEASED_PER_TURN]:
             leader = self._leaders.get(SharePartitionKey(group_id, *place))
             if leader is not None:
                 leader.release(member)
+        if rest := places[RELEASED_PER_TURN:]:
+            self._unreleased[owner] = rest
+        return bool(rest)
 
     def on_disconnected(self, peer: str) -> None:
         for ended in self.sessions.on_disconnected(peer):

@@ -13,7 +13,6 @@ from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.time_slice import time_slice_of
 from pegel.runtime.callbacks import ignore
 from pegel_broker.addons.queues.leader.archiver import Archiver
 from pegel_broker.addons.queues.leader.batch_cache import BatchCache, CacheMemory, cache_of
@@ -427,8 +426,7 @@ class ShareLeader:
         if self.core is not None:
             self.core.limits = self._options().limits
             self.core.release_all(member)
-            # A session may have thousands of partitions, which must not all be served at once.
-            time_slice_of(self._loop).after_others(self.serve, is_patient=True, line=member)
+            self._serve_soon()
 
     def _count_failed(self) -> None:
         if self.core is None:
