@@ -191,20 +191,21 @@ async def test_a_fetch_that_takes_turns_gets_the_jobs_of_all_partitions(monkeypa
         assert await partitions(node, client, 1, wait_ms=60_000) == [0, 1]
 
 
+def paused_fetch(groups, places):
+    """Return the steps of a fetch that has joined its first partition."""
+    steps = groups.fetch(
+        "workers", "one", places, max_records=1, max_bytes=1, max_wait=0, whole=False
+    )
+    next(steps)
+    return steps
+
+
 @pytest.mark.parametrize("is_cancelled", [False, True])
 async def test_a_session_that_ends_between_two_steps_leaves_nothing_behind(is_cancelled) -> None:
     async with running_node() as node:
         await with_two_partitions(node, jobs=0)
         groups, owner = node.node.broker.service(Queues).groups, ("workers", "one")
-        steps = groups.fetch(
-            *owner,
-            groups.sessions.places(owner),
-            max_records=1,
-            max_bytes=1,
-            max_wait=0,
-            whole=False,
-        )
-        next(steps)
+        steps = paused_fetch(groups, groups.sessions.places(owner))
         groups.on_disconnected(groups.sessions.get(owner).peer)
         if is_cancelled:
             steps.close()
@@ -223,3 +224,25 @@ async def test_releasing_an_old_session_in_turns_takes_nothing_from_the_new_one(
         await partitions(node, client, 0)
         leaders = node.node.broker.service(Queues).groups.leaders()
         assert [leader.members for leader in leaders] == [{"one"}, {"one"}]
+
+
+async def test_a_paused_fetch_takes_no_job_after_its_session_has_ended() -> None:
+    async with running_node() as node:
+        await with_two_partitions(node, jobs=0)
+        groups = node.node.broker.service(Queues).groups
+        steps = paused_fetch(groups, [(node.topic_id("jobs"), 0)])
+        groups.on_disconnected(groups.sessions.get(("workers", "one")).peer)
+        await jobs(node, b"a")
+        deliveries, _ = at_once(steps)
+        assert not await deliveries
+
+
+async def test_a_fetch_ignores_a_topic_that_was_unknown_when_its_rights_were_checked() -> None:
+    async with running_node() as node:
+        await with_two_partitions(node, jobs=0)
+        places = [(node.topic_id("jobs"), 0)]
+        steps = paused_fetch(node.node.broker.service(Queues).groups, places)
+        await node.create("secret")
+        places.append((node.topic_id("secret"), 0))  # Another broker may have told the id earlier.
+        _, errors = at_once(steps)
+        assert errors == {places[1]: ErrorCode.UNKNOWN_TOPIC_ID}

@@ -92,22 +92,23 @@ class ShareFetch(DelayedOperation):
         self.max_records -= sum(each.last - each.first + 1 for each in delivery.acquired)
         self.max_bytes -= sum(map(len, delivery.batches))
         if self.is_waiting:
-            self._finish()
+            self.finish()
 
     def started(self) -> None:
         """Every partition has been asked once."""
         if self._found or self.deadline <= self._purgatory.loop.time() or not self._queues:
-            self._finish()
+            self.finish()
             return
         self.is_waiting = True
         self._purgatory.add(self)
         # The client may disconnect before there is anything.
-        self.future.add_done_callback(lambda _: self._finish())
+        self.future.add_done_callback(lambda _: self.finish())
 
     def on_timeout(self) -> None:
-        self._finish(in_purgatory=False)
+        self.finish(in_purgatory=False)
 
-    def _finish(self, *, in_purgatory: bool = True) -> None:
+    def finish(self, *, in_purgatory: bool = True) -> None:
+        """Leave all partitions, and respond with what they have delivered."""
         if self.is_waiting and in_purgatory and not self.done:
             self._purgatory.finished(self)
         self.done = True

@@ -423,6 +423,8 @@ class ShareLeader:
     def release(self, member: str) -> None:
         """The member's session is over."""
         self.members.discard(member)
+        for fetch in [fetch for fetch in self._queue if fetch.member == member]:
+            fetch.finish()  # Nothing would release the records that it gets from now on.
         if self.core is not None:
             self.core.limits = self._options().limits
             self.core.release_all(member)
