@@ -11,7 +11,7 @@ import copy
 import logging
 import math
 from collections.abc import Callable, Coroutine, Generator
-from typing import Any, Protocol
+from typing import Any, Generic, Protocol, TypeVar
 
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.fetch import FetchRequest, FetchResponse
@@ -22,6 +22,7 @@ from pegel_broker.handlers.fetched_topics import topics_of
 from pegel_broker.handlers.quota_client import client_id_of, is_exempt, quota_user
 from pegel_broker.network.accounting import Accounting
 from pegel_broker.quota.clients import ClientQuotas, Throttle
+from pegel_broker.replication.prompt_future import PromptFuture
 from pegel_controller.metadata.quotas import (
     CONSUMER_BYTE_RATE,
     CONTROLLER_MUTATION_RATE,
@@ -31,6 +32,7 @@ from pegel_controller.metadata.quotas import (
 
 _log = logging.getLogger("pegel.broker")
 
+T = TypeVar("T")
 _LOGGED_NAME_LENGTH = 64
 
 
@@ -62,6 +64,9 @@ class Metering:
             most = self.quotas.most_at_once(CONSUMER_BYTE_RATE, client.user, client.client_id)
             if most < message.max_bytes:
                 message.max_bytes = max(1, int(most))
+        elif message.api_key != ApiKey.PRODUCE:  # Producers with acks=0 are not charged for time.
+            run = request.run_alone
+            request = request._replace(run_alone=lambda work: run(_charged(work, client, self.now)))
         began = self.now()
         answer = handler(request)
         worked = self.now() - began
@@ -149,7 +154,7 @@ def _then(
     answer: asyncio.Future[Message], tell: Callable[[Message], Message]
 ) -> asyncio.Future[Message]:
     """``answer``, transformed by ``tell``."""
-    throttled: asyncio.Future[Message] = answer.get_loop().create_future()
+    throttled = PromptFuture(loop=answer.get_loop())
 
     def done(future: asyncio.Future[Message]) -> None:
         if throttled.done() or future.cancelled():
@@ -161,28 +166,32 @@ def _then(
             throttled.set_result(tell(future.result()))
 
     answer.add_done_callback(done)
-    # If the client is gone, cancel the handler too.
-    throttled.add_done_callback(lambda t: answer.cancel() if t.cancelled() else None)
+    # If the client is gone, cancel the handler before it takes another step.
+    throttled.on_cancel = lambda _: answer.cancel()
     return throttled
 
 
 async def _served(
     handling: Coroutine[Any, Any, Message], client: _Client, now: Callable[[], float]
 ) -> Message:
-    timed = _Timed(handling, now)
-    message = await timed
+    return client.tell(await _charged(handling, client, now))
+
+
+async def _charged(work: Coroutine[Any, Any, T], client: _Client, now: Callable[[], float]) -> T:
+    timed = _Timed(work, now)
+    result = await timed
     client.charge(REQUEST_PERCENTAGE, timed.worked * 100)
-    return client.tell(message)
+    return result
 
 
-class _Timed:
+class _Timed(Generic[T]):
     """Awaits a handler; ``worked`` is the time in seconds that it ran instead of waiting."""
 
-    def __init__(self, handling: Coroutine[Any, Any, Message], now: Callable[[], float]) -> None:
+    def __init__(self, handling: Coroutine[Any, Any, T], now: Callable[[], float]) -> None:
         self._handling, self._now = handling, now
         self.worked = 0.0
 
-    def __await__(self) -> Generator[Any, Any, Message]:
+    def __await__(self) -> Generator[Any, Any, T]:
         step: Callable[[Any], Any] = self._handling.send
         given: Any = None
         while True:
@@ -190,8 +199,8 @@ class _Timed:
             try:
                 waits_for = step(given)
             except StopIteration as end:
-                message: Message = end.value
-                return message
+                result: T = end.value
+                return result
             finally:
                 self.worked += self._now() - began
             try:

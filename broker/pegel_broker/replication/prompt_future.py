@@ -19,7 +19,7 @@ class PromptFuture(asyncio.Future[Any]):
     """
 
     listener: Callable[[asyncio.Future[Any]], None] | None = None
-    on_cancel: Callable[[PromptFuture], None] | None = None
+    on_cancel: Callable[[PromptFuture], object] | None = None
 
     def set_result(self, result: object) -> None:
         super().set_result(result)
