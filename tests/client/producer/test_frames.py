@@ -7,6 +7,8 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.node import unhurried_node
+from pegel import AsyncClient, ClientOptions
 from pegel.producer.batch import BatchResult, ProducerBatch
 from pegel.producer.frames import read_response, write_request
 from pegel.protocol.codec import decode_response, encode_request, encode_response
@@ -128,3 +130,12 @@ def test_a_damaged_response_is_read_alike_or_raises_only_a_protocol_error(versio
                 read_response(frame, version, {})
         else:
             check_agreement(frame, version)
+
+
+async def test_a_client_without_an_id_can_send():
+    """The options accept None, so the annotations that compiled code enforces must allow it."""
+    async with unhurried_node() as node:
+        await node.create("t")
+        host, port = node.node.addresses.client
+        async with AsyncClient(f"{host}:{port}", options=ClientOptions(client_id=None)) as client:
+            assert (await client.send("t", b"v")).offset == 0

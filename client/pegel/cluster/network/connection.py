@@ -140,7 +140,7 @@ class _Wire(FrameProtocol):
 class Connection:
     """An open connection; create one with ``Connection.open``. Not thread-safe."""
 
-    def __init__(self, host: str, port: int, client_id: str, max_frame_bytes: int) -> None:
+    def __init__(self, host: str, port: int, client_id: str | None, max_frame_bytes: int) -> None:
         self.host, self.port = host, port
         self.address = write_address(host, port)
         self.client_id = client_id
