@@ -296,6 +296,7 @@ def test_the_commands_of_a_first_installation(empty: FakeHost) -> None:
 def test_only_the_service_may_read_its_secrets(host: FakeHost) -> None:
     etc, umask = host.root / "etc", os.umask(0o022)
     (etc / "pegel/own.pem").write_text("the operator's")
+    (etc / "pegel.check").mkdir()  # as an interrupted run leaves it
     try:
         assert host.install() == ""
     finally:
@@ -311,6 +312,7 @@ def test_only_the_service_may_read_its_secrets(host: FakeHost) -> None:
         (etc / name).stat().st_ino for name in ("pegel", "pegel/users")
     } <= host.given_to_service
     assert (etc / "pegel/own.pem").read_text() == "the operator's"
+    assert "cp --archive --dereference /etc/pegel /etc/pegel.check" in host.commands
     assert sorted(os.listdir(etc)) == ["pegel", "systemd"]
 
 

@@ -204,3 +204,26 @@ def test_moving_lines_changes_no_setting() -> None:
         assert taken == {key: value for key, value in whole.items() if key in chosen}, seed
         assert rest == {key: value for key, value in whole.items() if key not in chosen}, seed
         assert properties_file.parse(with_sync(text, True)) == whole | {SYNC_KEY: "1"}, seed
+
+
+def test_a_setting_that_all_hosts_have_becomes_shared(output: Path) -> None:
+    for host in HOSTS:
+        _add(output / host / "etc/server.properties", "log.retention.hours=-1\n")
+    _add(output / OF_H1, "num.partitions=7\n")
+    assert "log.retention.hours" in _plan(output)
+    assert properties_file.parse(read(output / SHARED)) == {"log.retention.hours": "-1"}
+    assert read(output / OF_H1).count("log.retention.hours") == 1
+    assert _values(output, "num.partitions").count("7") == 1
+
+
+def test_options_are_read_from_the_hosts_files_if_they_were_not_stored(tmp_path: Path) -> None:
+    output, wheel = tmp_path / "plan", tmp_path / "pegel-1.whl"
+    wheel.write_text("the package")
+    _plan(output, "h1", "--brokers=2", f"--package={wheel}")
+    before = _values(output, "cluster.id")
+    (options,) = output.glob("*.json")
+    options.unlink()
+    _plan(output, "h1", "h2")
+    assert _values(output, "cluster.id") == before * 2
+    assert (output / "h2" / wheel.name).read_text() == "the package"
+    assert (output / "h2/etc/node.pem").exists()

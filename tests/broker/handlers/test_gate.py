@@ -7,7 +7,6 @@ named ``seen…``. Only what it has asked for by name counts as a denial.
 from __future__ import annotations
 
 import inspect
-from operator import attrgetter
 from types import SimpleNamespace
 from uuid import UUID
 
@@ -21,32 +20,11 @@ from pegel.security.acl.rules import CLUSTER_NAME, Operation, Pattern, Permissio
 from pegel_broker.handlers.authorization import gate
 from pegel_broker.handlers.turns import ELEMENTS_PER_TURN
 from pegel_broker.security.authorizer import BrokerAuthorizer
+from tests.broker.handlers.structs import build, column, each
 
 TOPIC, GROUP = ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.GROUP_AUTHORIZATION_FAILED
 IDS = {name: UUID(int=number) for number, name in enumerate(["own", "seen", "secret"], 1)}
 ONLY_DESCRIBE = 1 << Operation.DESCRIBE
-
-
-def build(kind, values: dict):
-    """Makes a message or a struct from nested dictionaries."""
-    made, elements = kind(), {field.name: field.element for field in kind.fields}
-    for name, value in values.items():
-        element = elements[name]
-        if element is None or value is None:
-            setattr(made, name, value)
-        elif isinstance(value, list):
-            setattr(made, name, [build(element, one) for one in value])
-        else:
-            setattr(made, name, build(element, value))
-    return made
-
-
-def each(field: str, *values: object, **others: object) -> list[dict]:
-    return [{field: value, **others} for value in values]
-
-
-def column(items, *fields: str) -> list:
-    return list(map(attrgetter(*fields), items))
 
 
 class FakeRequest(SimpleNamespace):
@@ -66,7 +44,9 @@ class Client:
             self.allow(Operation.DESCRIBE, resource, "seen")
         topics = {name: SimpleNamespace(name=name) for name in IDS}
         image = SimpleNamespace(
-            topics_by_name=topics, topics_by_id={IDS[name]: topics[name] for name in IDS}
+            partition=lambda name, _: topics.get(name),
+            topics_by_name=topics,
+            topics_by_id={IDS[name]: topics[name] for name in IDS},
         )
         self._broker = SimpleNamespace(
             image=image, value_now={"auto.create.topics.enable": True}.get
@@ -342,3 +322,39 @@ async def test_only_brokers_see_the_epochs_of_all_topics(client):
             3 - len(handled),
         )
         client.allow(Operation.CLUSTER_ACTION)
+
+
+@pytest.mark.parametrize(
+    ("api", "field", "error"),
+    [
+        (ApiKey.JOIN_GROUP, "group_id", GROUP),
+        (
+            ApiKey.INIT_PRODUCER_ID,
+            "transactional_id",
+            ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+        ),
+    ],
+)
+async def test_the_right_to_describe_does_not_let_a_client_take_part(client, api, field, error):
+    assert (await client.ask(api, 3, **{field: "own"})).error_code == 0
+    assert (await client.ask(api, 3, **{field: "seen"})).error_code == error
+    assert client.handled is None
+
+
+async def test_a_transaction_gets_all_partitions_or_none(client):
+    async def errors(name: str, *topics: str) -> list[int]:
+        answer = await client.ask(
+            ApiKey.ADD_PARTITIONS_TO_TXN,
+            3,
+            v3_and_below_transactional_id=name,
+            v3_and_below_topics=each("name", *topics, partitions=[0]),
+        )
+        return [
+            topic.results_by_partition[0].partition_error_code
+            for topic in answer.results_by_topic_v3_and_below
+        ]
+
+    assert await errors("own", "own") == []
+    assert await errors("seen", "own") == [ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED]
+    assert await errors("own", "own", "seen") == [ErrorCode.OPERATION_NOT_ATTEMPTED, TOPIC]
+    assert client.handled is None

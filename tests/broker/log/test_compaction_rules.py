@@ -542,3 +542,21 @@ async def test_a_segment_keeps_its_last_offset_and_batches_larger_than_a_chunk(m
         (header.base_offset, header.record_count) for _, header in iter_batches(await read_all(log))
     ]
     assert left == [(0, 1), (2, 0), (3, 1)]
+
+
+@pytest.mark.parametrize(("commit", "value"), [(True, b"new"), (False, b"old")])
+async def test_a_pass_knows_how_the_transactions_of_its_log_have_ended(commit, value) -> None:
+    harness = Harness()
+    manager = await harness.manager(config(cleanup_policy="compact"))
+    log = manager.create("t", 0, TOPIC_ID)
+    inside = _batch(
+        1, (b"k", b"new"), producer_id=7, producer_epoch=0, base_sequence=0, transactional=True
+    )
+    log.append_as_follower(
+        memoryview(_batch(0, (b"k", b"old")) + inside + marker(2, 0, 7, commit=commit)), 9
+    )
+    log.high_watermark = log.log_end_offset
+    log.roll(NOW)
+    await drain()
+    assert await Cleaner(harness.world, manager).clean(log)
+    assert [r.value for r in records_of(await read_all(log)) if r.offset < 2] == [value]

@@ -179,3 +179,15 @@ def test_the_size_of_a_part_is_limited() -> None:
     assert [len(p) for p in in_portions(batches, 2 * size, 10)] == [2, 2, 1]
     assert [len(p) for p in in_portions(batches, 1, 10)] == [1] * 5
     assert [len(p) for p in in_portions(batches, 99 * size, 3)] == [3, 2]
+
+
+@pytest.mark.parametrize("transactional", [False, True])
+def test_restored_batches_belong_to_no_producer(transactional: bool) -> None:
+    plain = {"values": [b"1"], "timestamps": T0, "base_offset": 2}
+    stored = encode_batch(
+        **plain, producer_id=7, producer_epoch=1, base_sequence=5, transactional=transactional
+    )
+    (gap, _), restored = at_their_offsets(split(stored), 3)
+    assert restored.data == encode_batch(**plain)
+    assert (gap.base_offset, gap.next_offset, gap.record_count, gap.attributes) == (0, 2, 0, 0)
+    assert gap.producer_id == gap.producer_epoch == gap.partition_leader_epoch == -1

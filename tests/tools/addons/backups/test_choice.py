@@ -197,3 +197,11 @@ def test_only_unneeded_files_are_deleted() -> None:
     assert [f.number for f in unneeded(kept, files)] == [1]
     kept = [moment(100, topic("a", 20, start=20), topic("b", 9, copy=5), last_file=3)]
     assert [f.number for f in unneeded(kept, files)] == [1, 2]
+
+
+def test_a_time_between_two_backups_lacks_what_either_could_not_read() -> None:
+    before = replace(moment(10, topic("t", 1, 1)), behind=(("t", 0, 5),))
+    after = replace(moment(30, topic("t", 2, 2)), behind=(("t", 1, 9),))
+    assert choose([after, before], 20).moment == replace(
+        before, behind=before.behind + after.behind
+    )

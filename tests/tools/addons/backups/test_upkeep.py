@@ -8,11 +8,13 @@ from unittest.mock import Mock
 import pytest
 
 from pegel.protocol.record_batch import encode_batch
+from pegel_tools.addons.backups.choice import Part
 from pegel_tools.addons.backups.contents import each_data_file
 from pegel_tools.addons.backups.format import (
     DATA,
     MOMENTS,
     BackupError,
+    DamagedFileError,
     Extent,
     Moment,
     Piece,
@@ -23,6 +25,7 @@ from pegel_tools.addons.backups.format import (
     index_path,
 )
 from pegel_tools.addons.backups.prune import prune
+from pegel_tools.addons.backups.stored import batches_of, description_of
 from pegel_tools.addons.backups.stores import DirectoryStore, Store
 from pegel_tools.addons.backups.verify import verify, with_known_damage
 from pegel_tools.addons.backups.writing import write_data_file
@@ -177,3 +180,21 @@ def test_verify_reads_all_files_even_in_a_store_that_it_cannot_write(store, tmp_
     assert seen == [(size, 2 * size), (2 * size, 2 * size)]
     assert (found.data_files, found.size, found.not_noted) == (2, 2 * size, "read-only")
     assert (found.is_last_sound, found.is_last_incomplete) == (True, False)
+
+
+def test_a_piece_is_read_in_slices_and_has_to_be_whole(store, tmp_path, monkeypatch):
+    monkeypatch.setattr("pegel_tools.addons.backups.stored._SLICE_BYTES", 100)
+    batches = [
+        encode_batch([bytes(size)], timestamps=1, base_offset=n)
+        for n, size in enumerate([1, 300, 1])
+    ]
+    pieces = [Piece(name, "id", 1, 0, start=0, end=3, position=0, size=0) for name in "ab"]
+    write_data_file(store, 1, [(piece, batches) for piece in pieces])
+    first, second = (Part(1, piece) for piece in description_of(store, 1).pieces)
+    assert verify(store).problems == []
+    assert [batch.data for batch in batches_of(store, [second, second])] == batches
+    (tmp_path / batches_path(1)).write_bytes(store.read(batches_path(1))[:-1])
+    assert [batch.data for batch in batches_of(store, [first])] == batches
+    with pytest.raises(DamagedFileError) as damage:
+        list(batches_of(store, [second]))
+    assert damage.value.path == batches_path(1)

@@ -14,7 +14,7 @@ from pegel.protocol.record_batch import Codec, decode_batch, encode_batch, read_
 from pegel.protocol.record_batch.batch import write_header
 from pegel_tools.addons.mirror import settings
 from pegel_tools.addons.mirror.lag import Lag, lag_of
-from pegel_tools.addons.mirror.offset_map import Entry, Pair, Side, entries
+from pegel_tools.addons.mirror.offset_map import Entry, Pair, Run, Side, entries, standstill
 from pegel_tools.addons.mirror.packing import Packed, pack
 from pegel_tools.addons.mirror.positions import Position, advance, cut_back, resume
 from pegel_tools.addons.mirror.routes import Route
@@ -141,3 +141,28 @@ def test_time_is_short_only_if_the_mirror_is_behind() -> None:
     assert not Lag(5, 10, 3590).is_urgent
     assert Lag(5, 900, 2700).is_urgent
     assert not Lag(5, 3 * 86_400, 4 * 86_400).is_urgent
+
+
+def test_only_runs_that_touch_on_both_sides_become_one() -> None:
+    (entry,) = entries(Pair(0, 0), [Run(0, 0, 1), Run(5, 1, 2), Run(7, 3, 3), Run(10, 7, 1)])
+    assert entry.runs == [Run(0, 0, 1), Run(5, 1, 5), Run(10, 7, 1)]
+    assert entry.translate(11, Side.SOURCE) is None
+    assert standstill(entry.end).start == standstill(entry.end).end == Pair(11, 8)
+
+
+def test_a_single_gap_divides_a_run() -> None:
+    assert list(Packed(b"", [3, 5, 6]).runs(10)) == [Run(3, 10, 1), Run(5, 11, 2)]
+
+
+def test_a_batch_that_just_fits_is_forwarded_and_one_that_does_not_keeps_its_codec() -> None:
+    whole = batch(4, [b"a", b"b", b"c"], Codec.GZIP)
+    (forwarded,) = pack([whole], 4, len(whole.data))
+    assert (forwarded.data is whole.data, list(forwarded.offsets)) == (True, [4, 5, 6])
+    parts = [(list(one.offsets), read_header(one.data).codec) for one in pack([whole], 4, 1)]
+    assert parts == [([offset], Codec.GZIP) for offset in (4, 5, 6)]
+
+
+def test_merged_batches_have_a_limited_size(monkeypatch: pytest.MonkeyPatch) -> None:
+    batches = [batch(offset, [b"a"]) for offset in range(5)]
+    monkeypatch.setattr("pegel_tools.addons.mirror.packing._MERGED_BYTES", 2 * len(batches[0].data))
+    assert [list(one.offsets) for one in pack(batches, 0, 10_000)] == [[0, 1], [2, 3], [4]]
