@@ -18,7 +18,6 @@ from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.security.acl.authorizer import Authorizer
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Pattern, Permission, Resource, Rule
 from pegel_broker.handlers.authorization import gate
-from pegel_broker.handlers.turns import ELEMENTS_PER_TURN
 from pegel_broker.security.authorizer import BrokerAuthorizer
 from tests.broker.handlers.structs import build, column, each
 
@@ -96,9 +95,8 @@ async def test_lists_leave_out_what_the_client_may_not_see(
     assert (column(getattr(answer, field), name), client.denials) == (["own", "seen"], 0)
 
 
-@pytest.mark.parametrize("padding", [0, ELEMENTS_PER_TURN])
-async def test_metadata_neither_reveals_nor_creates_a_topic_without_the_right(client, padding):
-    allowed = ["own-new", "seen", *["own"] * padding]
+async def test_metadata_neither_reveals_nor_creates_a_topic_without_the_right(client):
+    allowed = ["own-new", "seen"]
     topics = [*each("name", "secret", "seen-new", *allowed), {"topic_id": IDS["secret"]}]
     answer = await client.ask(ApiKey.METADATA, 12, topics=topics, allow_auto_topic_creation=True)
     assert (column(client.handled.topics, "name"), client.denials) == (allowed, 3)

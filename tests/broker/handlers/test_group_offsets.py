@@ -1,7 +1,7 @@
 """Committed offsets come back as they were, pass the check for lost ends, and go one by one."""
 
 from contextlib import asynccontextmanager
-from unittest.mock import AsyncMock, Mock
+from unittest.mock import ANY, AsyncMock, Mock
 
 from dev.support.node import running_node
 from pegel.protocol.api_keys import ApiKey
@@ -95,7 +95,7 @@ async def test_the_check_for_lost_ends_sees_each_commit_and_fetch():
             check.with_epoch = Mock(return_value=stored._replace(leader_epoch=9))
             assert await offsets.fetch("g", version) == LOADING
             assert (await offsets.fetch("g", version))[1] == (1, 5, 9, "note")
-            check.must_wait.assert_called_with(shard, "g", [("t", [0, 1])])
+            check.must_wait.assert_called_with(shard, "g", [ANY, ("t", 1, stored)], is_tool=False)
             check.with_epoch.assert_called_with(shard, "g", "t", 1, stored)
 
 

@@ -549,6 +549,7 @@ async def test_a_pass_knows_how_the_transactions_of_its_log_have_ended(commit, v
     harness = Harness()
     manager = await harness.manager(config(cleanup_policy="compact"))
     log = manager.create("t", 0, TOPIC_ID)
+    await drain()
     inside = _batch(
         1, (b"k", b"new"), producer_id=7, producer_epoch=0, base_sequence=0, transactional=True
     )

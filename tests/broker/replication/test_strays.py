@@ -128,3 +128,17 @@ async def test_a_log_that_contradicts_the_metadata_is_not_used(
     log = open_log(logs, known, 1, (TOPIC, 0), topic_id, known.partition(TOPIC, 0), settings)
     assert (log.offline is not None, log.log_end_offset) == (is_offline, end)
     assert is_offline or (log.topic_id, log.config) == (topic_id, settings)
+
+
+async def test_a_replica_that_is_replaced_keeps_its_old_files() -> None:
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        await replicas.produce(1, b"old")
+        member = replicas.members[2]
+        applier = member.manager._metadata_applier
+        applier.withdraw(member.replica(), "damaged")
+        applier.replace(member.replica(), f"{TOPIC}-0.1-damaged")
+        assert member.log.log_end_offset == 0
+        await drain()
+        assert (_files(member), _files(replicas.members[1])) == ({"damaged", ""}, {""})

@@ -340,6 +340,7 @@ def test_a_request_for_an_empty_name_does_not_decide_about_any_topic() -> None:
     for _ in range(2):
         assert not authorizer.allows("User:a", "::1", *ANY_TOPIC)
         assert authorizer.has("User:a", "::1", ANY_TOPIC)
+        assert not authorizer.has("User:b", "::1", ANY_TOPIC)
 
 
 @pytest.mark.parametrize(

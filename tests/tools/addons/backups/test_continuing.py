@@ -3,13 +3,23 @@
 from __future__ import annotations
 
 import json
+from contextlib import closing
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 
 from pegel import TopicPartition
+from pegel.errors import CorruptResponseError
+from pegel.protocol.record_batch import encode_batch, read_header
+from pegel_tools.addons.backups import continuing
+from pegel_tools.addons.backups.copies import Copy
+from pegel_tools.addons.backups.format import Extent, Piece
+from pegel_tools.addons.backups.inventory import Inventory
 from pegel_tools.addons.backups.restore import restore
 from pegel_tools.addons.backups.stores import DirectoryStore
+from pegel_tools.addons.backups.writing import write_data_file
+from pegel_tools.copying.proof import Mark, Proof
 from tests.tools.addons.backups.cluster import TIMEOUT, back_up, new_cluster, records_of
 
 
@@ -47,3 +57,32 @@ async def test_records_of_a_new_topic_that_expire_before_its_first_backup_are_na
             await client.send_many(topic, [b"1", b"2", b"3"])
             await client.admin.delete_records({TopicPartition(topic, 0): 2})
             assert (await back_up(client, tmp_path)).missed == missed
+
+
+@pytest.mark.parametrize(
+    ("has_records", "proof"),
+    [
+        (False, Proof.SAME),
+        (True, Proof.DIFFERENT),
+        (CorruptResponseError("damaged"), Proof.UNKNOWN),
+    ],
+)
+async def test_the_log_must_have_no_records_where_the_backup_has_none(
+    has_records, proof, tmp_path, monkeypatch
+):
+    """The backup's last batch has offset 1, and the backup ends at 3."""
+    tp, copy = TopicPartition("t", 0), Copy("id", began=7, complete_ms=7, ends={0: 3})
+    batches = [encode_batch([b""], timestamps=1, base_offset=offset) for offset in range(3)]
+    monkeypatch.setattr(continuing, "prove", AsyncMock(return_value={tp: Proof.SAME}))
+    monkeypatch.setattr(continuing, "has_records", AsyncMock(side_effect=[has_records]))
+    with closing(DirectoryStore(str(tmp_path), create=True)) as store:
+        # The later files have older records, and those of another copy.
+        for number, (began, start, end) in enumerate([(7, 1, 3), (7, 0, 1), (6, 2, 3)], 1):
+            write_data_file(
+                store, number, [(Piece("t", "id", began, 0, start, end, 0, 0), [batches[start]])]
+            )
+        proofs = await continuing.prove_copies(
+            AsyncMock(), Inventory(store), {"t": copy}, {tp: Extent(0, 9)}
+        )
+    assert (proofs, copy.marks) == ({tp: proof}, {0: Mark.of(read_header(batches[1]))})
+    assert continuing.has_records.await_args.args[1:] == (tp, 2, 3)

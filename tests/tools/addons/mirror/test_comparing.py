@@ -79,3 +79,9 @@ async def test_a_later_write_excuses_only_its_own_key():
     source = log(A, B, record(b"a", b"not copied yet"))._replace(end=2)
     assert await compare_keys(source, log(B)) == Comparison(1)
     assert (await compare_keys(source, log(A))).difference
+
+
+@both_comparisons
+async def test_what_both_sides_still_have_is_compared(compare):
+    assert await compare(log(A, B, start=1), log(B, start=2)) == Comparison(1)
+    assert (await compare(log(A, B, start=1), log(record(b"b", b"2"), start=2))).difference
