@@ -140,7 +140,7 @@ test-ci: $(STAMP) $(VENV)/.compiled ## run the second tier: more cases, the comp
 	$(call WITHOUT_PROGRAMS,ci and not nightly)
 	$(call WITH_PROGRAMS,ci and not nightly)
 
-test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: the slowest tests, those of the last release, new seeds and campaigns (also needs Go, npm, PostgreSQL, etcd and root)
+test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: the slowest tests, those of the last release, new seeds and campaigns (also needs Go, npm, PostgreSQL, Patroni, systemd-nspawn, etcd and root)
 	$(call WITHOUT_PROGRAMS,nightly)
 	$(call WITH_PROGRAMS,nightly)
 	@$(MAKE) --no-print-directory test-released
@@ -148,7 +148,7 @@ test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: the slowest test
 	@$(MAKE) --no-print-directory test-campaigns
 
 CAMPAIGN := $(BIN)/python -m dev.campaigns
-test-campaigns: $(STAMP) ## run short versions of campaigns that no test runs (needs Java, Maven, Go, PostgreSQL, etcd, and root on Linux)
+test-campaigns: $(STAMP) ## run short versions of campaigns that no test runs (needs Java, Maven, Go, PostgreSQL, Patroni, systemd-nspawn, etcd, and root on Linux)
 	$(CAMPAIGN).programs.etcd_answers
 	$(CAMPAIGN).programs.debezium
 	$(CAMPAIGN).registry --seconds 20
@@ -160,6 +160,11 @@ test-campaigns: $(STAMP) ## run short versions of campaigns that no test runs (n
 	$(CAMPAIGN).ordinary_life --minutes 3
 	$(CAMPAIGN).uneventful_day --event reset-offsets --event power-cut
 	$(CAMPAIGN).corrected --times 1 --workers 0 -k test_each_order_once
+	$(CAMPAIGN).overload --seconds 90
+	$(CAMPAIGN).mirror.outage --kills 3 --down 30
+	$(CAMPAIGN).mirror.slow --rate 128
+	$(CAMPAIGN).programs.patroni
+	$(CAMPAIGN).rehearsal
 
 # The time in seconds, so that the ranges of two runs do not overlap.
 test-new-seeds: SEED := $(if $(filter command line environment,$(origin SEED)),$(SEED),$(shell date +%s))
