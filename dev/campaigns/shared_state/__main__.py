@@ -12,9 +12,9 @@ from functools import partial
 from pathlib import Path
 
 from dev.campaigns.runner import conduct, say
-from dev.campaigns.shared_state.history import judge
 from dev.campaigns.shared_state.run import play
 from dev.support.linearizability import NEVER
+from dev.support.shared_values import judge
 from pegel.testing import LocalCluster
 from pegel_bench.chaos.hosts import HostsCluster
 from pegel_bench.chaos.lan import why_not

@@ -16,7 +16,8 @@ from typing import TypeVar
 import pegel
 from dev.simulation.cluster.cluster import Cluster
 from dev.simulation.cluster.fenced import FencedTopic
-from dev.support.linearizability import NEVER, UNKNOWN, Model, Operation, check
+from dev.support import shared_values
+from dev.support.linearizability import Operation
 from pegel.errors import PegelError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import state_session as s
@@ -52,16 +53,6 @@ M = TypeVar("M", bound=Message)
 
 def has_locks(seed: int) -> bool:
     return seed % 8 == REMAINDER
-
-
-def _step(value: bytes | None, one: Operation) -> list[bytes | None]:
-    """``input``: what it writes, None if it reads. ``output``: what was there before."""
-    if one.output is not UNKNOWN and one.output != value:
-        return []
-    return [value if one.input is None else one.input]
-
-
-MODEL: Model[bytes | None] = Model(None, _step, key=lambda one: one.name)
 
 
 class NoAnswerError(Exception):
@@ -131,7 +122,9 @@ class Locks:
         self, caller: Caller, key: str, value: bytes | None, called: float, found: t.StateResult
     ) -> None:
         before = found.entries[0].value if found.entries else None
-        self.history.append(Operation(caller.name, key, value, before, called, self.cluster.now))
+        # A write that returns the previous value says as much as a successful swap.
+        asked, told = (None, before) if value is None else ((before, value), True)
+        self.history.append(Operation(caller.name, key, asked, told, called, self.cluster.now))
 
     async def _swap(self, caller: Caller, key: str, value: bytes) -> None:
         """Write if the value is still the one that was read before."""
@@ -251,10 +244,7 @@ class Locks:
 
     def judge(self) -> None:
         self.fenced.judge()
-        # What nobody found may as well never have taken effect; without it, the search is faster.
-        found = {one.output for one in self.history}
-        history = [one for one in self.history if one.returned < NEVER or one.input in found]
-        verdict = check(MODEL, history)
+        verdict = shared_values.judge(self.history)
         if not verdict.linearizable:
             self.cluster.fail(f"shared state is not linearizable: {verdict.stuck[0]}")
         made = [

@@ -6,9 +6,9 @@ import asyncio
 
 import pytest
 
-from dev.campaigns.shared_state.history import judge
 from dev.campaigns.shared_state.run import play
 from dev.support.linearizability import Operation
+from dev.support.shared_values import judge
 from pegel.testing import LocalCluster
 
 
@@ -40,3 +40,5 @@ def test_the_judge_notices_what_is_wrong() -> None:
     for wrong in (None, b"1", b"3"):
         assert not judge([*good, lost, operation(None, wrong, 8)]).linearizable
     assert not judge([*good, operation((b"2", b"5"), False, 8)]).linearizable
+    assert judge([*good, lost, operation((b"4", b"5"), True, 8)]).linearizable
+    assert not judge([*good, operation((b"1", b"5"), True, 8)]).linearizable

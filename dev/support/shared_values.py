@@ -1,4 +1,4 @@
-"""What programs have read and written, and whether one order of it all explains that. Pure."""
+"""Checks that one order explains all reads and writes of shared values, real or simulated. Pure."""
 
 from __future__ import annotations
 
