@@ -9,9 +9,8 @@ from random import Random
 from typing import Any, TypeVar
 
 import pegel
-from dev.simulation.cluster.kernel import Scheduler, SimLoop, Trace, bury
-from dev.simulation.cluster.machine import Machine, NodeMachine
-from dev.simulation.cluster.network import Network
+from dev.simulation.cluster.kernel import SimLoop, Trace
+from dev.simulation.cluster.stage import Stage
 from dev.support.waiting import until
 from pegel.batches import BatchProducer
 from pegel.types import TopicPartition
@@ -59,9 +58,7 @@ class Site:
             config = NodeConfig(
                 n, "/data", {1: (f"{name}1", 9093)}, roles, listen=(host, 9092), settings=_SETTINGS
             )
-            self.nodes[n] = NodeMachine(
-                world.scheduler, world.network, config, world.seed, lambda _: None, host
-            )
+            self.nodes[n] = world.new_node(config, host)
         self.nodes[1].start()
 
     def client(self, host: str = _OPERATOR_HOST) -> pegel.AsyncClient:
@@ -130,15 +127,13 @@ class Site:
         await self.until_led()
 
 
-class World:
+class World(Stage):
     """The sites ``a`` and ``b``, and a mirror that can be killed."""
 
     def __init__(self, seed: int, route: Route) -> None:
-        self.seed, self.route = seed, route
-        self.scheduler = Scheduler(Trace(hashed=False))
-        self.network = Network(self.scheduler, Random(f"{seed}-network"))
-        self._operator = Machine(self.scheduler, self.network, _OPERATOR_HOST, seed)
-        self._tools = Machine(self.scheduler, self.network, TOOLS_HOST, seed)
+        super().__init__(seed, Trace(hashed=False))
+        self.route = route
+        self._operator, self._tools = self.new_machine(_OPERATOR_HOST), self.new_machine(TOOLS_HOST)
         self.loop, self.clock = self._operator.new_loop(), self._operator.clock
         self._tools_loop = self._tools.new_loop()
         self._random = Random(f"{seed}-clients")
@@ -157,7 +152,7 @@ class World:
 
     def start_mirror(self) -> None:
         if self.mirror is None:
-            loop, name = self._tools_loop, f"mirror-{self.scheduler.now}"
+            loop, name = self._tools_loop, f"mirror-{self.now}"
             self.mirror = Mirror(
                 self.route,
                 lambda site: self.client(site, loop, TOOLS_HOST),
@@ -178,13 +173,12 @@ class World:
         task = self.loop.start(work)
         try:
             while not task.done():
-                self.scheduler.run_until(self.scheduler.now + 0.1)
+                self.advance(0.1)
                 if self._running is not None and self._running.done():
                     self._running.result()
+            assert not self.problems(), self.problems()
             return task.result()
         finally:
             self.kill_mirror()
-            self.scheduler.run_until(self.scheduler.now + 0.1)
-            machines = [self._operator, self._tools, *self.a.nodes.values(), *self.b.nodes.values()]
-            bury(loop for machine in machines for loop in machine.graveyard)
-            self.scheduler.close()
+            self.advance(0.1)
+            self.close()

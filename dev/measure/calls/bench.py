@@ -7,16 +7,15 @@ from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager, closing
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
-from random import Random
 from typing import NamedTuple, TypeVar
 
 import pegel
 from dev.measure.calls.counter import Call, calls_by_function
 from dev.simulation.cluster.cluster import Cluster, Shape
-from dev.simulation.cluster.health import unhealthy
+from dev.simulation.cluster.lifecycle import bring_up
 from dev.support import certificates
-from pegel.config import ClientOptions
 from pegel.protocol.schema import Message
 from pegel_broker.coordinator.runtime.kinds import BY_TOPIC
 
@@ -65,17 +64,7 @@ class Counted(NamedTuple):
 
 def count_calls(requests: Mapping[str, Counted], *, secure: bool) -> dict[str, Counter[Call]]:
     """The calls for one of each request. ``secure``: with TLS everywhere, and with ACLs."""
-    with closing(_QuietCluster(secure=secure)) as cluster:
-        cluster.start()
-        return {name: cluster.typical_calls(name, counted) for name, counted in requests.items()}
-
-
-class _QuietCluster:
-    """Runs one scenario after another, each with a client and a topic of its own."""
-
-    def __init__(self, *, secure: bool) -> None:
-        self._secure = secure
-        self._cluster = cluster = Cluster(1, Shape(latency=(LATENCY, LATENCY)))
+    with closing(Cluster(1, Shape(latency=(LATENCY, LATENCY)))) as cluster:
         cluster.look = lambda: None  # then no process counts as running between its turns
         for machine in cluster.nodes.values():
             machine.config = replace(
@@ -84,57 +73,42 @@ class _QuietCluster:
                 encrypts_clients=secure,
                 encrypts_controllers=secure,
             )
-        self._machine = cluster.clients[CLIENT] = cluster.new_machine(CLIENT)
-        self._loop = self._machine.new_loop()
+        bring_up(cluster, partial(cluster.advance, 0.1))
+        loop, operator, _ = cluster.client(CLIENT, _tls(certificates.NODE) if secure else None)
+        cluster.complete(loop, _prepare(operator, secure=secure), DONE_WITHIN)
+        calls = {}
+        for name, counted in requests.items():
+            loop, client, _ = cluster.client(CLIENT, _tls(certificates.ALICE) if secure else None)
+            calls[name] = cluster.complete(loop, _typical_calls(client, name, counted), DONE_WITHIN)
+            assert not cluster.problems(), cluster.problems()
+        return calls
 
-    def typical_calls(self, name: str, counted: Counted) -> Counter[Call]:
-        """Those of the median request: the first ones fill caches, and timers fall into some."""
-        counts = self._cluster.complete(self._loop, self._run(name, counted.scenario), DONE_WITHIN)
-        assert not self._cluster.problems(), self._cluster.problems()
-        selected = [
-            Counter({c: n for c, n in calls.items() if (c.machine == CLIENT) == counted.of_client})
-            for calls in counts
-        ]
-        return sorted(selected, key=Counter.total)[len(selected) // 2]
 
-    def close(self) -> None:
-        self._cluster.close()
+async def _prepare(operator: pegel.AsyncClient, *, secure: bool) -> None:
+    async with operator:
+        for topic, kind in BY_TOPIC.items():
+            await _create(operator, topic, COORDINATOR, dict(kind.configs))
+        if secure:
+            await operator.admin.allow("alice", "all", topic="*", group="*", transaction="*")
 
-    def start(self) -> None:
-        cluster = self._cluster
-        for machine in cluster.nodes.values():
-            machine.start()
-        while (reason := unhealthy(cluster)) is not None:
-            assert cluster.now < DONE_WITHIN, reason
-            cluster.scheduler.run_until(cluster.now + 0.1)
-        cluster.complete(self._loop, self._prepare(), DONE_WITHIN)
 
-    async def _prepare(self) -> None:
-        async with self._client(certificates.NODE) as operator:
-            for topic, kind in BY_TOPIC.items():
-                await _create(operator, topic, COORDINATOR, dict(kind.configs))
-            if self._secure:
-                await operator.admin.allow("alice", "all", topic="*", group="*", transaction="*")
+async def _typical_calls(client: pegel.AsyncClient, name: str, counted: Counted) -> Counter[Call]:
+    """Count the median request: the first ones fill caches, and timers fall into some."""
+    async with client:
+        bench = Bench(client, name)
+        await _create(client, name, LEADER, {})
+        await asyncio.sleep(0.1)  # until the followers fetch
+        await client._cluster.metadata.topic(name)
+        await counted.scenario(bench)
+    selected = [
+        Counter({c: n for c, n in calls.items() if (c.machine == CLIENT) == counted.of_client})
+        for calls in bench.counts
+    ]
+    return sorted(selected, key=Counter.total)[len(selected) // 2]
 
-    async def _run(self, name: str, scenario: Scenario) -> list[Counter[Call]]:
-        async with self._client(certificates.ALICE) as client:
-            bench = Bench(client, name)
-            await _create(client, bench.name, LEADER, {})
-            await asyncio.sleep(0.1)  # until the followers fetch
-            await client._cluster.metadata.topic(bench.name)
-            await scenario(bench)
-        return bench.counts
 
-    def _client(self, certificate: str) -> pegel.AsyncClient:
-        secured = pegel.Tls(ca=certificates.AUTHORITY, certificate=certificate, check_names=False)
-        return pegel.AsyncClient(
-            self._cluster.bootstrap,
-            tls=secured if self._secure else None,
-            options=ClientOptions(client_id=CLIENT),
-            network=self._cluster.network.for_process(self._loop, CLIENT),
-            clock=self._machine.clock,
-            rng=Random(1),
-        )
+def _tls(certificate: str) -> pegel.Tls:
+    return pegel.Tls(ca=certificates.AUTHORITY, certificate=certificate, check_names=False)
 
 
 async def _create(

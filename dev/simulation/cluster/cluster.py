@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from random import Random
-from typing import Any
 
 import pegel
-from dev.simulation.cluster.kernel import Scheduler, SimLoop, Trace, bury
+from dev.simulation.cluster.kernel import SimLoop, Trace
 from dev.simulation.cluster.machine import Machine, NodeMachine
 from dev.simulation.cluster.marks import Changed
-from dev.simulation.cluster.network import Network
+from dev.simulation.cluster.stage import Stage
 from pegel.config import ClientOptions
 from pegel.testing.delivery import History
 from pegel_broker.config.node_config import NodeConfig
@@ -38,15 +37,12 @@ class Shape:
     racks: tuple[str, ...] = ()  # nodes get them in turn
 
 
-class Cluster:
+class Cluster(Stage):
     """Nodes are numbered from 1; ``nodes[n]`` is the machine of node n."""
 
     def __init__(self, seed: int, shape: Shape, trace: Trace | None = None) -> None:
-        self.seed = seed
+        super().__init__(seed, trace)
         self.shape = shape
-        self.trace = trace or Trace()
-        self.scheduler = Scheduler(self.trace)
-        self.network = Network(self.scheduler, Random(f"{seed}-network"))
         self.network.latency = shape.latency
         self.history = History()
         self.violations: list[str] = []
@@ -60,8 +56,6 @@ class Cluster:
         self.half_open_at = float("-inf")
         self.voter_changes: list[asyncio.Task[None]] = []  # started by operators
         self.work_ends = False  # workloads finish what they are doing, and stop
-        # Called after each step while ``complete`` advances the time.
-        self.look: Callable[[set[SimLoop]], None] | None = None
         self.nodes: dict[int, NodeMachine] = {}
         self.clients: dict[str, Machine] = {}
         random = Random(f"{seed}-cluster")
@@ -99,20 +93,13 @@ class Cluster:
                 settings=settings,
                 rack=shape.racks[(n - 1) % len(shape.racks)] if shape.racks else None,
             )
-            machine = NodeMachine(self.scheduler, self.network, config, seed, self.note)
+            machine = self.new_node(config)
             machine.clock.rate = 1.0 + shape.drift * (random.random() - 0.5)
             self.nodes[n] = machine
 
     @property
-    def now(self) -> float:
-        return self.scheduler.now
-
-    @property
     def bootstrap(self) -> str:
         return ",".join(f"n{n}:{CLIENT_PORT}" for n in self.nodes)
-
-    def note(self, text: str) -> None:
-        self.trace.add(self.now, text)
 
     def may_lose_power(self, machine: NodeMachine) -> bool:
         """Without a sync for each batch, fewer than min.insync.replicas nodes may lose power."""
@@ -130,31 +117,13 @@ class Cluster:
         self.note(f"VIOLATION {text}")
         self.violations.append(f"{text} (at {self.now:.3f} s)")
 
-    # -- running
-
     def start(self) -> None:
         for machine in self.nodes.values():
             machine.start()
 
-    def advance(self, seconds: float) -> None:
-        """Advance the time without checking any invariant."""
-        self.scheduler.run_until(self.now + seconds)
-
-    def reaches(self, goal: Callable[[], object], step: Callable[[], None], within: float) -> bool:
-        """Take steps until ``goal`` holds; return False after ``within`` simulated seconds."""
-        end = self.now + within
-        while not goal():
-            if self.now >= end:
-                return False
-            step()
-        return True
-
-    # -- clients
-
-    def new_machine(self, name: str) -> Machine:
-        return Machine(self.scheduler, self.network, name, self.seed)
-
-    def client(self, name: str) -> tuple[SimLoop, pegel.AsyncClient, Random]:
+    def client(
+        self, name: str, tls: pegel.Tls | None = None
+    ) -> tuple[SimLoop, pegel.AsyncClient, Random]:
         """A client process on its own machine."""
         machine = self.clients.get(name)
         if machine is None:
@@ -162,26 +131,13 @@ class Cluster:
         loop = machine.new_loop()
         client = pegel.AsyncClient(
             self.bootstrap,
+            tls=tls,
             options=ClientOptions(client_id=name, request_timeout=5.0, connect_timeout=2.0),
             network=self.network.for_process(loop, name),
             clock=machine.clock,
             rng=Random(f"{self.seed}-{loop.name}"),
         )
         return loop, client, Random(f"{self.seed}-{loop.name}-work")
-
-    def complete(self, loop: SimLoop, work: Coroutine[Any, Any, Any], within: float) -> Any:
-        """Advance the time until ``work`` is done, and return its result.
-
-        Raises:
-            TimeoutError: it is not done after ``within`` simulated seconds.
-        """
-        task = loop.start(work)
-        end = self.now + within
-        while not task.done():
-            if self.now >= end:
-                raise TimeoutError(f"not done within {within:g} simulated seconds")
-            self.scheduler.run_until(self.now + 0.02, self.look)
-        return task.result()
 
     # -- state for checks and faults
 
@@ -246,13 +202,3 @@ class Cluster:
             if node.replicas is not None:
                 for replica in node.replicas.all_replicas():
                     yield n, replica
-
-    def problems(self) -> list[str]:
-        """Unhandled exceptions in any process."""
-        machines = [*self.nodes.values(), *self.clients.values()]
-        return [problem for machine in machines for problem in machine.problems()]
-
-    def close(self) -> None:
-        machines = [*self.nodes.values(), *self.clients.values()]
-        bury(loop for machine in machines for loop in machine.graveyard)
-        self.scheduler.close()

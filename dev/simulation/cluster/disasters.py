@@ -18,7 +18,6 @@ from dev.simulation.cluster import power_cuts, wrong_clocks
 from dev.simulation.cluster.cluster import CLIENT_PORT, CONTROLLER_PORT
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite, is_ready
 from dev.simulation.cluster.lifecycle import run_scenario
-from dev.simulation.cluster.machine import NodeMachine
 from dev.simulation.cluster.site_faults import give_votes_back, recover_quorum
 from pegel import TopicPartition
 from pegel.runtime import Network
@@ -182,9 +181,7 @@ def _machine_is_cloned(site: DisasterSite, *, boots_first: bool, is_probed: bool
         advertise=original.config.listen,
         controller_listen=("clone", CONTROLLER_PORT),
     )
-    clone = NodeMachine(
-        cluster.scheduler, cluster.network, config, cluster.seed, cluster.note, "clone"
-    )
+    clone = cluster.new_node(config, "clone")
     cluster.clients[clone.name] = clone
     clone.restore_disk(original.copy_disk())
 
