@@ -52,6 +52,8 @@ class Day:
             node.resume()
 
     def rolling_restart(self, memory: int | None = None) -> None:
+        for journal in self._journals.values():
+            journal.expected_leader_moves = 2  # The watched partition moves away and back.
         for node in NODES:
             self._site.stop(node)
             self._site.start(node, memory=memory)
@@ -124,10 +126,9 @@ class Day:
             self._expect("commits stop", has_committed)
         found = set()
         for name, journal in journals.items():
-            for kind, count in sorted(journal.noticed.items()):
+            for kind, count in sorted(journal.end_event().items()):
                 say(f"  {name}: {kind} ({count})")
                 found.add(Symptom(event, name, kind))
-            journal.noticed.clear()
         return found
 
     def _expect(self, otherwise: str, holds: Callable[[str], bool]) -> None:

@@ -11,6 +11,8 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 READ_AGAIN, WRITTEN_TWICE, REBALANCE = "read again", "written twice", "rebalance"
+# librdkafka does not repeat a query that reaches the former leader. Apache Kafka refuses it too.
+ASKED_FORMER_LEADER = "end offset NOT_LEADER_FOR_PARTITION"
 
 
 class Symptom(NamedTuple):
@@ -30,6 +32,7 @@ class Journal:
         self.read: dict[str, set[str]] = {}  # with the offsets
         self.noticed: Counter[str] = Counter()
         self.expects_assignment = True
+        self.expected_leader_moves = 0
         self._position = 0
 
     def follow(self, output: str) -> None:
@@ -49,6 +52,12 @@ class Journal:
                     self.expects_assignment = False
                 case ["error", *words]:
                     self.noticed[" ".join(words)] += 1
+
+    def end_event(self) -> Counter[str]:
+        """Return what was noticed during an event, except one refused query for each move."""
+        noticed = self.noticed - Counter({ASKED_FORMER_LEADER: self.expected_leader_moves})
+        self.noticed, self.expected_leader_moves = Counter(), 0
+        return noticed
 
 
 def new_symptoms(
