@@ -1,0 +1,42 @@
+"""Some tier runs each campaign: either a test does, or ``make test-campaigns``."""
+
+import re
+
+import pytest
+
+from tests.repository.sources import ROOT
+
+FOLDER = ROOT / "dev" / "campaigns"
+RUN_BY_TESTS = {
+    "bit_flips": "system/campaigns/test_bit_flips.py",
+    "crash_points": "system/campaigns/test_crash_points.py",
+    "exactly_once": "system/campaigns/test_exactly_once.py",
+    "jobs": "system/campaigns/test_jobs.py",
+    "mirror.verdicts": "tools/addons/mirror/test_campaign.py",
+    "schema_changes": "tools/addons/registry/test_sameness.py",
+    "shared_state": "system/campaigns/test_shared_state.py",
+    "shop": "client/testing/suite/test_applications.py",
+    "sinks": "system/campaigns/test_sinks.py",
+}
+STARTED_BY_CAMPAIGNS = {
+    "exactly_once.loops",
+    "one_of_many.worker",
+    "sinks.loops",
+    "uneventful_day.applications",
+}
+
+
+def test_each_campaign_is_scheduled():
+    programs = {
+        ".".join(file.relative_to(FOLDER).with_suffix("").parts).removesuffix(".__main__")
+        for file in FOLDER.rglob("*.py")
+        if file.stem == "__main__" or '__name__ == "__main__"' in file.read_text()
+    }
+    nightly = re.findall(r"^\t\$\(CAMPAIGN\)\.(\S+)", (ROOT / "Makefile").read_text(), re.MULTILINE)
+    assert programs == {*nightly, *RUN_BY_TESTS, *STARTED_BY_CAMPAIGNS}
+
+
+@pytest.mark.parametrize("campaign", RUN_BY_TESTS)
+def test_the_named_test_uses_its_campaign(campaign):
+    source = (ROOT / "tests" / RUN_BY_TESTS[campaign]).read_text()
+    assert f"dev.campaigns.{campaign}" in source.replace(" import ", ".")
