@@ -19,7 +19,7 @@ from confluent_kafka import Consumer, TopicPartition
 import pegel
 from dev.campaigns.runner import conduct, in_background, say
 from dev.support.command import count
-from dev.support.load import ConfluentLoad
+from dev.support.load import ConfluentLoad, Pace
 from dev.support.waiting import wait_until
 from pegel.protocol.record_batch.batch import check_crc, iter_batches
 from pegel.testing import LocalCluster
@@ -28,6 +28,7 @@ TOPIC = "orders"
 TIMEOUT = 120.0
 # Only the interval differs from the defaults, which would leave a follower's damage for a day.
 SETTINGS = {"log.check.interval.ms": "1000"}
+_PACE = Pace(burst=100, pause=0.02, in_flight=50_000)
 _PRODUCER = {"log_level": 0, "linger.ms": 5, "delivery.timeout.ms": int(TIMEOUT * 1000)}
 
 
@@ -79,9 +80,7 @@ def campaign(folder: Path, records: int, seed: int = 1) -> Sequence[str]:
     with LocalCluster(3, folder / "cluster", SETTINGS) as cluster:
         with pegel.Client(cluster.bootstrap) as client:
             client.create_topic(TOPIC, partitions=1, config={"min.insync.replicas": 2})
-        load = ConfluentLoad(
-            cluster.bootstrap, TOPIC, 1, _PRODUCER, burst=100, pause=0.02, value=_value
-        )
+        load = ConfluentLoad(cluster.bootstrap, TOPIC, 1, _PRODUCER, pace=_PACE, value=_value)
         reader = _Reader(cluster.bootstrap, load)
         replicas = {n: node.data_dir / "log" / f"{TOPIC}-0" for n, node in cluster.nodes.items()}
         with load, in_background(reader.keep_reading):

@@ -1,4 +1,4 @@
-"""A producer that retries for ever, a consumer of everything, and a raw connection to a broker."""
+"""Helpers for tests with real nodes: their state, a replicated topic, and a raw connection."""
 
 from __future__ import annotations
 
@@ -6,15 +6,12 @@ import asyncio
 import contextlib
 import socket
 import struct
-import threading
 import time
 from collections.abc import Iterator
 from typing import Any
 
 import pegel
 from dev.support.waiting import wait_until
-from pegel.errors import PegelError
-from pegel.producer.batch import Delivery
 from pegel.protocol.codec import decode_response, encode_request
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.messages.produce import (
@@ -27,7 +24,6 @@ from pegel.protocol.messages.produce import (
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.schema import Message
 from pegel.testing import LocalCluster
-from pegel.testing.delivery import History, Sent, Verdict, judge
 
 # Only a failing test reaches it; no test asserts times.
 WAIT = 180.0
@@ -88,102 +84,6 @@ def create(
             )
 
     asyncio.run(main())
-
-
-class Writer:
-    """Writes numbered values with acks=all from its own thread, with several in flight."""
-
-    def __init__(self, cluster: LocalCluster, topic: str, history: History | None = None) -> None:
-        self.history = History() if history is None else history
-        self.errors: list[BaseException] = []
-        self._bootstrap, self._topic = cluster.bootstrap, topic
-        self._name = f"writer-{len(self.history.sent)}"
-        self._ends = False
-        self._acknowledged = 0
-        self._thread = threading.Thread(target=lambda: asyncio.run(self._run()), daemon=True)
-
-    def __enter__(self) -> Writer:
-        self._thread.start()
-        self.more(20)
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self._ends = True
-        self._thread.join(WAIT)
-        assert not self._thread.is_alive(), "the writer hangs"
-
-    def more(self, count: int) -> None:
-        """Waits for so many acknowledgements of values sent from now on."""
-        first = len(self.history.sent)
-
-        def written() -> bool:
-            if self.errors:
-                return True
-            sent = list(self.history.sent.values())[first : first + count]
-            return len(sent) == count and all(one.acknowledged for one in sent)
-
-        wait_until(written, f"{count} more writes acknowledged")
-
-    async def _run(self) -> None:
-        running: set[asyncio.Task[None]] = set()
-        async with (
-            pegel.AsyncClient(self._bootstrap) as client,
-            client.producer(acks="all", delivery_timeout=WAIT) as producer,
-        ):
-            number = 0
-            while not self._ends and not self.errors:
-                value = b"%s/%d" % (self._name.encode(), number)
-                sent = self.history.send(Sent(value, self._name, (self._topic, 0), number))
-                number += 1
-                delivery = await producer.send_soon(self._topic, value, partition=0)
-                task = asyncio.create_task(self._await(delivery, sent))
-                running.add(task)
-                task.add_done_callback(running.discard)
-                if len(running) >= 8:
-                    await asyncio.wait(running, return_when=asyncio.FIRST_COMPLETED)
-                await asyncio.sleep(0.001)
-            if running:
-                await asyncio.wait(running)
-
-    async def _await(self, delivery: Delivery, sent: Sent) -> None:
-        try:
-            where = await delivery
-        except (PegelError, TimeoutError) as error:
-            self.errors.append(error)
-        else:
-            sent.offset, sent.acknowledged = where.offset, True
-
-
-def verdict(cluster: LocalCluster, history: History) -> Verdict:
-    """Reads every topic of the history from its start, and checks it."""
-
-    async def main() -> None:
-        topics = sorted({sent.place for sent in history.sent.values()})
-        async with (
-            pegel.AsyncClient(cluster.bootstrap) as client,
-            client.consumer(partitions=topics, offset_reset="earliest") as reader,
-        ):
-            for start in (await reader.beginning_offsets()).items():
-                history.log_starts[start[0].topic, start[0].partition] = start[1]
-            ends = await reader.end_offsets()
-            for place in topics:
-                history.final[place] = []
-            while not reader.reached(ends):
-                batch = await reader.next_batch(timeout=WAIT)
-                assert batch is not None, "the log cannot be read to its end"
-                for offset, value in zip(batch.offsets, batch.values, strict=True):
-                    history.final[batch.topic, batch.partition].append((offset, value or b""))
-
-    asyncio.run(main())
-    return judge(history)
-
-
-def assert_nothing_lost(cluster: LocalCluster, writer: Writer) -> Verdict:
-    found = verdict(cluster, writer.history)
-    assert not found.lines, "\n".join(found.lines[:20])
-    assert not writer.errors, writer.errors
-    assert found.acknowledged == found.sent > 0
-    return found
 
 
 class RawConnection:

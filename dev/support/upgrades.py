@@ -120,4 +120,4 @@ async def roll(nodes: Nodes, sources: Path, load: Load) -> None:
         await asyncio.to_thread(nodes.stop, n)
         nodes.start(n, sources)
         await asyncio.to_thread(nodes.ready, n)
-        await load.acknowledged(100)
+        await load.more(100)

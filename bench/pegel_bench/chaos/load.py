@@ -211,16 +211,13 @@ class Load:
                 self.history.reads["reader", place].append(part)
             with contextlib.suppress(PegelError, TimeoutError):
                 async with client.consumer(partitions=places, offset_reset="earliest") as consumer:
-                    self._skip_older(consumer)
+                    for partition, offset in self._starts.items():
+                        consumer.seek((self._topic, partition), offset)
                     while not self._has_read_all():
                         batch = await consumer.next_batch(timeout=0.2)
                         if batch is not None:
                             read = zip(batch.offsets, batch.values, strict=True)
                             parts[batch.topic, batch.partition] += ((o, v or b"") for o, v in read)
-
-    def _skip_older(self, consumer: pegel.AsyncConsumer) -> None:
-        for partition, offset in self._starts.items():
-            consumer.seek((self._topic, partition), offset)
 
     def _has_read_all(self) -> bool:
         """Whether the consumer may stop: it has read what was acknowledged, or never will."""
@@ -302,23 +299,32 @@ class Load:
 
     async def _read_everything(self) -> None:
         places: list[Place] = [(self._topic, partition) for partition in self.acknowledged]
-        self.history.final = {place: [] for place in places}
-        async with (
-            pegel.AsyncClient(self._bootstrap, **access()) as client,
-            client.consumer(partitions=places, offset_reset="earliest") as reader,
-        ):
-            starts, ends = await reader.beginning_offsets(), await reader.end_offsets()
-            self._skip_older(reader)
-            for place, first in starts.items():
-                start = max(first, self._starts.get(place.partition, 0))
-                self.history.log_starts[place.topic, place.partition] = start
-                if ends[place] == start:  # being certain that nothing will come takes long
-                    del ends[place]
-            while not reader.reached(ends):
-                batch = await reader.next_batch(timeout=READ_WAIT)
-                if batch is None:
-                    raise PegelError(f"{self._topic} cannot be read to its end")
-                self.history.final[batch.topic, batch.partition] += [
-                    (offset, value or b"")
-                    for offset, value in zip(batch.offsets, batch.values, strict=True)
-                ]
+        async with pegel.AsyncClient(self._bootstrap, **access()) as client:
+            await read_final(client, self.history, places, READ_WAIT, self._starts)
+
+
+async def read_final(
+    client: pegel.AsyncClient,
+    history: History,
+    places: list[Place],
+    timeout: float,
+    starts: Mapping[int, int] = MappingProxyType({}),
+) -> None:
+    """Read these partitions into the history, from ``starts`` to their ends. Raises PegelError."""
+    history.final = {place: [] for place in places}
+    async with client.consumer(partitions=places, offset_reset="earliest") as reader:
+        firsts, ends = await reader.beginning_offsets(), await reader.end_offsets()
+        for place, first in firsts.items():
+            start = max(first, starts.get(place.partition, 0))
+            history.log_starts[place.topic, place.partition] = start
+            reader.seek(place, start)
+            if ends[place] == start:  # being certain that nothing will come takes long
+                del ends[place]
+        while not reader.reached(ends):
+            batch = await reader.next_batch(timeout=timeout)
+            if batch is None:
+                raise PegelError(f"{places[0][0]} cannot be read to its end")
+            history.final[batch.topic, batch.partition] += [
+                (offset, value or b"")
+                for offset, value in zip(batch.offsets, batch.values, strict=True)
+            ]

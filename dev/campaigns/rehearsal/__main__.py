@@ -3,24 +3,23 @@
 from __future__ import annotations
 
 import argparse
-import itertools
 import os
 import signal
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Iterator, Sequence
-from functools import partial
+from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import Any
 
 import pegel
 from dev.campaigns.rehearsal.hosts import TIMEOUT, Hosts, make_base, why_not
 from dev.campaigns.rehearsal.steps import ADDED, FIRST, STORIES, Operator
-from dev.campaigns.runner import ROOT, until
-from dev.campaigns.writer import Batch, Writer
-from dev.support.losses import by_partition, read_committed
+from dev.campaigns.runner import ROOT
+from dev.support.load import BATCHES, ThreadedLoad
 from pegel_bench.chaos.releases import RELEASES, missing
 
+BOOTSTRAP = "broker-1:9092,broker-2:9092,broker-3:9092"
 TOPIC, PARTITIONS = "orders", 3
 Step = Callable[[Operator], None]
 
@@ -42,40 +41,20 @@ def take(step: Step, operator: Operator) -> None:
     operator.wait_until_healthy()
 
 
-def numbers() -> Iterator[list[Batch]]:
-    """Portions of ten records for each partition."""
-    counter = itertools.count()
-    while True:
-        yield [
-            Batch(TOPIC, partition, [b"%d" % next(counter) for _ in range(10)])
-            for partition in range(PARTITIONS)
-        ]
-
-
-def connect(operator: Operator) -> pegel.Client:
+def under_load(steps: Sequence[Step], operator: Operator) -> None:
     password = (operator.folder / "admin.password").read_text().strip()
-    return pegel.Client(
-        "broker-1:9092,broker-2:9092,broker-3:9092",
-        tls=str(operator.folder / "authority.pem"),
-        credentials=pegel.Scram512("admin", password),
-    )
-
-
-def under_load(steps: Sequence[Step], operator: Operator, client: pegel.Client) -> None:
-    client.admin.create_topic(TOPIC, partitions=PARTITIONS, timeout=TIMEOUT)
-    writer = Writer(numbers(), pause=0.02)
-
-    def has_written(goal: int) -> bool:
-        check_writer()
-        return writer.count(TOPIC) >= goal
-
-    with writer.writing(client) as check_writer:
+    login: dict[str, Any] = {
+        "tls": str(operator.folder / "authority.pem"),
+        "credentials": pegel.Scram512("admin", password),
+    }
+    with pegel.Client(BOOTSTRAP, **login) as client:
+        client.admin.create_topic(TOPIC, partitions=PARTITIONS, timeout=TIMEOUT)
+    with ThreadedLoad(BOOTSTRAP, TOPIC, PARTITIONS, login, pace=BATCHES) as load:
         for step in steps:
             take(step, operator)
-            until(partial(has_written, writer.count(TOPIC) + 100), "writes go on")
-    findings = writer.losses(TOPIC, by_partition(read_committed(client, TOPIC)))
-    assert not findings, findings
-    print(f"  all {writer.count(TOPIC):,} acknowledged records are there, once and in order")
+            load.more(100)
+    load.assert_nothing_lost(BOOTSTRAP, **login)
+    print(f"  all {sum(load.sent):,} acknowledged records are there, once and in order")
 
 
 def main() -> None:
@@ -85,6 +64,8 @@ def main() -> None:
     options = parser.parse_args()
     commit = RELEASES["format-3"]
     if reason := why_not() or missing(commit):
+        if os.environ.get("PEGEL_TEST_NO_SKIPS"):
+            sys.exit(f"the rehearsal {reason}")
         print(f"skipped: it {reason}")
         return
     signal.signal(signal.SIGTERM, signal.default_int_handler)
@@ -104,8 +85,7 @@ def main() -> None:
                 operator = Operator(hosts, scratch / story, old, new)
                 first, *others = STORIES[story]
                 take(first, operator)
-                with connect(operator) as client:
-                    under_load(others, operator, client)
+                under_load(others, operator)
             finally:
                 hosts.close()
 

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import itertools
 import os
 import signal
 import sys
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
@@ -16,7 +15,7 @@ import pegel
 from dev.campaigns.runner import TIMEOUT, Program, say, until
 from dev.campaigns.sinks import loops
 from dev.campaigns.sinks.table import PARTITIONS, TOPIC, Table, Tally, locked, tally
-from dev.campaigns.writer import Batch, Writer
+from dev.support.load import Pace, ThreadedLoad, numbered
 from dev.support.manual import examples
 from pegel.testing import ClusterError, LocalCluster
 
@@ -29,12 +28,7 @@ _SHORT_SESSIONS = {
 }
 # Longer than the 5 s between confluent-kafka's automatic commits, and than the recipe's patience.
 _LOCKED_SECONDS = 6.0
-
-
-def _portions() -> Iterator[Sequence[Batch]]:
-    values = (b"%d" % number for number in itertools.count())
-    while True:
-        yield [Batch(TOPIC, p, list(itertools.islice(values, 3))) for p in range(PARTITIONS)]
+_PACE = Pace(burst=3, pause=0.05, in_flight=3)
 
 
 class _Scene:
@@ -42,12 +36,11 @@ class _Scene:
 
     def __init__(self, cluster: LocalCluster, client: pegel.Client, group: str, path: Path) -> None:
         self._cluster, self._client, self._group, self._path = cluster, client, group, path
-        self._writer = Writer(_portions(), pause=0.05)
 
     def play(self, start: Callable[[Path], Program], *, with_failing_store: bool) -> Tally:
         self._client.create_topic(TOPIC, partitions=PARTITIONS, replication=3)
         with ExitStack() as running:
-            with self._writer.writing(self._client):
+            with ThreadedLoad(self._cluster.bootstrap, TOPIC, PARTITIONS, pace=_PACE) as load:
                 first = running.enter_context(start(self._path.with_suffix(".1.log")))
                 self._settle(first)
                 with locked(self._path):  # the first member has rows that it cannot store
@@ -62,7 +55,8 @@ class _Scene:
                 second.kill()
                 self._settle(first)
             self._settle(first)
-        return tally(self._path, [v for batch in self._writer.acknowledged for v in batch.values])
+        written = [numbered(p, n) for p, count in enumerate(load.sent) for n in range(count)]
+        return tally(self._path, written)
 
     def _restart(self, sink: Program, number: int, *, code: int, beside: Program) -> None:
         sink.process.send_signal(number)

@@ -1,4 +1,4 @@
-"""The runner, the writer and the check for losses, on which the campaigns' verdicts rest."""
+"""The runner and the writer, on which the campaigns' verdicts rest."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from dev.campaigns.runner import Fault, conduct, disturb, in_background, until
 from dev.campaigns.shared_state import __main__ as shared_state
 from dev.campaigns.writer import Batch, Writer
 from dev.support.linearizability import NEVER, Operation
-from dev.support.losses import by_partition, losses, read_committed
+from dev.support.losses import by_partition, read_committed
 from pegel.testing import ClusterError
 
 pytestmark = pytest.mark.ci
@@ -29,24 +29,6 @@ def test_the_expected_output_of_each_application():
     assert copied(lines) == {b"x": [b"a", b"b", b"a"], b"y": [b"a"]}
     assert counted(lines) == {b"a": [b"1", b"2", b"3"], b"b": [b"1"]}
     assert joined(2) == {b"0": [b"0+0"], b"1": [b"1+1"]}
-
-
-@pytest.mark.parametrize(
-    ("found", "told"),
-    [
-        ({0: b"a b a"}, ""),
-        ({}, "0: 3 lost, 0 duplicated or unexpected, 0 out of order; from position 0 on []"),
-        ({0: b"a a"}, "1 lost, 0 duplicated or unexpected, 0 out of order; from position 1 on"),
-        ({0: b"a b a a"}, "0 lost, 1 duplicated or unexpected, 0 out of order; from position 3"),
-        ({0: b"b a a"}, "0 lost, 0 duplicated or unexpected, 1 out of order; from position 0"),
-        ({0: b"a b a", 1: b"a"}, "1: 0 lost, 1 duplicated or unexpected"),
-    ],
-)
-def test_each_kind_of_loss_is_reported(found, told):
-    values = {partition: text.split() for partition, text in found.items()}
-    findings = losses("words", {0: [b"a", b"b", b"a"]}, values)
-    assert len(findings) == bool(told)
-    assert told in "".join(findings)
 
 
 @pytest.mark.process

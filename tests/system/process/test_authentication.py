@@ -137,7 +137,7 @@ async def test_the_secret_of_the_brokers_is_replaced_under_load(cluster: LocalCl
                     capture_output=True,
                 )
                 assert "no longer works" in told.stdout, told.stderr
-                await load.acknowledged(300)
+                await load.more(300)
 
 
 @pytest.mark.ci

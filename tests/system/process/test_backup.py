@@ -33,12 +33,12 @@ def test_all_records_acknowledged_by_then_are_restored(tmp_path: Path) -> None:
         async with pegel.AsyncClient(cluster.bootstrap) as client:
             await client.create_topic("orders", partitions=3, replication=3)
             async with Load(client, "orders", 3) as load:
-                await load.acknowledged(100)
+                await load.more(100)
                 await asyncio.to_thread(run, cluster, "create", place)
-                await load.acknowledged(100)
+                await load.more(100)
                 acknowledged[:] = load.sent
                 chosen = time.time_ns() // 1_000_000
-                await load.acknowledged(100)
+                await load.more(100)
                 await asyncio.to_thread(run, cluster, "create", place)
         for node_id in cluster.nodes:
             cluster.kill(node_id)

@@ -99,7 +99,7 @@ async def test_a_new_broker_gets_its_share_and_another_is_drained_under_load() -
                 Load(client, "t", PARTITIONS) as load,
                 ConfluentLoad(cluster.bootstrap, "librdkafka", PARTITIONS) as librdkafka,
             ):
-                await load.acknowledged(500)
+                await load.more(500)
                 code, out, _ = await cluster_command(cluster, "balance", "--json")
                 planned = json.loads(out)
                 assert code == 0
@@ -131,10 +131,10 @@ async def test_a_new_broker_gets_its_share_and_another_is_drained_under_load() -
                 assert (
                     "has 3 replicas (2 such topics), and only 2 live brokers would be left" in err
                 )
-                await load.acknowledged(500)
-            assert await load.missing() == []
+                await load.more(500)
+            assert await load.findings(client) == []
             assert min(librdkafka.sent) > 0
-            assert await librdkafka.missing(client) == []
+            assert await librdkafka.findings(client) == []
             brokers = (await client.admin.describe_cluster()).brokers
             assert [b.node_id for b in brokers] == [1, 3, 4]
 

@@ -10,9 +10,8 @@ from collections.abc import Iterator
 import pytest
 
 import pegel
+from dev.support.load import ThreadedLoad
 from dev.support.processes import (
-    Writer,
-    assert_nothing_lost,
     create,
     raw,
     receive_produce,
@@ -22,7 +21,6 @@ from dev.support.processes import (
 from dev.support.waiting import wait_until
 from pegel.protocol.errors import ErrorCode
 from pegel.testing import LocalCluster
-from pegel.testing.delivery import Sent
 
 pytestmark = pytest.mark.process
 
@@ -73,14 +71,14 @@ def test_killing_a_leader_loses_nothing(cluster: LocalCluster, who: str) -> None
     others = [node_id for node_id in cluster.nodes if node_id != active]
     victim = active if "controller" in who else others[0]
     topic = _topic_led_by(cluster, f"kill-{who.replace(' ', '-')}", victim)
-    with Writer(cluster, topic) as writer:
+    with ThreadedLoad(cluster.bootstrap, topic) as writer:
         cluster.kill(victim)
         writer.more(100)
         assert cluster.leader_of(topic, 0) != victim
         cluster.restart(victim)
         until_in_sync(cluster, topic)
         writer.more(20)
-    assert_nothing_lost(cluster, writer)
+    writer.assert_nothing_lost(cluster.bootstrap)
     assert cluster.active_controller() in cluster.nodes
 
 
@@ -89,7 +87,7 @@ def test_a_paused_leader_rejects_writes_when_it_resumes(cluster: LocalCluster) -
     active = cluster.active_controller()
     victim = next(node_id for node_id in cluster.nodes if node_id != active)
     topic = _topic_led_by(cluster, "pause", victim)
-    with Writer(cluster, topic) as writer:
+    with ThreadedLoad(cluster.bootstrap, topic) as writer:
         # With acks=all: records that only this leader acknowledged may be lost with it.
         assert _answer(cluster, topic, b"before", -1) == 0
         with raw(cluster.nodes[victim].client) as connection:
@@ -105,27 +103,21 @@ def test_a_paused_leader_rejects_writes_when_it_resumes(cluster: LocalCluster) -
                 assert answer.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
         until_in_sync(cluster, topic)
         writer.more(20)
-    _expect_too(writer, b"before")
-    assert_nothing_lost(cluster, writer)
-
-
-def _expect_too(writer: Writer, value: bytes) -> None:
-    """Expects a value that another client has written."""
-    place = next(iter(writer.history.sent.values())).place
-    writer.history.send(Sent(value, "raw", place, 0, acknowledged=True))
+    writer.expect(b"before")
+    writer.assert_nothing_lost(cluster.bootstrap)
 
 
 def test_a_paused_controller_is_replaced(cluster: LocalCluster) -> None:
     active = cluster.active_controller()
     topic = _topic_led_by(cluster, "pause-controller", active)
-    with Writer(cluster, topic) as writer:
+    with ThreadedLoad(cluster.bootstrap, topic) as writer:
         cluster.pause(active)
         writer.more(100)
         assert cluster.active_controller() != active
         cluster.resume(active)
         until_in_sync(cluster, topic)
         writer.more(20)
-    assert_nothing_lost(cluster, writer)
+    writer.assert_nothing_lost(cluster.bootstrap)
 
 
 def test_a_leader_that_is_stopped_hands_over_first(cluster: LocalCluster) -> None:
@@ -133,7 +125,7 @@ def test_a_leader_that_is_stopped_hands_over_first(cluster: LocalCluster) -> Non
     active = cluster.active_controller()
     victim = next(node_id for node_id in cluster.nodes if node_id != active)
     topic = _topic_led_by(cluster, "terminate", victim)
-    with Writer(cluster, topic) as writer:
+    with ThreadedLoad(cluster.bootstrap, topic) as writer:
         cluster.terminate(victim)
         writer.more(50)
         log = cluster.log_of(victim)
@@ -141,7 +133,7 @@ def test_a_leader_that_is_stopped_hands_over_first(cluster: LocalCluster) -> Non
         assert "leadership handed over" in log or "did not answer in time" in log
         cluster.restart(victim)
         until_in_sync(cluster, topic)
-    assert_nothing_lost(cluster, writer)
+    writer.assert_nothing_lost(cluster.bootstrap)
 
 
 @pytest.mark.ci
@@ -149,7 +141,7 @@ def test_below_min_isr_writes_are_rejected_and_reads_continue(cluster: LocalClus
     """All three replicas must be in sync: without one, acks=all is rejected and acks=1 is not."""
     topic = "min-isr"
     create(cluster, topic, **{"min.insync.replicas": 3})
-    with Writer(cluster, topic) as writer:
+    with ThreadedLoad(cluster.bootstrap, topic) as writer:
         pass
     leader = cluster.leader_of(topic, 0)
     other = next(node_id for node_id in cluster.nodes if node_id != leader)
@@ -157,8 +149,8 @@ def test_below_min_isr_writes_are_rejected_and_reads_continue(cluster: LocalClus
     until_in_sync(cluster, topic, 2)
     for acks, error in ((-1, ErrorCode.NOT_ENOUGH_REPLICAS), (1, 0)):
         assert _answer(cluster, topic, b"acks %d" % acks, acks) == error
-    assert_nothing_lost(cluster, writer)
+    writer.assert_nothing_lost(cluster.bootstrap)
     cluster.restart(other)
     until_in_sync(cluster, topic)
-    _expect_too(writer, b"acks 1")
-    assert_nothing_lost(cluster, writer)
+    writer.expect(b"acks 1")
+    writer.assert_nothing_lost(cluster.bootstrap)

@@ -11,11 +11,11 @@ from confluent_kafka import (
     KafkaError,
     KafkaException,
     Message,
-    Producer,
     TopicPartition,
 )
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from dev.support.load import ConfluentLoad, Pace
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
@@ -24,6 +24,7 @@ pytestmark = [pytest.mark.process, pytest.mark.interop, pytest.mark.nightly]
 PATIENCE = 180.0
 MEMBERS = 8
 GROUP, TOPIC = "workers", "work"
+PACE = Pace(burst=1, pause=0.05, in_flight=8)
 MOVING = {
     KafkaError.NOT_COORDINATOR,
     KafkaError.COORDINATOR_NOT_AVAILABLE,
@@ -44,27 +45,6 @@ PROTOCOLS: dict[str, dict[str, object]] = {
 def librdkafka(bootstrap: str, **more: object) -> dict[str, object]:
     # Its messages about dead brokers do not belong in the test's output.
     return {"bootstrap.servers": bootstrap, "log_level": 0, **more}
-
-
-class Writer(threading.Thread):
-    """Writes numbered records to every partition in turn, until it is stopped."""
-
-    def __init__(self, bootstrap: str) -> None:
-        super().__init__(name="writer")
-        self.sent = [0] * MEMBERS
-        self._producer = Producer(librdkafka(bootstrap, **{"enable.idempotence": True}))
-        self._stop_now = threading.Event()
-
-    def run(self) -> None:
-        while not self._stop_now.wait(0.05):
-            for partition in range(MEMBERS):
-                self._producer.produce(TOPIC, b"%d" % self.sent[partition], partition=partition)
-                self.sent[partition] += 1
-        assert self._producer.flush(PATIENCE) == 0
-
-    def finish(self) -> None:
-        self._stop_now.set()
-        self.join(PATIENCE)
 
 
 class Member(threading.Thread):
@@ -140,16 +120,17 @@ def test_the_coordinator_is_killed_while_a_group_of_eight_consumes_with_librdkaf
         admin = AdminClient(librdkafka(cluster.bootstrap))
         topic = NewTopic(TOPIC, MEMBERS, 3, config={"min.insync.replicas": "2"})
         admin.create_topics([topic])[TOPIC].result(PATIENCE)
-        writer = Writer(cluster.bootstrap)
+        writer = ConfluentLoad(cluster.bootstrap, TOPIC, MEMBERS, {"log_level": 0}, pace=PACE)
         members = [Member(cluster.bootstrap, n, protocol) for n in range(MEMBERS)]
-        for thread in (writer, *members):
-            thread.start()
+        for member in members:
+            member.start()
         try:
-            _kill_and_check(cluster, writer, members)
+            with writer:
+                _kill_and_check(cluster, writer, members)
         finally:
-            writer.finish()
             for member in members:
                 member.finish()
+        writer.assert_nothing_lost(cluster.bootstrap)
         for partition in range(MEMBERS):
             assert _taken(members, partition) >= set(range(max(_taken(members, partition))))
 
@@ -158,15 +139,15 @@ def _taken(members: list[Member], partition: int) -> set[int]:
     return {offset for m in members for offset in m.taken.get(partition, [])}
 
 
-def _went_on(writer: Writer, members: list[Member]) -> Callable[[], bool]:
+def _went_on(writer: ConfluentLoad, members: list[Member]) -> Callable[[], bool]:
     """Whether new records have been processed in every partition."""
-    targets = [sent + 20 for sent in writer.sent]
+    targets = [sent + PACE.in_flight + 20 for sent in writer.sent]
     return lambda: all(
         max(_taken(members, p), default=-1) >= target for p, target in enumerate(targets)
     )
 
 
-def _kill_and_check(cluster: LocalCluster, writer: Writer, members: list[Member]) -> None:
+def _kill_and_check(cluster: LocalCluster, writer: ConfluentLoad, members: list[Member]) -> None:
     wait_until(
         lambda: all(len(m.assigned) == 1 for m in members), "each has a partition", pause=0.05
     )

@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 import pegel
-from dev.support.load import Load
+from dev.support.load import Load, numbered
 from pegel.testing import LocalCluster
 from pegel.types import TopicPartition
 
@@ -38,18 +38,22 @@ async def test_replicas_of_a_lost_broker_are_rebuilt_under_load_without_losing_r
             await client.admin.create_topic(
                 "t", partitions=PARTITIONS, replication=3, config={"min.insync.replicas": 2}
             )
-            for number in range(PARTITIONS):
-                await client.send_many("t", [b"0" * 1000] * 300, partition=number)
-            async with Load(client, "t", PARTITIONS) as load:
-                await load.acknowledged(1_000)
+            load = Load(client, "t", PARTITIONS)
+            for partition in range(PARTITIONS):
+                earlier = [numbered(partition, number).ljust(1000) for number in range(300)]
+                await client.send_many("t", earlier, partition=partition)
+                for value in earlier:
+                    load.expect(value, partition)
+            async with load:
+                await load.more(1_000)
                 lost = cluster.leader_of("t", 0)
                 cluster.kill(lost)
                 await until_full_strength(client, "t", without=lost)
-                await load.acknowledged(1_000)
+                await load.more(1_000)
             placed = await replicas(client, "t")
             held = [sum(b in r for r in placed) for b in cluster.nodes if b != lost]
             assert max(held) - min(held) <= 1, placed
-            assert await load.missing(skip=300) == []
+            assert await load.findings(client) == []
             # It returns much too late: its replicas are obsolete, and are deleted.
             cluster.restart(lost)
             async with asyncio.timeout(PATIENCE):

@@ -14,6 +14,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from pegel.protocol.partitioning import partition_for
 from pegel.testing import LocalCluster
+from pegel.testing.atomicity import Ledger, TransactionOutcome, judge
 
 pytestmark = [pytest.mark.process, pytest.mark.interop, pytest.mark.nightly]
 
@@ -30,10 +31,10 @@ def librdkafka(bootstrap: str, **more: object) -> dict[str, object]:
 class Writer(threading.Thread):
     """Writes one transaction after another: a record with its number to each partition."""
 
-    def __init__(self, bootstrap: str, name: str) -> None:
+    def __init__(self, bootstrap: str, name: str, ledger: Ledger) -> None:
         super().__init__(name=name)
-        self.committed: set[str] = set()
-        self.aborted: set[str] = set()
+        self.commits = 0
+        self._ledger = ledger
         self.failures: list[str] = []
         self._address = bootstrap
         self._stop_now = threading.Event()
@@ -43,22 +44,26 @@ class Writer(threading.Thread):
         producer = self._begin()
         while not self._stop_now.is_set():
             number += 1
-            key = f"{self.name}-{number}"
+            transaction = self._ledger.begin(f"{self.name}-{number}")
             try:
                 producer.begin_transaction()
                 for partition in range(PARTITIONS):
-                    producer.produce(TOPIC, key, partition=partition)
+                    value = f"{transaction.name}/{partition}".encode()
+                    transaction.written[value] = TOPIC, partition
+                    producer.produce(TOPIC, value, partition=partition)
                 if number % 5 == 0:
                     producer.flush(PATIENCE)
                     self._insist(producer.abort_transaction)
-                    self.aborted.add(key)
+                    transaction.outcome = TransactionOutcome.ABORTED
                 else:
+                    transaction.outcome = TransactionOutcome.UNKNOWN
                     self._insist(producer.commit_transaction)
-                    self.committed.add(key)
+                    transaction.outcome = TransactionOutcome.COMMITTED
+                    self.commits += 1
             except KafkaException as error:
                 if error.args[0].txn_requires_abort():
                     self._insist(producer.abort_transaction)
-                    self.aborted.add(key)
+                    transaction.outcome = TransactionOutcome.ABORTED
                 else:  # its outcome is unknown: an application would restart its process
                     producer = self._begin()
 
@@ -84,8 +89,8 @@ class Writer(threading.Thread):
         self.join(PATIENCE)
 
 
-def seen(bootstrap: str) -> list[str]:
-    """All records that a read_committed consumer gets, to the end."""
+def read_into(ledger: Ledger, bootstrap: str) -> None:
+    """Add all records that a read_committed consumer gets, to the end."""
     consumer = Consumer(
         librdkafka(
             bootstrap,
@@ -98,7 +103,8 @@ def seen(bootstrap: str) -> list[str]:
         )
     )
     consumer.assign([TopicPartition(TOPIC, number, 0) for number in range(PARTITIONS)])
-    found, ended, deadline = [], set(), time.monotonic() + PATIENCE
+    ledger.final = {(TOPIC, number): [] for number in range(PARTITIONS)}
+    ended, deadline = set(), time.monotonic() + PATIENCE
     while len(ended) < PARTITIONS:
         assert time.monotonic() < deadline, "an open transaction holds readers up"
         message = consumer.poll(0.2)
@@ -109,22 +115,22 @@ def seen(bootstrap: str) -> list[str]:
             continue
         value = message.value()
         assert value is not None
-        found.append(value.decode())
+        ledger.final[TOPIC, message.partition()].append((message.offset(), value))
     consumer.close()
-    return found
 
 
 def test_transactions_are_atomic_while_their_coordinators_are_killed() -> None:
     with LocalCluster(brokers=3) as cluster:
         admin = AdminClient(librdkafka(cluster.bootstrap))
         admin.create_topics([NewTopic(TOPIC, PARTITIONS, 3)])[TOPIC].result()
-        writers = [Writer(cluster.bootstrap, name) for name in ("one", "two", "three")]
+        ledger = Ledger()
+        writers = [Writer(cluster.bootstrap, name, ledger) for name in ("one", "two", "three")]
         for writer in writers:
             writer.start()
         for writer in writers:
-            before = len(writer.committed)
+            before = writer.commits
             deadline = time.monotonic() + PATIENCE
-            while len(writer.committed) < before + 5:  # it works with the current leaders
+            while writer.commits < before + 5:  # it works with the current leaders
                 assert time.monotonic() < deadline, writer.failures
                 assert writer.is_alive(), writer.failures
                 time.sleep(0.01)
@@ -135,9 +141,5 @@ def test_transactions_are_atomic_while_their_coordinators_are_killed() -> None:
             writer.finish()
             assert not writer.failures
             assert not writer.is_alive()
-        found = seen(cluster.bootstrap)
-        committed = set().union(*(writer.committed for writer in writers))
-        aborted = set().union(*(writer.aborted for writer in writers))
-        assert {found.count(key) for key in set(found)} == {PARTITIONS}
-        assert committed <= set(found)
-        assert not aborted & set(found)
+        read_into(ledger, cluster.bootstrap)
+        assert judge(ledger).findings == {}

@@ -24,15 +24,13 @@ from click.testing import CliRunner
 
 import pegel
 from dev.support.asking import ask_page
+from dev.support.load import ThreadedLoad
 from dev.support.node import free_port
 from dev.support.processes import (
     PATIENT,
     WAIT,
-    Writer,
-    assert_nothing_lost,
     create,
     until_in_sync,
-    verdict,
     view,
 )
 from dev.support.waiting import wait_until
@@ -158,27 +156,27 @@ def test_a_restart_continues_the_same_cluster(tmp_path: Path) -> None:
         create(cluster, "kept")
         addresses = {n.node_id: n.client for n in cluster.nodes.values()}
         cluster_id = view(cluster, 1)["broker"]["cluster_id"]
-        with Writer(cluster, "kept") as writer:
+        with ThreadedLoad(cluster.bootstrap, "kept") as writer:
             writer.more(100)
     with LocalCluster(brokers=3, data_dir=tmp_path) as cluster:
         assert {n.node_id: n.client for n in cluster.nodes.values()} == addresses
         assert view(cluster, 1)["broker"]["cluster_id"] == cluster_id
-        with Writer(cluster, "kept", writer.history) as writer:
+        with ThreadedLoad(cluster.bootstrap, "kept", writer) as writer:
             writer.more(50)
         until_in_sync(cluster, "kept")
-        assert_nothing_lost(cluster, writer)
+        writer.assert_nothing_lost(cluster.bootstrap)
 
 
 def test_killing_the_whole_cluster_at_once_loses_nothing(tmp_path: Path) -> None:
     with LocalCluster(brokers=3, data_dir=tmp_path) as cluster:
         create(cluster, "kept")
-        with Writer(cluster, "kept") as writer:
+        with ThreadedLoad(cluster.bootstrap, "kept") as writer:
             writer.more(100)
             cluster.kill_all()
             cluster.restart(*cluster.nodes)
             writer.more(100)
         until_in_sync(cluster, "kept")
-        assert_nothing_lost(cluster, writer)
+        writer.assert_nothing_lost(cluster.bootstrap)
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="nothing is held elsewhere")
@@ -285,9 +283,9 @@ def test_a_second_process_on_a_directory_is_rejected_and_the_first_continues(
         said = _refusal(_pegel("up", "--data-dir", str(tmp_path), "--base-port", "0"))
         assert re.search(r"another `pegel up` \(pid [1-9]\d*\).*: stop it first", said)
         assert {p: p.read_bytes() for p in files} == files, "the running cluster's configuration"
-        with Writer(cluster, "kept") as writer:
+        with ThreadedLoad(cluster.bootstrap, "kept") as writer:
             writer.more(20)
-        assert_nothing_lost(cluster, writer)
+        writer.assert_nothing_lost(cluster.bootstrap)
 
 
 @pytest.mark.ci
@@ -584,7 +582,7 @@ def test_a_corrupt_segment_takes_only_its_replica_offline(tmp_path: Path) -> Non
     """It is within committed records: it is reported, not truncated, and nothing is lost."""
     with LocalCluster(brokers=3, data_dir=tmp_path) as cluster:
         create(cluster, "kept")
-        with Writer(cluster, "kept") as writer:
+        with ThreadedLoad(cluster.bootstrap, "kept") as writer:
             writer.more(200)
         victim = cluster.leader_of("kept", 0)
         cluster.kill(victim)
@@ -597,10 +595,10 @@ def test_a_corrupt_segment_takes_only_its_replica_offline(tmp_path: Path) -> Non
         line = next(x for x in cluster.log_of(victim).splitlines() if str(path) in x)
         assert "offline" in line
         assert path.read_bytes() == bytes(data)
-        with Writer(cluster, "kept", writer.history) as writer:
+        with ThreadedLoad(cluster.bootstrap, "kept", writer) as writer:
             writer.more(50)
         assert cluster.leader_of("kept", 0) != victim
-        assert_nothing_lost(cluster, writer)
+        writer.assert_nothing_lost(cluster.bootstrap)
         # The broker's other replicas are unaffected: it serves them.
         create(cluster, "another")
 
@@ -609,7 +607,7 @@ def test_a_corrupt_segment_takes_only_its_replica_offline(tmp_path: Path) -> Non
 def test_a_torn_end_is_truncated_and_fetched_again(tmp_path: Path) -> None:
     with LocalCluster(brokers=3, data_dir=tmp_path, settings=PATIENT) as cluster:
         create(cluster, "kept")
-        with Writer(cluster, "kept") as writer:
+        with ThreadedLoad(cluster.bootstrap, "kept") as writer:
             writer.more(100)
         leader = cluster.leader_of("kept", 0)
         victim = next(n for n in cluster.nodes if n != leader)
@@ -622,14 +620,14 @@ def test_a_torn_end_is_truncated_and_fetched_again(tmp_path: Path) -> None:
         wait_until(
             lambda: _segment(cluster, victim, "kept").read_bytes() == whole, "it is whole again"
         )
-        assert_nothing_lost(cluster, writer)
+        writer.assert_nothing_lost(cluster.bootstrap)
 
 
 @pytest.mark.ci
 def test_a_lost_data_directory_is_restored_from_the_other_nodes(tmp_path: Path) -> None:
     with LocalCluster(brokers=3, data_dir=tmp_path, settings=PATIENT) as cluster:
         create(cluster, "kept")
-        with Writer(cluster, "kept") as writer:
+        with ThreadedLoad(cluster.bootstrap, "kept") as writer:
             writer.more(50)
         leader = cluster.leader_of("kept", 0)
         victim = next(n for n in cluster.nodes if n != leader)
@@ -641,7 +639,7 @@ def test_a_lost_data_directory_is_restored_from_the_other_nodes(tmp_path: Path) 
         wait_until(
             lambda: _segment(cluster, victim, "kept").read_bytes() == whole, "it is whole again"
         )
-        assert not verdict(cluster, writer.history).lines
+        writer.assert_nothing_lost(cluster.bootstrap)
 
 
 def _readiness(address: str) -> int:

@@ -39,7 +39,7 @@ async def test_listeners_are_added_while_the_cluster_runs() -> None:
                     )
                     file.write_text("\n".join(lines) + SETTINGS)
                     await asyncio.to_thread(cluster.restart, node_id)
-                await load.acknowledged(100)
+                await load.more(100)
         async with pegel.AsyncClient(f"localhost:{outside[1]}", tls=AUTHORITY) as client:
             told = await client.admin.describe_cluster()
             assert {b.node_id: b.port for b in told.brokers} == outside

@@ -19,7 +19,7 @@ import pytest
 
 import pegel
 from dev.support.certificates import AUTHORITY, NODE
-from dev.support.load import BATCH, PATIENCE, ConfluentLoad, Load, missing
+from dev.support.load import BATCHES, PATIENCE, ConfluentLoad, Load
 from dev.support.node import free_port
 from pegel.testing import LocalCluster
 from pegel_broker.config.properties_file import parse
@@ -62,7 +62,7 @@ class Nodes:
             async with asyncio.timeout(PATIENCE):
                 while not await leads_as_before(operator):
                     await asyncio.sleep(0.1)
-                goals = [count + 2 * BATCH for count in load.sent]
+                goals = [count + 2 * BATCHES.burst for count in load.sent]
                 while any(map(gt, goals, load.sent)):
                     await asyncio.sleep(0.02)
 
@@ -215,23 +215,23 @@ async def test_a_running_cluster_is_locked_as_the_runbook_says(tmp_path: Path) -
                     client_of("admin") as early,  # each moves when it suits
                     Load(early, "moved", 3) as moved,
                 ):
-                    await load.acknowledged(100)
-                    await moved.acknowledged(100)
+                    await load.more(100)
+                    await moved.more(100)
         async with (
             client_of("admin") as admin,
             client_of("alice") as alice,
-            Load(alice, "orders", load.sent) as load,
+            Load(alice, "orders", load) as load,
             Reader(alice, found),
-            ConfluentLoad(nodes.new, "payments", other.sent, login("bob")) as other,
+            ConfluentLoad(nodes.new, "payments", other, login("bob")) as other,
         ):
             await nodes.give(admin, load, BOTH_DOORS, LOCKED)
             await refusals(cluster, nodes)
             await nodes.give(admin, load, BOTH_DOORS)
         async with (
             pegel.AsyncClient(nodes.old) as plain,
-            Load(plain, "orders", load.sent) as load,
+            Load(plain, "orders", load) as load,
             Reader(plain, found),
-            ConfluentLoad(nodes.old, "payments", other.sent) as other,
+            ConfluentLoad(nodes.old, "payments", other) as other,
         ):
             await nodes.give(plain, load)
             sent = {b"%d:%d" % (p, i) for p, count in enumerate(load.sent) for i in range(count)}
@@ -239,5 +239,5 @@ async def test_a_running_cluster_is_locked_as_the_runbook_says(tmp_path: Path) -
                 while not sent <= found:
                     await asyncio.sleep(0.1)
         async with pegel.AsyncClient(nodes.old) as plain:
-            assert await missing(plain, "orders", load.sent) == []
-            assert await other.missing(plain) == []
+            assert await load.findings(plain) == []
+            assert await other.findings(plain) == []

@@ -43,7 +43,7 @@ async def lose_a_leader_beside_a_slow_broker(nodes, client, load):
     with stuttering(nodes, 3):
         await asyncio.sleep(6.0)  # leaders of this release have found out by now
         nodes.pause(1)
-        await load.acknowledged(100)
+        await load.more(100)
         await asyncio.sleep(3.0)  # its session has expired
     nodes.resume(1)
     await until_partitions(client, lambda partitions: all(len(p.isr) == 3 for p in partitions))
@@ -66,11 +66,11 @@ def test_nothing_is_lost(commit, old_nodes, tmp_path):
             await client.admin.create_topic("led-by-1", assignment={0: [1, 2, 3]}, config=config)
             await client.send("led-by-1", b"before")
             async with Load(client, "t", 3) as load:
-                await load.acknowledged(100)
+                await load.more(100)
                 await lose_the_majority(nodes, client)
                 await lose_a_leader_beside_a_slow_broker(nodes, client, load)
-                await load.acknowledged(100)
-            assert await load.missing() == []
+                await load.more(100)
+            assert await load.findings(client) == []
 
     with ExitStack() as stack:
         nodes = Nodes(tmp_path, stack.enter_context(Ports()), CONTROLLERS)

@@ -35,7 +35,7 @@ async def test_a_secret_can_be_added_while_the_nodes_run(tmp_path: Path) -> None
                             f"node.secret.required={required}\n"
                         )
                         await asyncio.to_thread(cluster.restart, node_id)
-                await load.acknowledged(100)
+                await load.more(100)
         controllers = (Path(cluster.nodes[1].data_dir) / "server.properties").read_text()
         at = controllers.split("controllers=")[1].split("@")[1].split(",")[0].replace("\\", "")
         host, _, port = at.partition(":")

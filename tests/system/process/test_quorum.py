@@ -14,8 +14,8 @@ from pathlib import Path
 import pytest
 
 import pegel
-from dev.support.load import Load
-from dev.support.processes import WAIT, Writer, assert_nothing_lost, create, view
+from dev.support.load import Load, ThreadedLoad
+from dev.support.processes import WAIT, create, view
 from pegel.runtime.free_ports import Ports
 from pegel.testing import LocalCluster
 from pegel_broker.local_cluster.layout import BOTH, load
@@ -63,7 +63,7 @@ async def test_a_new_node_is_a_broker_at_once_and_votes_on_request() -> None:
             async with pegel.AsyncClient(cluster.bootstrap) as client:
                 await client.admin.create_topic("t", partitions=3, replication=3)
                 async with Load(client, "t", 3) as load:
-                    await load.acknowledged(100)
+                    await load.more(100)
                     code, out, err = await cluster_command(
                         cluster, "quorum", "add", hint.split()[-1]
                     )
@@ -77,14 +77,14 @@ async def test_a_new_node_is_a_broker_at_once_and_votes_on_request() -> None:
                     leader = found.leader_id
                     code, out, err = await cluster_command(cluster, "quorum", "remove", str(leader))
                     assert (code, err) == (0, ""), err
-                    await load.acknowledged(100)
+                    await load.more(100)
                     found = await client.admin.describe_quorum()
                     assert leader not in [v.node_id for v in found.voters]
                     async with asyncio.timeout(WAIT):  # it is one once it follows the next leader
                         while leader not in [o.node_id for o in found.observers]:
                             await asyncio.sleep(0.05)
                             found = await client.admin.describe_quorum()
-                assert await load.missing() == []
+                assert await load.findings(client) == []
         finally:
             await end(process)
 
@@ -185,7 +185,7 @@ def test_one_controller_continues_if_the_others_lost_their_disks(tmp_path: Path)
 
     with LocalCluster(brokers=3, data_dir=data_dir) as cluster:
         create(cluster, "t")
-        with Writer(cluster, "t") as writer:
+        with ThreadedLoad(cluster.bootstrap, "t") as writer:
             writer.more(100)
         code, out = asyncio.run(recover(1))
         assert (code, "stop it first" in out) == (1, True), out
@@ -199,4 +199,4 @@ def test_one_controller_continues_if_the_others_lost_their_disks(tmp_path: Path)
     assert (code, "node 1 is the only voter now" in out) == (0, True), out
     with LocalCluster(brokers=3, data_dir=data_dir) as cluster:
         asyncio.run(give_votes_back(cluster))
-        assert_nothing_lost(cluster, writer)
+        writer.assert_nothing_lost(cluster.bootstrap)

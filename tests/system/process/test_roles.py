@@ -32,13 +32,13 @@ async def test_two_brokers_and_an_arbiter_survive_the_loss_of_any_node() -> None
             await client.admin.create_topic("t", partitions=2, replication=2)
             async with Load(client, "t", 2) as load:
                 for node_id in (1, 2, 3):
-                    await load.acknowledged(200)
+                    await load.more(200)
                     await asyncio.to_thread(cluster.kill, node_id)
-                    await load.acknowledged(200)
+                    await load.more(200)
                     await client.admin.create_topic(f"without-{node_id}", partitions=1)
                     await asyncio.to_thread(cluster.restart, node_id)
                     await until_in_sync(client, "t", 2)
-            assert await load.missing() == []
+            assert await load.findings(client) == []
             brokers = (await client.admin.describe_cluster()).brokers
             assert [b.node_id for b in brokers] == [1, 2], "an arbiter is no broker"
             assert {p.name for p in cluster.nodes[3].data_dir.iterdir()} <= {
@@ -56,11 +56,11 @@ async def test_an_observer_stores_data_and_its_loss_does_not_affect_the_quorum()
         async with pegel.AsyncClient(cluster.bootstrap) as client:
             await client.admin.create_topic("t", assignment={0: [4, 1], 1: [5, 1]})
             async with Load(client, "t", 2) as load:
-                await load.acknowledged(200)
+                await load.more(200)
                 for node_id in (4, 5):  # two of five nodes, neither of them a voter
                     await asyncio.to_thread(cluster.kill, node_id)
-                await load.acknowledged(200)
-            assert await load.missing() == []
+                await load.more(200)
+            assert await load.findings(client) == []
         assert view(cluster, 1)["controller"]["voters"] == [1, 2, 3]
 
 

@@ -34,7 +34,7 @@ def test_an_upgrade(release: str, tmp_path: Path) -> None:
         async with pegel.AsyncClient(nodes.bootstrap) as client:
             await client.admin.create_topic("t", partitions=3, replication=3)
             async with Load(client, "t", 3) as load:
-                await load.acknowledged(100)
+                await load.more(100)
                 before = await client.admin.describe_quorum()
                 if release != "format-3":
                     assert {v.directory_id for v in before.voters} == {None}
@@ -47,7 +47,7 @@ def test_an_upgrade(release: str, tmp_path: Path) -> None:
                         await asyncio.sleep(0.1)
             assert len({file.read_text() for file in ids}) == 1
             assert len({v.directory_id for v in before.voters}) == 3
-            assert await load.missing() == []
+            assert await load.findings(client) == []
 
     with ExitStack() as stack:
         nodes = Nodes(tmp_path, stack.enter_context(Ports()))
@@ -75,7 +75,7 @@ def test_a_downgrade(release: str, tmp_path: Path) -> None:
                             feature.name, 0, downgrade=True, unsafe=True
                         )
                 await roll(nodes, old, load)
-            assert await load.missing() == []
+            assert await load.findings(client) == []
 
     with ExitStack() as stack:
         nodes = Nodes(tmp_path, stack.enter_context(Ports()))
@@ -96,12 +96,12 @@ def test_an_upgrade_from_a_recent_release_and_back(commit: str, tmp_path: Path) 
             config = {"min.insync.replicas": 2}
             await client.admin.create_topic("t", partitions=3, replication=3, config=config)
             async with Load(client, "t", 3) as load:
-                await load.acknowledged(100)
+                await load.more(100)
                 for offset, sources in enumerate((ROOT, old)):
                     await client.admin.alter_group_offsets("g", {("t", 0): offset})
                     await roll(nodes, sources, load)
                     assert (await client.admin.group_offsets("g"))["t", 0].offset == offset
-            assert await load.missing() == []
+            assert await load.findings(client) == []
 
     with ExitStack() as stack:
         nodes = Nodes(tmp_path, stack.enter_context(Ports()))
