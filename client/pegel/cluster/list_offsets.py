@@ -16,6 +16,7 @@ from pegel.protocol.messages.list_offsets import (
     ListOffsetsTopic,
 )
 from pegel.runtime.plurals import counted, span
+from pegel.runtime.steps import ELEMENTS_PER_TURN
 from pegel.types import TopicPartition
 
 if TYPE_CHECKING:  # brokers use ``ask_leader`` without the rest of the client
@@ -63,7 +64,9 @@ async def list_offsets(
     while missing:
         left = deadline - cluster.clock.monotonic()
         by_leader: dict[Endpoint, dict[TopicPartition, int]] = {}
-        for tp, time in missing.items():
+        for number, (tp, time) in enumerate(missing.items(), 1):
+            if number % ELEMENTS_PER_TURN == 0:
+                await asyncio.sleep(0)
             topic = await cluster.metadata.topic(tp.topic, timeout=max(0.001, left))
             if tp.partition >= len(topic.partitions) and not refreshed:
                 # The topic may have new partitions since it was last described.
