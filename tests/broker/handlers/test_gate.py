@@ -356,3 +356,10 @@ async def test_a_transaction_gets_all_partitions_or_none(client):
     assert await errors("seen", "own") == [ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED]
     assert await errors("own", "own", "seen") == [ErrorCode.OPERATION_NOT_ATTEMPTED, TOPIC]
     assert client.handled is None
+
+
+async def test_asking_twice_for_a_share_group_reveals_no_hidden_topic(client):
+    groups = [{"group_id": "own", "topics": topics} for topics in (None, [])]
+    response = {"groups": [{"group_id": "own", "topics": each("topic_name", *IDS)}, groups[1]]}
+    answer = await client.ask(ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS, 1, response, groups=groups)
+    assert column(answer.groups[0].topics, "topic_name") == ["own", "seen"]

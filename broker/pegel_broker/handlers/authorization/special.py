@@ -492,11 +492,12 @@ def describe_share_offsets(asking: AuthorizedRequest) -> Answer:
     refusals = asking.without("groups", refused, ErrorCode.GROUP_AUTHORIZATION_FAILED)
     for group in refusals:
         group.topics = []
-    named = {g.group_id for g in asking.message.groups if g.topics is not None}
+    # A group may be listed twice, with and without topics.
+    unnamed = {g.group_id for g in asking.message.groups if g.topics is None}
 
     def finish(answer: Any) -> Message:
         for group in answer.groups:
-            quietly = group.group_id not in named
+            quietly = group.group_id in unnamed
             seen = [
                 t
                 for t in group.topics
