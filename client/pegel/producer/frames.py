@@ -123,7 +123,7 @@ class _Reader:
         answers = Answers()
         self._tags()
         for _ in range(self._count()):
-            topic = self._take(16 if self._version >= TOPIC_IDS_FROM else self._length(2))
+            topic = self._take(16 if self._version >= TOPIC_IDS_FROM else self._string_size())
             name = names.get(topic, "")
             for _partition in range(self._count()):
                 index, error_code, offset, time = _read_result(self._data, self._at)
@@ -152,7 +152,12 @@ class _Reader:
 
     def _tags(self, endpoints: list[NodeEndpoint] | None = None) -> None:
         """Skip tagged fields, except for the ``endpoints`` of new leaders."""
-        for _ in range(self._varint() if self._is_flexible else 0):
+        if not self._is_flexible:
+            return
+        if not self._data[self._at]:
+            self._at += 1
+            return
+        for _ in range(self._varint()):
             tag, size = self._varint(), self._varint()
             end = self._at + size
             if endpoints is not None and tag == _ENDPOINTS_TAG:
@@ -167,20 +172,21 @@ class _Reader:
         return found
 
     def _skip_string(self) -> None:
-        size = self._length(2)
+        size = self._string_size()
         self._at += max(size, 0)
 
     def _count(self) -> int:
-        count = self._length(4)
+        count = self._varint() - 1 if self._is_flexible else self._fixed(4)
         if not 0 <= count <= MAX_RESPONSE_ELEMENTS:
             raise ProtocolError(f"an array of {count} elements")
         return count
 
-    def _length(self, fixed_bytes: int) -> int:
-        """Return the length of a string or an array; -1 for null."""
-        if self._is_flexible:
-            return self._varint() - 1
-        return int.from_bytes(self._take(fixed_bytes), signed=True)
+    def _string_size(self) -> int:
+        """Return -1 for null."""
+        return self._varint() - 1 if self._is_flexible else self._fixed(2)
+
+    def _fixed(self, size: int) -> int:
+        return int.from_bytes(self._take(size), signed=True)
 
     def _varint(self) -> int:
         value = self._data[self._at]

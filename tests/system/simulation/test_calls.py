@@ -28,7 +28,7 @@ CALLS = {
     "consumer-heartbeat": (106, 127),
     "transaction": (3422, 3840),
     "share-acknowledgement": (929, 1044),
-    "send": (84, 96),
+    "send": (103, 115),
 }
 # The numbers are those of Python 3.11. The standard library of other versions differs a little.
 SLACK = 1.1
