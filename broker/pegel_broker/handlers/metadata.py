@@ -42,7 +42,7 @@ from pegel_broker.handlers.response_fields import (
 )
 from pegel_broker.handlers.topic_descriptions import describe, offline
 from pegel_controller.metadata import PartitionState, TopicState
-from pegel_controller.metadata.image import INTERNAL_TOPICS
+from pegel_controller.metadata.image import INTERNAL_TOPICS, MetadataImage
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.framing import RpcError
 
@@ -61,8 +61,8 @@ def metadata(request: Request) -> Answer:
     assert isinstance(message, MetadataRequest)
     missing = _to_create(broker, message, request.version)
     if missing:
-        return _create_then_respond(request, message, missing)
-    return _respond(request, message)
+        return _create_then_respond(request, message, missing, broker.image)
+    return _respond(request, message, broker.image)
 
 
 def _wants_all(message: MetadataRequest, version: int) -> bool:
@@ -89,7 +89,7 @@ def _is_legal(name: str) -> bool:
 
 
 async def _create_then_respond(
-    request: Request, message: MetadataRequest, names: list[str]
+    request: Request, message: MetadataRequest, names: list[str], checked: MetadataImage
 ) -> Message:
     broker = request.broker
     wanted = tuple(_creatable(broker, name) for name in names)
@@ -99,7 +99,7 @@ async def _create_then_respond(
     with contextlib.suppress(RpcError):
         if await broker.knows_controller():
             await broker.controllers.call("create_topics", asked, AUTO_CREATE_TIMEOUT)
-    return _respond(request, message)
+    return _respond(request, message, checked)
 
 
 def _creatable(broker: Broker, name: str) -> m.CreatableTopic:
@@ -109,7 +109,10 @@ def _creatable(broker: Broker, name: str) -> m.CreatableTopic:
     return internal or declared.get(name) or m.CreatableTopic(name)
 
 
-def _respond(request: Request, message: MetadataRequest) -> MetadataResponse:
+def _respond(
+    request: Request, message: MetadataRequest, checked: MetadataImage
+) -> MetadataResponse:
+    """The client's rights were checked only for the topic ids that are in ``checked``."""
     broker = request.broker
     image = broker.image
     topics: list[MetadataResponseTopic] = []
@@ -131,7 +134,8 @@ def _respond(request: Request, message: MetadataRequest) -> MetadataResponse:
                 if not _is_legal(asked.name):
                     error = ErrorCode.INVALID_TOPIC_EXCEPTION
             else:
-                state = image.topics_by_id.get(asked.topic_id)
+                is_checked = asked.topic_id in checked.topics_by_id
+                state = image.topics_by_id.get(asked.topic_id) if is_checked else None
                 error = ErrorCode.UNKNOWN_TOPIC_ID
             if state is not None:
                 topics.append(_topic(broker, state, with_operations, kept=not unseen))

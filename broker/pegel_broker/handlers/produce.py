@@ -36,7 +36,7 @@ from pegel.protocol.record_batch.compression import Codec
 from pegel.protocol.schema import NULL_UUID
 from pegel_broker.coordinator.transaction.level import transactions_offered
 from pegel_broker.coordinator.transaction_verification import TransactionalProducer
-from pegel_broker.handlers.context import Answer, Broker, Request
+from pegel_broker.handlers.context import Answer, Request
 from pegel_broker.handlers.find_coordinator import NO_TRANSACTIONS
 from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
@@ -46,7 +46,7 @@ from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.prompt_future import PromptFuture
 from pegel_broker.replication.results import PartitionProduceResult
 from pegel_broker.security.errors import CloseConnectionError
-from pegel_controller.metadata.image import INTERNAL_TOPICS
+from pegel_controller.metadata.image import INTERNAL_TOPICS, MetadataImage
 
 # Clients with an earlier version could read the batch without knowing its codec (KIP-110).
 ZSTD_FROM = 7
@@ -86,24 +86,28 @@ def produce(request: Request) -> Answer:
     for topic in message.topic_data:
         for partition in topic.partition_data:
             batches.append((topic, partition))  # noqa: PERF401 (a comprehension is another call)
+    checked = request.broker.image
     if len(batches) <= BATCHES_PER_TURN:
-        return _answer(request, message, _append(request, message, batches))
+        return _answer(request, message, _append(request, message, batches, checked))
     # The connection's next request must not overtake these batches.
-    appended = request.run_alone(_append_in_turns(request, message, batches))
+    appended = request.run_alone(_append_in_turns(request, message, batches, checked))
     return None if message.acks == 0 else answer_later(appended)
 
 
 async def _append_in_turns(
-    request: Request, message: ProduceRequest, batches: list[_Batch]
+    request: Request, message: ProduceRequest, batches: list[_Batch], checked: MetadataImage
 ) -> Answer:
     results: list[_Result] = []
     for begin in range(0, len(batches), BATCHES_PER_TURN):
-        results += _append(request, message, batches[begin : begin + BATCHES_PER_TURN])
+        results += _append(request, message, batches[begin : begin + BATCHES_PER_TURN], checked)
         await Forwarded(asyncio.sleep(0))
     return _answer(request, message, results)
 
 
-def _append(request: Request, message: ProduceRequest, batches: list[_Batch]) -> list[_Result]:
+def _append(
+    request: Request, message: ProduceRequest, batches: list[_Batch], checked: MetadataImage
+) -> list[_Result]:
+    """The client's rights were checked only for the topic ids that are in ``checked``."""
     results: list[_Result] = []
     acks, timeout_ms, broker = message.acks, message.timeout_ms, request.broker
     broker.replicas.clients.on_records()
@@ -111,7 +115,9 @@ def _append(request: Request, message: ProduceRequest, batches: list[_Batch]) ->
     name: str | None = None
     for topic, partition in batches:
         if topic is not named:
-            named, name = topic, _topic_name(broker, topic, request.version)
+            named, name = topic, _topic_name(broker.image, topic, request.version)
+            if checked is not broker.image and _topic_name(checked, topic, request.version) is None:
+                name = None
         result: _Result
         if name is None:
             result = PartitionProduceResult(ErrorCode.UNKNOWN_TOPIC_ID)
@@ -257,16 +263,16 @@ def _size(message: ProduceRequest) -> int:
     return sum(len(topic.partition_data) for topic in message.topic_data)
 
 
-def _topic_name(broker: Broker, topic: TopicProduceData, version: int) -> str | None:
+def _topic_name(image: MetadataImage, topic: TopicProduceData, version: int) -> str | None:
     if version < 13:
         return topic.name
-    state = broker.image.topics_by_id.get(topic.topic_id)
+    state = image.topics_by_id.get(topic.topic_id)
     return None if state is None else state.name
 
 
 def _count_failed(request: Request, topic: TopicProduceData) -> None:
     """Count a partition of ``topic`` whose records were rejected."""
-    name = _topic_name(request.broker, topic, request.version)
+    name = _topic_name(request.broker.image, topic, request.version)
     if name is not None:
         request.broker.replicas.count_failed_produce(name)
 

@@ -363,3 +363,17 @@ async def test_asking_twice_for_a_share_group_reveals_no_hidden_topic(client):
     response = {"groups": [{"group_id": "own", "topics": each("topic_name", *IDS)}, groups[1]]}
     answer = await client.ask(ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS, 1, response, groups=groups)
     assert column(answer.groups[0].topics, "topic_name") == ["own", "seen"]
+
+
+async def test_refused_share_offsets_do_not_tell_whether_a_topic_exists(client):
+    partitions = [{"partition_index": 2, "start_offset": 5, "leader_epoch": 3, "lag": 4}]
+    topics = [{"topic_name": n, "topic_id": IDS[n], "partitions": partitions} for n in IDS]
+    groups = [{"group_id": "own", "topics": each("topic_name", *IDS)}]
+    response = {"groups": [{"group_id": "own", "topics": topics}]}
+    answer = await client.ask(ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS, 1, response, groups=groups)
+    _, seen, secret = answer.groups[0].topics
+    assert (seen.topic_id, secret.topic_id) == (IDS["seen"], UUID(int=0))
+    assert column(seen.partitions + secret.partitions, *partitions[0], "error_code") == [
+        (2, 5, 3, 4, 0),
+        (2, -1, 0, -1, TOPIC),
+    ]

@@ -498,21 +498,31 @@ def describe_share_offsets(asking: AuthorizedRequest) -> Answer:
     def finish(answer: Any) -> Message:
         for group in answer.groups:
             quietly = group.group_id in unnamed
-            seen = [
-                t
-                for t in group.topics
-                if asking.may(_O.DESCRIBE, _R.TOPIC, t.topic_name, quietly=quietly)
-            ]
-            for topic in () if quietly else [t for t in group.topics if t not in seen]:
-                for partition in topic.partitions:
-                    partition.start_offset = partition.lag = -1
-                    partition.error_code = _TOPIC_REFUSED
-                    partition.error_message = _TOPIC_REFUSED.message
-                seen.append(topic)
-            group.topics = seen
+            seen, hidden = [], []
+            for topic in group.topics:
+                if asking.may(_O.DESCRIBE, _R.TOPIC, topic.topic_name, quietly=quietly):
+                    seen.append(topic)
+                elif not quietly:
+                    hidden.append(_refused_share_offsets(topic))
+            group.topics = seen + hidden
         return answer  # type: ignore[no-any-return]
 
     return after(asking.partly("groups", refusals), finish)
+
+
+def _refused_share_offsets(topic: Any) -> Any:
+    """Return an entry that does not tell whether the topic exists."""
+    partitions = [
+        type(partition)(
+            partition_index=partition.partition_index,
+            start_offset=-1,
+            lag=-1,
+            error_code=_TOPIC_REFUSED,
+            error_message=_TOPIC_REFUSED.message,
+        )
+        for partition in topic.partitions
+    ]
+    return type(topic)(topic_name=topic.topic_name, partitions=partitions)
 
 
 SPECIAL: Mapping[ApiKey, Special] = {
