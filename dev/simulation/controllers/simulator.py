@@ -16,9 +16,7 @@ from random import Random
 from typing import Any
 from uuid import UUID
 
-from dev.simulation.cluster.kernel import Scheduler, Trace, bury
-from dev.simulation.cluster.machine import Machine
-from dev.simulation.cluster.network import Network
+from dev.simulation.cluster.stage import Stage
 from dev.support.linearizability import NEVER, UNKNOWN, Model, Operation
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
@@ -119,17 +117,14 @@ class Broker:
     unfenced: bool = False
 
 
-class Simulation:
+class Simulation(Stage):
     """One history; all its randomness comes from ``seed``."""
 
     def __init__(self, seed: int, *, faults: bool = True) -> None:
+        super().__init__(seed)
         self.random = Random(f"controllers {seed}")
-        self.trace = Trace()
-        self.scheduler = Scheduler(self.trace)
-        self.network = Network(self.scheduler, Random(f"{seed} network"))
-        self.seed = seed
         self.faults = faults
-        self.machines = {n: self._machine(f"c{n}") for n in CONTROLLERS}
+        self.machines = {n: self.new_machine(f"c{n}") for n in CONTROLLERS}
         self.nodes: dict[int, ControllerNode] = {}
         self.brokers = {n: Broker(n) for n in BROKERS}
         self.history: list[Operation] = []
@@ -137,9 +132,6 @@ class Simulation:
         self.violations: list[str] = []
         self.figures: Counter[str] = Counter()
         self.working = True
-
-    def _machine(self, name: str) -> Machine:
-        return Machine(self.scheduler, self.network, name, self.seed)
 
     # -- processes
 
@@ -169,7 +161,7 @@ class Simulation:
             machine.end_process()
 
     def start_broker(self, n: int) -> None:
-        machine = self._machine(f"b{n}")
+        machine = self.new_machine(f"b{n}")
         loop = machine.new_loop()
         world = machine.new_world(loop)
         loop.start(self._broker(self.brokers[n], world))
@@ -228,7 +220,7 @@ class Simulation:
     # -- workers
 
     def start_worker(self, number: int) -> None:
-        machine = self._machine(f"w{number}")
+        machine = self.new_machine(f"w{number}")
         loop = machine.new_loop()
         loop.start(self._work(number, machine.new_world(loop), Random(f"{self.seed} w{number}")))
 
@@ -385,10 +377,6 @@ class Simulation:
             for broker in self.brokers.values():
                 if broker.image.index == image.index and broker.image != image:
                     self.violations.append(f"broker {broker.node_id} has other metadata")
-
-    def close(self) -> None:
-        bury(loop for machine in self.machines.values() for loop in machine.graveyard)
-        self.scheduler.close()
 
 
 def _output(name: str, body: list[object]) -> Any:

@@ -47,7 +47,7 @@ def test_a_deposed_controller_returns_no_outdated_state() -> None:
     for n in simulation.brokers:
         simulation.start_broker(n)
     simulation._until(lambda: all(b.unfenced for b in simulation.brokers.values()), "brokers")
-    machine = simulation._machine("w")
+    machine = simulation.new_machine("w")
     loop = machine.new_loop()
     world = machine.new_world(loop)
 
