@@ -33,7 +33,6 @@ class Judge:
                 for place in statement, f"{path}:{function}", path:
                     self._tests[place].add(test)
         self._catches: Counter[tuple[str, str]] = Counter()
-        self._proven: set[tuple[str, str]] = set()
 
     def verdict(self, mutant: Mutant) -> Verdict:
         tests = self._candidates(mutant)
@@ -81,17 +80,9 @@ class Judge:
         return chosen
 
     def _is_due_to(self, mutant: Mutant, failure: Failure) -> bool:
-        """The test must pass with the original function, planted in the same way.
-
-        Without a budget, it must then fail with the mutant once more.
-        """
+        """The test must pass with the original planted, and fail again with the mutant."""
         tests, original = [failure.test], mutant._replace(new=mutant.old)
-        if self._budget is None:
-            return not self._try(original, tests) and self._try(mutant, tests) is not None
-        pair = mutant.path, failure.test
-        if pair not in self._proven and not self._try(original, tests):
-            self._proven.add(pair)
-        return pair in self._proven
+        return not self._try(original, tests) and self._try(mutant, tests) is not None
 
     def _try(self, mutant: Mutant, tests: list[str]) -> Failure | None:
         patience = 20 if self._budget is None else 1.5

@@ -82,7 +82,7 @@ def _watch(limits: Mapping[pytest.Item, float], progress: Connection) -> Failure
 def _plant(mutant: Mutant) -> bool:
     """Replaces the function's code, so that the change also reaches modules that have imported it.
 
-    Returns False if a decorator hides the function.
+    Returns False if a decorator hides the function, or if its closure would not fit.
     """
     module = imported(mutant.path)
     with open(mutant.path) as file:
@@ -94,6 +94,8 @@ def _plant(mutant: Mutant) -> bool:
         function = getattr(function, wrapped, function)
     function = inspect.unwrap(function)
     if function.__code__.co_qualname != mutant.function:
+        return False
+    if function.__code__.co_freevars != code.co_freevars:
         return False
     function.__code__ = code
     return True
