@@ -150,6 +150,13 @@ def _check_counts(options: object, *names: str) -> None:
             raise ValueError(f"{name} must not be negative or above {2**31 - 1}, but is {value}")
 
 
+def _round_down(options: object, *names: str, most: int = 2**31 - 1) -> None:
+    """Convert options such as 1e7, because requests and compiled code need integers."""
+    for name in names:
+        if isinstance(value := getattr(options, name), float):
+            object.__setattr__(options, name, int(min(value, most)))
+
+
 # Lowest and highest level; the ranges of Kafka's producer (KIP-390), plus 0 for gzip (stored).
 _LEVELS = {"gzip": (0, 9), "lz4": (0, 17), "zstd": (-131_072, 22)}
 
@@ -204,6 +211,8 @@ class ProducerOptions:
             )
         self._check_level()
         _check_counts(self, "max_in_flight", "request_bytes")
+        _round_down(self, "acks", "batch_bytes", "request_bytes", "max_in_flight")
+        _round_down(self, "buffer_bytes", most=2**62)
         if self.partitioner not in {"murmur2", "crc32"} and not callable(self.partitioner):
             raise ValueError(
                 f"partitioner must be murmur2, crc32 or a function, not {self.partitioner!r}"
@@ -344,9 +353,7 @@ class ConsumerOptions:
             raise ValueError(
                 f"isolation must be read_uncommitted or read_committed, not {self.isolation!r}"
             )
-        for name in ("min_bytes", "fetch_bytes", "partition_fetch_bytes", "prefetch_bytes"):
-            if isinstance(size := getattr(self, name), float):  # 1e7, say: requests need integers
-                object.__setattr__(self, name, int(min(size, 2**31 - 1)))
+        _round_down(self, "min_bytes", "fetch_bytes", "partition_fetch_bytes", "prefetch_bytes")
         _check_counts(self, "min_bytes", "fetch_bytes")
         if min(self.fetch_bytes, self.partition_fetch_bytes, self.prefetch_bytes) <= 0:
             raise ValueError(

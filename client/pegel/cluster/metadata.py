@@ -258,7 +258,8 @@ class Metadata:
             isinstance(self.trouble, ConnectionFailedError) and self.trouble._names_addresses
         )
         tried = "" if are_named else f"; tried {self._addresses()}"
-        return ConnectionFailedError(f"no broker answered within {span(waited)}{tried}{why}")
+        within = span(max(waited, 0))
+        return ConnectionFailedError(f"no broker answered within {within}{tried}{why}")
 
     def stays_out(self, refusals: int) -> bool:
         """Whether to give up after this many refusals; only if no broker has ever responded."""

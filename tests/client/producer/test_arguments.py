@@ -150,3 +150,10 @@ async def test_limits_may_be_floats_and_times_may_be_ints_also_for_compiled_code
     async with connected() as (_, client), client.producer(**options) as producer:
         await producer.send_many("t", [b"1", b"2"], partition=0, timeout=60)
         assert (await producer.send("t", b"3", partition=0, timeout=60)).offset == 2
+
+
+async def test_whole_numbers_may_be_given_as_floats() -> None:
+    options = {"acks": 1.0, "batch_bytes": 1e4, "request_bytes": 1e6, "buffer_bytes": 1e10}
+    async with connected() as (cluster, client), client.producer(**options) as producer:
+        await producer.send("t", b"value")
+        assert cluster.topics["t"].partitions[0].values() == [b"value"]
