@@ -84,7 +84,7 @@ class _Member(Protocol):
 class AsyncClient:
     """A client of one cluster, for asyncio; also works with Apache Kafka.
 
-    It connects when first needed. An example with asyncio::
+    It connects when first needed. An example::
 
         async with pegel.AsyncClient("localhost:9092") as client:
             await client.create_topic("orders", partitions=6, replication=3)

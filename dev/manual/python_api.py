@@ -24,7 +24,7 @@ _HEAD = """\
 `make docs` generates this page from the docstrings.
 [The Python client](../guides/python-client.md) is the guide.
 Classes whose names here do not begin with `pegel.` are not imported: other calls return them.
-Where an example uses asyncio, the synchronous client needs the same without `async` and `await`."""
+Examples use the synchronous client. Each class says where asyncio needs `async` and `await`."""
 # Each with a pattern for the modules that define its entries. The last that matches applies.
 _SECTIONS = {
     "Clients, producers and consumers": r"",
@@ -123,7 +123,7 @@ def _describe(entry: _Entry, twin: _Entry | None) -> Iterator[str]:
         yield f"Works with {' and '.join(uses)}."
     if twin:
         yield _for_asyncio(twin)
-        yield from paragraphs(_docstring(twin.value))[1:]
+        yield from map(_synchronous, paragraphs(_docstring(twin.value))[1:])
     members = (_members(twin) if twin else {}) | _members(entry)
     documented = {name: one for name, one in members.items() if _function(one)}
     if plain := [f"`{name}`" for name in members if name not in documented]:
@@ -139,6 +139,13 @@ def _describe(entry: _Entry, twin: _Entry | None) -> Iterator[str]:
         if name not in entry.members:
             yield "Only with asyncio."
         yield from paragraphs(function.__doc__)
+
+
+def _synchronous(paragraph: str) -> str:
+    """Rewrite an example for the synchronous class, under whose name it stands."""
+    if not paragraph.startswith("```"):
+        return paragraph
+    return re.sub(r"\b(async |await |Async)", "", paragraph)
 
 
 def _for_asyncio(twin: _Entry) -> str:

@@ -34,7 +34,7 @@ _NOT_CLOSED = "the queue was not closed; use it in a `with` block"
 class Queue:
     """Jobs from topics, which any number of workers share.
 
-    Loop over it to get the jobs. An example with asyncio::
+    Loop over it to get the jobs. An example::
 
         async with client.queue("jobs", group="workers") as queue:
             async for job in queue:
