@@ -184,12 +184,13 @@ def test_corruption_of_the_only_replica_is_reported_by_every_command(tmp_path: P
         _, out, _ = pegel_command(cluster, "topics", "describe", "orders")
         assert damaged in out
         _, out, _ = pegel_command(cluster, "explain", "orders", "0")
-        why, missing, effect, *timeline = out.splitlines()
+        why, missing, repair, effect, *timeline = out.splitlines()
         assert f"the one on broker 1 is damaged: {segment}: damaged at byte " in why
         assert "every replica is in sync" not in out
         assert "restore that file" in effect
         assert any(f"the replica on broker 1 is damaged: {segment}" in line for line in timeline)
         assert str(segment) in missing
+        assert str(segment) in repair
         with urllib.request.urlopen(
             f"http://{cluster.nodes[1].http}/readyz", timeout=PATIENCE
         ) as page:
