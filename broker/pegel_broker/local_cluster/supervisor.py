@@ -449,7 +449,7 @@ class Supervisor:
                     "kill it, and start it here"
                 )
             if not IS_POSSIBLE:
-                return "nodes can be cut off on Linux only"
+                return "cutting a node off needs Linux, and root on newer kernels; pause it instead"
         number, state = _SIGNALS[NodeAction(act)]
         try:
             os.kill(child.successor or child.pid, number)

@@ -1,8 +1,8 @@
 """Lets ``pegel up`` cut a node off from the network, like a broken cable.
 
 On Linux a socket filter drops everything that arrives: the other end keeps retransmitting and gets
-no error. New connections wait. Without a cut this costs nothing. Other systems do not support it
-(``IS_POSSIBLE``).
+no error. New connections wait. Without a cut this costs nothing. Other systems do not support it,
+and newer kernels allow such a filter only with CAP_NET_ADMIN (``IS_POSSIBLE``).
 """
 
 from __future__ import annotations
@@ -21,13 +21,28 @@ from dataclasses import replace
 from pegel.runtime import World
 from pegel.runtime.network import Listener, Network, P
 
-IS_POSSIBLE = sys.platform == "linux"
 CUT, JOIN = signal.SIGUSR1, signal.SIGUSR2
 
 _SO_ATTACH_FILTER, _SO_DETACH_FILTER = 26, 27
 # A packet filter with one instruction: accept 0 bytes of every packet.
 _DROP = ctypes.create_string_buffer(struct.pack("HBBI", 0x06, 0, 0, 0))
 _PROGRAM = struct.pack("HL", 1, ctypes.addressof(_DROP))
+
+
+def _attach(found: socket.socket) -> None:
+    found.setsockopt(socket.SOL_SOCKET, _SO_ATTACH_FILTER, _PROGRAM)
+
+
+def _may_attach() -> bool:
+    try:
+        with socket.socket() as probe:
+            _attach(probe)
+    except OSError:
+        return False
+    return True
+
+
+IS_POSSIBLE = sys.platform == "linux" and _may_attach()
 
 
 class SeverableNetwork:
@@ -51,7 +66,7 @@ class SeverableNetwork:
 
     def cut(self) -> None:
         self._joined.clear()
-        _each_socket(lambda s: s.setsockopt(socket.SOL_SOCKET, _SO_ATTACH_FILTER, _PROGRAM))
+        _each_socket(_attach)
 
     def join(self) -> None:
         _each_socket(_detach)

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import inspect
 import os
+import runpy
 import signal
 import socket
 import subprocess
@@ -197,3 +199,11 @@ def test_a_killed_process_that_does_not_exit_delays_nothing(
     assert (
         "broker 1 was removed" in up._carry_out(NodeCommand(act=NodeAction.START, node=1))["error"]
     )
+
+
+def test_no_cut_is_offered_if_the_kernel_refuses_filters(monkeypatch) -> None:
+    def refuse(*_):
+        raise PermissionError
+
+    monkeypatch.setattr(socket.socket, "setsockopt", refuse)
+    assert runpy.run_path(inspect.getfile(SeverableNetwork))["IS_POSSIBLE"] is False

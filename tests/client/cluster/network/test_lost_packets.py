@@ -14,6 +14,7 @@ from dev.support.fake_broker import FakeCluster
 from dev.support.waiting import until
 from pegel import AsyncClient, ClientOptions
 from pegel.runtime.network import RealNetwork, is_unheard
+from pegel_broker.node.isolation import IS_POSSIBLE
 
 pytestmark = [
     pytest.mark.real_time,
@@ -33,6 +34,7 @@ def lose_packets(cluster):
         accepted.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, program)
 
 
+@pytest.mark.skipif(not IS_POSSIBLE, reason="sockets have no filters here")
 async def test_every_kind_of_request_goes_on_over_a_new_connection():
     async with (
         FakeCluster() as cluster,
