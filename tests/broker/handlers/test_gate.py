@@ -15,10 +15,12 @@ import pytest
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import REQUESTS, RESPONSES
+from pegel.protocol.record_batch import encode_batch
 from pegel.security.acl.authorizer import Authorizer
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Pattern, Permission, Resource, Rule
 from pegel_broker.handlers.authorization import gate
 from pegel_broker.security.authorizer import BrokerAuthorizer
+from pegel_broker.security.errors import CloseConnectionError
 from tests.broker.handlers.structs import build, column, each
 
 TOPIC, GROUP = ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.GROUP_AUTHORIZATION_FAILED
@@ -377,3 +379,67 @@ async def test_refused_share_offsets_do_not_tell_whether_a_topic_exists(client):
         (2, 5, 3, 4, 0),
         (2, -1, 0, -1, TOPIC),
     ]
+
+
+async def test_the_allowed_part_of_a_dry_run_is_still_a_dry_run(client):
+    response = {"results": each("name", "own")}
+    answer = await client.ask(
+        ApiKey.CREATE_PARTITIONS, 3, response, topics=each("name", *IDS), validate_only=True
+    )
+    assert (column(client.handled.topics, "name"), client.handled.validate_only) == (["own"], True)
+    assert column(answer.results, "name", "error_code") == [
+        ("own", 0),
+        ("seen", TOPIC),
+        ("secret", TOPIC),
+    ]
+
+
+async def test_a_group_of_others_is_not_deleted_however_often_it_is_named(client):
+    await client.ask(ApiKey.DELETE_GROUPS, 2, groups_names=["seen", "own", "seen", ""])
+    assert (client.handled.groups_names, client.denials) == (["own"], 3)
+    answer = await client.ask(ApiKey.DELETE_GROUPS, 2, groups_names=["seen"])
+    assert (column(answer.results, "error_code"), client.handled) == ([GROUP], None)
+
+
+async def test_the_right_to_delete_all_topics_does_not_cover_deleting_records(client):
+    client.allow(Operation.DELETE)
+    await client.ask(ApiKey.DELETE_RECORDS, 2, topics=each("name", *IDS))
+    assert column(client.handled.topics, "name") == ["own"]
+
+
+@pytest.mark.parametrize(("transaction", "topic"), [(None, "seen"), ("seen", "own")])
+async def test_a_refused_write_closes_the_connection_only_if_it_gets_no_response(
+    client, transaction, topic
+):
+    records = encode_batch([b"x"], timestamps=1, producer_id=1, transactional=bool(transaction))
+    data = each("name", topic, partition_data=[{"records": records}])
+    write = {"transactional_id": transaction, "topic_data": data}
+    answer = await client.ask(ApiKey.PRODUCE, 9, acks=1, **write)
+    assert (column(answer.responses, "name"), client.handled) == ([topic], None)
+    with pytest.raises(CloseConnectionError):
+        await client.ask(ApiKey.PRODUCE, 9, acks=0, **write)
+    assert client.handled is None
+
+
+@pytest.mark.parametrize("right", [Operation.ALTER, Operation.CLUSTER_ACTION])
+async def test_either_of_two_alternative_rights_is_enough(client, right):
+    await client.ask(ApiKey.WRITE_TXN_MARKERS, 1)
+    assert (client.handled, client.denials) == (None, 1)
+    client.allow(right)
+    await client.ask(ApiKey.WRITE_TXN_MARKERS, 1)
+    assert (client.handled is not None, client.denials) == (True, 0)
+
+
+@pytest.mark.parametrize(
+    ("transaction", "group", "error"),
+    [
+        ("own", "own", 0),
+        ("own", "seen", GROUP),
+        ("seen", "own", ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED),
+    ],
+)
+async def test_one_of_two_required_rights_is_not_enough(client, transaction, group, error):
+    answer = await client.ask(
+        ApiKey.ADD_OFFSETS_TO_TXN, 3, transactional_id=transaction, group_id=group
+    )
+    assert (answer.error_code, client.handled is None) == (error, bool(error))
