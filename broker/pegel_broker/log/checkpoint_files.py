@@ -42,6 +42,7 @@ STRAY_DIRECTORY_SUFFIX = "-stray"
 _VERSION = "0"
 _MAX_DIRECTORY_NAME = 255
 _DIRECTORY = re.compile(r"([a-zA-Z0-9._-]+)(?:-|\++)(\d+)\Z")
+_DELETED_DIRECTORY = re.compile(rf".+-\d+\.[0-9a-f]+{DELETED_DIRECTORY_SUFFIX}\Z")
 _SEGMENT = re.compile(r"(\d{20})(\.\w+)\Z")
 _PROPERTY_SPECIAL = re.compile(r"([\\:=#! ])")
 _PROPERTY_ESCAPES = re.compile(r"\\(.)")
@@ -209,6 +210,11 @@ def renamed_directory_name(topic: str, partition: int, unique: str, ending: str)
     """
     suffix = f"-{partition}.{unique}{ending}"
     return topic[: _MAX_DIRECTORY_NAME - len(suffix)] + suffix
+
+
+def is_deleted_directory(name: str) -> bool:
+    """Whether a broker has given this name to the directory of a deleted log."""
+    return _DELETED_DIRECTORY.match(name) is not None
 
 
 def segment_name(base_offset: int, suffix: str = LOG_SUFFIX) -> str:

@@ -98,7 +98,13 @@ def test_an_unreadable_checkpoint_is_not_taken_for_an_empty_one(disk):
 
 def test_only_folders_of_deleted_logs_are_listed_for_removal(disk):
     deleted, stray = f"/logs/a-0.{1:032x}-delete", f"/logs/b-0.{2:032x}-stray"
-    for folder in deleted, stray, "/logs/lost+found", "/logs/do-not-delete-0":
+    for folder in (
+        deleted,
+        stray,
+        "/logs/lost+found",
+        "/logs/t-0.do-not-delete",
+        "/logs/do-not-delete-0",
+    ):
         disk.make_directories(folder)
     opened = start(disk)
     assert (opened.to_remove, opened.set_aside) == ([deleted], [stray])

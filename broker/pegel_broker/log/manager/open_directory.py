@@ -14,7 +14,6 @@ from pegel.runtime.reserved_space import ReservedSpace
 from pegel_broker.log.checkpoint_files import (
     CLEAN_SHUTDOWN_FILE,
     CLEANER_FILE,
-    DELETED_DIRECTORY_SUFFIX,
     HIGH_WATERMARK_FILE,
     LOCK_FILE,
     LOG_START_FILE,
@@ -30,6 +29,7 @@ from pegel_broker.log.checkpoint_files import (
     encode_offsets,
     encode_properties,
     encode_uuid,
+    is_deleted_directory,
     parse_directory_name,
 )
 from pegel_broker.log.errors import CorruptLogError, LogDirectoryError
@@ -158,7 +158,7 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
     progress.logs = sum(parse_directory_name(name) is not None for name in names)
     for name in names:
         folder = f"{path}/{name}"
-        if name.endswith(DELETED_DIRECTORY_SUFFIX):
+        if is_deleted_directory(name):
             opened.to_remove.append(folder)
             continue
         if name.endswith(STRAY_DIRECTORY_SUFFIX):
