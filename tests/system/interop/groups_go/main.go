@@ -5,14 +5,29 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
+
+// commit tries again while the coordinator cannot be reached, which franz-go leaves to its caller.
+func commit(ctx context.Context, client *kgo.Client, records []*kgo.Record) error {
+	for {
+		err := client.CommitRecords(ctx, records...)
+		var unreachable *net.OpError
+		if !errors.As(err, &unreachable) || ctx.Err() != nil {
+			return err
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+}
 
 func main() {
 	bootstrap, topic, group, kind := os.Args[1], os.Args[2], os.Args[3], os.Args[4]
@@ -46,7 +61,7 @@ func main() {
 			client.MarkAcks(kgo.AckAccept, records...)
 			err = client.FlushAcks(ctx)
 		} else {
-			err = client.CommitRecords(ctx, records...)
+			err = commit(ctx, client, records)
 		}
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
