@@ -6,6 +6,7 @@ import os
 import re
 import subprocess
 import sys
+import tarfile
 import zipfile
 from pathlib import Path
 
@@ -72,6 +73,8 @@ def wheels(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     run(python, "-m", "hatchling", "build", "-d", folder / "built", at=folder / "clone")
     (wheel,) = (folder / "built").glob("*.whl")
     (sdist,) = (folder / "built").glob("*.tar.gz")
+    with tarfile.open(sdist) as archive:  # pip refuses some links, depending on its Python
+        assert not [member.name for member in archive if member.issym()]
     found = {"checkout": wheel}
     for name, source in ("sdist", str(sdist)), ("git", f"git+file://{folder}/clone"):
         run(python, "-m", "pip", "wheel", "--no-deps", "--wheel-dir", name, source, at=folder)
@@ -81,7 +84,7 @@ def wheels(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
 
 @pytest.mark.ci
 def test_links_stay_within_the_checkout() -> None:
-    """`python -m build` and pip refuse an sdist with other links."""
+    """Other links would break in the image and in the packages."""
     links = [path for path in (ROOT / "deploy").rglob("*") if path.is_symlink()]
     assert links
     for link in links:
