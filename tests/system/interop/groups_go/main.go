@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// commit tries again while the coordinator cannot be reached, which franz-go leaves to its caller.
+// commit tries again if franz-go has given up connecting to a killed broker.
 func commit(ctx context.Context, client *kgo.Client, records []*kgo.Record) error {
 	for {
 		err := client.CommitRecords(ctx, records...)
