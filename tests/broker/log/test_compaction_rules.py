@@ -140,6 +140,15 @@ def test_transactions_copied_by_an_earlier_release_replace_nothing() -> None:
     assert _left(batches, keys) == [(0, b"1"), (2, None), (4, b"abort"), (5, b"3")]
 
 
+def test_a_tombstone_gets_no_horizon_unless_it_is_known_to_be_committed() -> None:
+    of = {"producer_id": 7, "producer_epoch": 0, "base_sequence": 0, "transactional": True}
+    tombstone = _batch(0, (b"k", None), **of)
+    for known_from, has_horizon in (0, True), (5, False):
+        keys = _keys(0, tombstone, transactions=Transactions(known_from=known_from))
+        (left,) = compact(tombstone, keys, RULES, ends_segment=False).batches
+        assert read_header(left).has_delete_horizon == has_horizon
+
+
 def test_only_committed_transactions_replace_older_records() -> None:
     before = _batch(0, (b"a", b"1"), (b"b", b"1"), (b"c", b"1"))
     of = {"producer_epoch": 0, "base_sequence": 0, "transactional": True}
