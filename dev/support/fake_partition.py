@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from dataclasses import dataclass, field
 
 from pegel.protocol.errors import ErrorCode
@@ -84,9 +85,8 @@ class FakePartition:
     def read(self, offset: int, max_bytes: int) -> bytes:
         """Whole batches, starting with the one that contains ``offset``; at least one."""
         pieces: list[bytes] = []
-        for header, data in self.batches:
-            if header.next_offset <= offset:
-                continue
+        first = bisect_right(self.batches, offset, key=lambda batch: batch[0].next_offset)
+        for _, data in self.batches[first:]:
             if pieces and max_bytes < len(data):
                 break
             pieces.append(data)

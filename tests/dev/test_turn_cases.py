@@ -6,6 +6,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import chain
 
+import pytest
+
 from dev.measure.turns.cases import FIRST, PARTS
 from dev.measure.turns.site import SETTINGS, USERS, Site
 from dev.support.node import running_node
@@ -13,6 +15,7 @@ from pegel_broker.handlers.registry import advertised
 from pegel_broker.monitoring.http.server import routes
 
 
+@pytest.mark.ci
 async def test_every_api_and_monitoring_route_is_measured() -> None:
     measured: set[str] = set()
 

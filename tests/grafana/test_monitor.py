@@ -147,6 +147,7 @@ def nothing_starts(monkeypatch):
     monkeypatch.setattr(command, "_run", lambda *_: None)
 
 
+@pytest.mark.ci
 @pytest.mark.usefixtures("nothing_starts")
 @pytest.mark.parametrize("response", [b"", b"not HTTP\n", b"HTTP/1.0 200 OK\r\n\r\n<html>"])
 def test_another_program_is_not_taken_for_a_node(response):

@@ -111,7 +111,7 @@ def _many_batches(count, acks):
 
 
 @pytest.mark.interpreted
-@pytest.mark.parametrize("acks", [0, 1, -1])
+@pytest.mark.parametrize("acks", [0, pytest.param(1, marks=pytest.mark.ci), -1])
 async def test_a_wide_write_takes_turns_and_is_not_overtaken(acks):
     count = 6 * BATCHES_PER_TURN
     async with unhurried_node() as node:

@@ -54,7 +54,7 @@ def _each_flip(h: Harness, log: PartitionLog, path: str, wanted=lambda _at: True
             log.forget_damage()
 
 
-@pytest.mark.parametrize("policy", ["delete", "compact"])
+@pytest.mark.parametrize("policy", ["delete", pytest.param("compact", marks=pytest.mark.ci)])
 @pytest.mark.parametrize("segment", [0, -1])
 async def test_a_check_finds_a_change_of_any_byte(policy: str, segment: int) -> None:
     h = Harness()

@@ -299,6 +299,7 @@ def test_a_client_outlives_its_sessions(caplog: pytest.LogCaptureFixture) -> Non
                     while logins.successful < 12:  # it has three connections
                         await client.send("t", b"x")
                         assert await consumer.next_batch(timeout=60.0) is not None
+                        await asyncio.sleep(0.01)
 
     asyncio.run(main())
     assert "after its session ended" not in caplog.text

@@ -45,7 +45,7 @@ async def test_callbacks_wait_for_a_call_and_run_in_its_task(site, protocol):
 
 
 @protocols
-@pytest.mark.parametrize("failure", [LookupError, TimeoutError])
+@pytest.mark.parametrize("failure", [LookupError, pytest.param(TimeoutError, marks=pytest.mark.ci)])
 @simulated
 async def test_nothing_is_committed_after_a_failed_or_cancelled_on_revoked(site, protocol, failure):
     failed = []
@@ -139,7 +139,7 @@ async def test_closing_from_another_task_lets_a_running_on_revoked_commit(site, 
 
 
 @protocols
-@pytest.mark.parametrize("reads_on", [True, False])
+@pytest.mark.parametrize("reads_on", [True, pytest.param(False, marks=pytest.mark.ci)])
 @simulated
 async def test_a_program_that_stays_away_is_told_of_the_loss(site, caplog, protocol, reads_on):
     calls = []

@@ -11,7 +11,11 @@ from tests.client.consumer.simulated import simulated
 FIRST = pegel.TopicPartition("orders", 0)
 
 
-@pytest.mark.parametrize("cancelled_after", [0.5, None], ids=["cancelled", "timed out"])
+@pytest.mark.parametrize(
+    "cancelled_after",
+    [0.5, pytest.param(None, marks=pytest.mark.ci)],
+    ids=["cancelled", "timed out"],
+)
 @simulated
 async def test_a_commit_in_a_broken_network_ends_with_its_client(site, cancelled_after):
     network = site.cluster.network

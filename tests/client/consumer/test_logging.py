@@ -66,7 +66,10 @@ async def test_a_partition_that_stays_without_a_leader_is_named(site, caplog):
     assert "topic 'single' has partitions without a leader: 0" in warning
 
 
-@pytest.mark.parametrize("seconds", [8.0, 15.0, 40.0])
+@pytest.mark.parametrize(
+    "seconds",
+    [8.0, pytest.param(15.0, marks=pytest.mark.ci), pytest.param(40.0, marks=pytest.mark.ci)],
+)
 @simulated
 async def test_the_end_of_an_outage_does_not_blame_the_brokers_addresses(site, caplog, seconds):
     async with site.new_client(connect_timeout=1.0, request_timeout=3.0) as client:

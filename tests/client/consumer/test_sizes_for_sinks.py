@@ -58,7 +58,7 @@ async def _drained(consumer, total, *, across):
     return sizes
 
 
-@pytest.mark.parametrize("across", [False, True])
+@pytest.mark.parametrize("across", [False, pytest.param(True, marks=pytest.mark.ci)])
 async def test_a_slow_sink_catches_up_with_defaults(across):
     async with (
         connected(partitions=1) as (cluster, client),
@@ -70,7 +70,12 @@ async def test_a_slow_sink_catches_up_with_defaults(across):
 
 @pytest.mark.parametrize("across", [False, True])
 @pytest.mark.parametrize(
-    ("size", "count", "codec"), [(1, 1, Codec.NONE), (1, 1, Codec.LZ4), (2000, 40, Codec.NONE)]
+    ("size", "count", "codec"),
+    [
+        pytest.param(1, 1, Codec.NONE, marks=pytest.mark.ci),
+        pytest.param(1, 1, Codec.LZ4, marks=pytest.mark.ci),
+        (2000, 40, Codec.NONE),
+    ],
 )
 async def test_max_records_is_the_size_of_every_read(across, size, count, codec):
     async with connected(partitions=1) as (cluster, client):
@@ -81,7 +86,15 @@ async def test_max_records_is_the_size_of_every_read(across, size, count, codec)
             assert await _drained(consumer, 3200, across=across) == [1500, 1500, 200]
 
 
-@pytest.mark.parametrize("busy", range(4))
+@pytest.mark.parametrize(
+    "busy",
+    [
+        pytest.param(0, marks=pytest.mark.ci),
+        1,
+        pytest.param(2, marks=pytest.mark.ci),
+        pytest.param(3, marks=pytest.mark.ci),
+    ],
+)
 async def test_a_busy_partition_makes_up_for_quiet_ones(busy):
     async with connected(brokers=2) as (cluster, client):
         fill(cluster, 10)

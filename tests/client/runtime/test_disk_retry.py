@@ -57,18 +57,18 @@ async def test_a_call_that_lacks_space_is_retried_and_those_behind_it_wait(lack:
     queue.run(calls.modest("read"), calls.note("read"))
     queue.insist(calls.modest("remove"), calls.note("remove"), makes_room=True)
     while "remove done" not in calls.made or len(calls.shortages) < 3:
-        await asyncio.sleep(0)
+        await asyncio.sleep(0.005)
     assert calls.made == ["remove", "remove done"]
     calls.lack = None
     while len(calls.made) < 8:
-        await asyncio.sleep(0)
+        await asyncio.sleep(0.005)
     order = ["write", "close", "read"]
     assert calls.made[2:] == order + [f"{name} done" for name in order]
     assert calls.shortages[-1] is None
     assert not calls.errors
     queue.insist(calls.needy("next"), calls.note("next"))
     while calls.made[-1] != "next done":
-        await asyncio.sleep(0)
+        await asyncio.sleep(0.005)
 
 
 async def test_permanent_errors_and_optional_calls_fail_at_once() -> None:

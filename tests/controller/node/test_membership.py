@@ -100,6 +100,7 @@ async def test_a_controller_joins_votes_and_leads_after_the_others_have_left(
         assert unknown.error == ErrorCode.VOTER_NOT_FOUND
 
 
+@pytest.mark.ci
 async def test_a_controller_that_does_not_run_cannot_be_added(tmp_path: Path) -> None:
     async with running_cluster(tmp_path) as cluster:
         active = await cluster.active()

@@ -47,7 +47,11 @@ def test_a_run_that_gets_no_partition_while_records_wait_fails(kafka):
         assert _run(kafka, *CONSUME, "--exit-at-end") == ("", 1)
 
 
-@pytest.mark.parametrize("size", [1, 200], ids=["fits into the pipe", "fills the pipe"])
+@pytest.mark.parametrize(
+    "size",
+    [1, pytest.param(200, marks=pytest.mark.ci)],
+    ids=["fits into the pipe", "fills the pipe"],
+)
 def test_records_in_a_pipe_that_is_closed_are_read_again(kafka, size):
     kafka.topic("t", partitions=1).write(*[b"x" * size] * 1000)
     with _start(kafka, *CONSUME) as first:

@@ -47,6 +47,7 @@ def same(host: str, port: int) -> tuple[str, int]:
     return host, port
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("cls", all_messages(), ids=lambda cls: cls.__name__)
 def test_the_schema_knows_every_name_that_kafkas_has(cls: type[Message]) -> None:
     """``kio`` gives types to fields by the entity types of Kafka's own schemas."""

@@ -78,7 +78,7 @@ def test_a_rebalance_that_nobody_hears_of_is_reported(kafka: Kafka, monkeypatch)
     kafka.warnings.clear()
 
 
-@pytest.mark.parametrize("is_transactional", [False, True])
+@pytest.mark.parametrize("is_transactional", [False, pytest.param(True, marks=pytest.mark.ci)])
 def test_records_behind_an_open_transaction_count(kafka: Kafka, is_transactional: bool) -> None:
     def begin(name: str) -> Producer:
         producer = Producer(kafka.confluent_kafka(transactional_id=name))
