@@ -18,6 +18,8 @@ from pegel_broker.replication.partition.partition import Follower, Idle
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.quorum_recovery import EPOCH_STEP
 
+pytestmark = pytest.mark.interpreted  # Compiled code accepts no mock for a replica.
+
 KEY = TOPIC_ID.int, 0
 OUT_OF_RANGE = ErrorCode.OFFSET_OUT_OF_RANGE
 
