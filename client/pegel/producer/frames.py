@@ -154,9 +154,6 @@ class _Reader:
         """Skip tagged fields, except for the ``endpoints`` of new leaders."""
         if not self._is_flexible:
             return
-        if not self._data[self._at]:
-            self._at += 1
-            return
         for _ in range(self._varint()):
             tag, size = self._varint(), self._varint()
             end = self._at + size

@@ -219,8 +219,8 @@ class InFlight:
                 "snappy, gzip or none"
             )
         topics: dict[bytes, list[ProducerBatch]] = {}
+        by_id = self.version >= TOPIC_IDS_FROM
         for number, batch in enumerate(self.batches.values()):
-            by_id = self.version >= TOPIC_IDS_FROM
             topic = ids[number].to_bytes(16, "big") if by_id else batch.topic.encode()
             topics.setdefault(topic, []).append(batch)
             self.names[topic] = batch.topic

@@ -35,12 +35,10 @@ class Writer:
 
     def put_length(self, length: int, compact: bool) -> None:
         """Write the length of an array or of records; -1 means null."""
-        if not compact:
-            self.buffer += _INT32.pack(length)
-        elif length < 0x7F:
-            self.buffer.append(length + 1)
-        else:
+        if compact:
             _append_varint(self.buffer, length + 1)
+        else:
+            self.buffer += _INT32.pack(length)
 
     def put_records(self, records: Records, compact: bool) -> None:
         """Write their size, as a varint if ``compact``, and then the records."""
