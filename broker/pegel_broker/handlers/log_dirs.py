@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_replica_log_dirs import (
@@ -19,7 +17,8 @@ from pegel.protocol.messages.describe_log_dirs import (
     DescribeLogDirsResult,
     DescribeLogDirsTopic,
 )
-from pegel.runtime.steps import ELEMENTS_PER_TURN
+from pegel.runtime.steps import Steps
+from pegel.runtime.turns import completed
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
 
@@ -32,9 +31,8 @@ async def describe_log_dirs(request: Request) -> DescribeLogDirsResponse:
     wanted = None
     if message.topics is not None:
         wanted = {(t.topic, p) for t in message.topics for p in t.partitions}
-    logs = broker.replicas.logs
     results = []
-    for directory in logs.directories:
+    for directory in broker.replicas.logs.directories:
         if directory.offline is not None:
             results.append(
                 DescribeLogDirsResult(
@@ -42,35 +40,37 @@ async def describe_log_dirs(request: Request) -> DescribeLogDirsResponse:
                 )
             )
             continue
-        topics: dict[str, list[DescribeLogDirsPartition]] = {}
-        for number, log in enumerate(logs.logs(), 1):
-            if number % ELEMENTS_PER_TURN == 0:
-                await asyncio.sleep(0)
-            key = (log.topic, log.partition)
-            if log.checkpoints.directory is not directory or (
-                wanted is not None and key not in wanted
-            ):
-                continue
-            replica = broker.replicas.replica(*key)
-            lag = 0 if replica is None else max(0, replica.core.high_watermark - log.log_end_offset)
-            topics.setdefault(log.topic, []).append(
-                DescribeLogDirsPartition(
-                    partition_index=log.partition,
-                    partition_size=log.size_bytes,
-                    offset_lag=lag,
-                )
-            )
+        topics = await completed(_topics_in(broker, directory.path, wanted))
         disk, path = broker.world.disk, directory.path
         total, free = await directory.reads.submit(lambda d=disk, p=path: d.usage(p))  # type: ignore[misc]
         results.append(
             DescribeLogDirsResult(
                 log_dir=directory.path,
-                topics=[DescribeLogDirsTopic(name=t, partitions=p) for t, p in topics.items()],
+                topics=topics,
                 total_bytes=total,
                 usable_bytes=free,
             )
         )
     return DescribeLogDirsResponse(results=results)
+
+
+def _topics_in(
+    broker: Broker, path: str, wanted: set[tuple[str, int]] | None
+) -> Steps[list[DescribeLogDirsTopic]]:
+    topics: dict[str, list[DescribeLogDirsPartition]] = {}
+    for log in broker.replicas.logs.logs():
+        yield 1
+        key = (log.topic, log.partition)
+        if log.checkpoints.directory.path != path or (wanted is not None and key not in wanted):
+            continue
+        replica = broker.replicas.replica(*key)
+        lag = 0 if replica is None else max(0, replica.core.high_watermark - log.log_end_offset)
+        topics.setdefault(log.topic, []).append(
+            DescribeLogDirsPartition(
+                partition_index=log.partition, partition_size=log.size_bytes, offset_lag=lag
+            )
+        )
+    return [DescribeLogDirsTopic(name=name, partitions=found) for name, found in topics.items()]
 
 
 @handles(ApiKey.ALTER_REPLICA_LOG_DIRS)
