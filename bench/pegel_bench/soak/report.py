@@ -36,13 +36,14 @@ def summary(outcome: SoakResult) -> str:
             f"{counted(counts.polls, 'poll')} of all groups; "
         )
     return (
-        f"{outcome.seconds / 60:.1f} minutes, {outcome.restarts} restarts; {counts.acknowledged:,} "
-        f"records acknowledged; {counts.updated:,} updates of a compacted topic, compared "
-        f"{counts.compared} times; {counts.transactions:,} transactions; {counts.jobs:,} "
-        f"jobs of a share group; {counts.passed} topics "
+        f"{outcome.seconds / 60:.1f} minutes, {counted(outcome.restarts, 'restart')}; "
+        f"{counts.acknowledged:,} records acknowledged; "
+        f"{counts.updated:,} updates of a compacted topic, "
+        f"compared {counted(counts.compared, 'time')}; {counts.transactions:,} transactions; "
+        f"{counts.jobs:,} jobs of a share group; {counted(counts.passed, 'topic')} "
         f"made and deleted; {churn}longest wait for an acknowledgement "
         f"{counts.longest_wait * 1000:,.0f} ms: "
-        f"{counts.findings.count + len(outcome.grown)} findings"
+        f"{counted(counts.findings.count + len(outcome.grown), 'finding')}"
     )
 
 
