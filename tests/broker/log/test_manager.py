@@ -1,6 +1,9 @@
 """Which folders a broker with several log directories creates, sets aside and removes."""
 
+import asyncio
+import gc
 import re
+import weakref
 from uuid import UUID
 
 import pytest
@@ -106,3 +109,33 @@ async def test_a_run_without_a_registration_keeps_the_epoch_of_a_clean_shutdown(
         await manager.close(broker_epoch=epoch)
         manager = await started(harness)
         assert manager.last_broker_epoch == stored
+
+
+@pytest.mark.parametrize("turns", range(8))
+async def test_deleting_a_log_spares_its_successors_with_the_same_name(turns):
+    manager = await with_logs(harness := Harness(), 2)
+    for number in 1, 2:
+        manager.get("t", 0).append_as_leader(batch(), 0, NOW)
+        manager.delete("t", 0)
+        successor = manager.create("t", 0, UUID(int=number))
+        successor.append_as_leader(batch(), 0, NOW)
+        for _ in range(turns):
+            await asyncio.sleep(0)
+    end = successor.log_end_offset
+    await drain()
+    await manager.close()
+
+    manager = await started(harness)
+    found = [(log.topic_id, log.log_end_offset) for log in manager.logs()]
+    assert found == [(UUID(int=2), end), (TOPIC_ID, end)]
+    assert folders(harness) == ["/a/t-0", "/b/t-1"]
+    await manager.close()
+
+
+async def test_a_finished_deletion_is_forgotten():
+    manager = await with_logs(Harness(), 1)
+    deletion = weakref.ref(manager.delete("t", 0))
+    await drain()
+    gc.collect()
+    assert deletion() is None
+    await manager.close()

@@ -198,3 +198,9 @@ def test_a_piece_is_read_in_slices_and_has_to_be_whole(store, tmp_path, monkeypa
     with pytest.raises(DamagedFileError) as damage:
         list(batches_of(store, [second]))
     assert damage.value.path == batches_path(1)
+
+
+def test_a_new_file_counts_as_checked_and_claims_no_time_of_completeness(store):
+    add_file(store, 1, "a")
+    file = description_of(store, 1)
+    assert (file.is_checked, file.complete_ms) == (True, 0)
