@@ -18,18 +18,40 @@ from pytest_timeout import Settings, is_debugging
 # The time for cleaning up, as a share of the timeout.
 _GRACE = 0.2
 _STDERR = pytest.StashKey[int]()
-_WATCHDOG = pytest.StashKey[threading.Timer]()
+
+
+class _Watchdog(threading.Thread):
+    """One thread for all tests. It counts the seconds itself, because tests replace clocks."""
+
+    def __init__(self) -> None:
+        super().__init__(name="hang-guard", daemon=True)
+        self.watched: tuple[pytest.Item, float] | None = None  # with its limit in seconds
+        self.stopping = threading.Event()
+
+    def run(self) -> None:
+        previous, seconds = None, 0
+        while not self.stopping.wait(1):
+            watched = self.watched
+            seconds = seconds + 1 if watched is previous else 0
+            previous = watched
+            if watched is not None:
+                item, limit = watched
+                if seconds >= limit:
+                    _end_process(item)
+
+
+_WATCHDOG = pytest.StashKey[_Watchdog]()
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.stash[_STDERR] = os.dup(2)  # during a test, pytest captures the original
+    watchdog = config.stash[_WATCHDOG] = _Watchdog()
+    watchdog.start()
+    config.add_cleanup(watchdog.stopping.set)
 
 
 def pytest_timeout_set_timer(item: pytest.Item, settings: Settings) -> None:
-    watchdog = threading.Timer(settings.timeout * (1 + _GRACE), _end_process, [item])
-    watchdog.daemon = True
-    item.stash[_WATCHDOG] = watchdog
-    watchdog.start()
+    item.config.stash[_WATCHDOG].watched = (item, settings.timeout * (1 + _GRACE))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -38,8 +60,7 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
     try:
         return (yield)
     finally:
-        if watchdog := item.stash.get(_WATCHDOG, None):
-            watchdog.cancel()
+        item.config.stash[_WATCHDOG].watched = None
 
 
 def _end_process(item: pytest.Item) -> None:

@@ -14,7 +14,9 @@ from pegel.consumer.beginning import Beginning
 from tests.client.consumer.simulated import read, simulated
 from tests.client.sync.served import served
 
-protocols = pytest.mark.parametrize("protocol", ["consumer", "classic"])
+protocols = pytest.mark.parametrize(
+    "protocol", ["consumer", pytest.param("classic", marks=pytest.mark.ci)]
+)
 MANUAL = {"commit": "manual", "offset_reset": "earliest"}
 
 

@@ -51,7 +51,7 @@ def apache_kafka() -> Iterator[Served]:
         yield served
 
 
-@pytest.fixture(scope="session", params=SYSTEMS)
+@pytest.fixture(scope="package", params=SYSTEMS)
 def system(request: pytest.FixtureRequest) -> Iterator[System]:
     if request.param == "kafka":
         named = os.environ.get(BOOTSTRAP_VARIABLE)

@@ -33,7 +33,7 @@ class Clients:
 
 
 @pytest.fixture(
-    scope="session",
+    scope="package",
     params=[pytest.param(1, marks=pytest.mark.ci), 3],
     ids=["one-broker", "three-brokers"],
 )
