@@ -42,7 +42,7 @@ STRAY_DIRECTORY_SUFFIX = "-stray"
 _VERSION = "0"
 _MAX_DIRECTORY_NAME = 255
 _DIRECTORY = re.compile(r"([a-zA-Z0-9._-]+)(?:-|\++)(\d+)\Z")
-_DELETED_DIRECTORY = re.compile(rf".+-\d+\.[0-9a-f]+{DELETED_DIRECTORY_SUFFIX}\Z")
+_DELETED_DIRECTORY = re.compile(rf".+-\d+\.[0-9a-f]{{32}}{DELETED_DIRECTORY_SUFFIX}\Z")
 _SEGMENT = re.compile(r"(\d{20})(\.\w+)\Z")
 _PROPERTY_SPECIAL = re.compile(r"([\\:=#! ])")
 _PROPERTY_ESCAPES = re.compile(r"\\(.)")

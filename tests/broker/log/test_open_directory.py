@@ -103,6 +103,7 @@ def test_only_folders_of_deleted_logs_are_listed_for_removal(disk):
         stray,
         "/logs/lost+found",
         "/logs/t-0.do-not-delete",
+        "/logs/backup-2026.12-delete",
         "/logs/do-not-delete-0",
     ):
         disk.make_directories(folder)
