@@ -75,6 +75,11 @@ def wheels(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     (sdist,) = (folder / "built").glob("*.tar.gz")
     with tarfile.open(sdist) as archive:  # pip refuses some links, depending on its Python
         assert not [member.name for member in archive if member.issym()]
+        paths = {name.partition("/")[2] for name in archive.getnames()}
+        assert {
+            "grafana/prometheus/rules/alerts.yml",
+            "deploy/pegel_deploy/rules/alerts.yml",
+        } <= paths
     found = {"checkout": wheel}
     for name, source in ("sdist", str(sdist)), ("git", f"git+file://{folder}/clone"):
         run(python, "-m", "pip", "wheel", "--no-deps", "--wheel-dir", name, source, at=folder)
