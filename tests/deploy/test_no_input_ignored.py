@@ -27,6 +27,7 @@ ALICE = "SCRAM-SHA-512=[name=alice,password=secret]"
 NODE = {"node.id": "1", "data.dir": "/data", "controllers": "1@localhost:9093"}
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("lines", "exit_code", "said"),
     [

@@ -27,6 +27,7 @@ def _events(cluster: LocalCluster, partition: str) -> list[dict[str, Any]]:
     return sorted(lines, key=lambda line: (line["time"], line.get("at_ms", 0)))
 
 
+@pytest.mark.ci
 def test_a_killed_leader_can_be_followed_across_nodes() -> None:
     async def create(bootstrap: str) -> None:
         async with pegel.AsyncClient(bootstrap) as client:

@@ -6,14 +6,21 @@ import pytest
 
 import pegel_broker.node.installed  # noqa: F401 (registers all handlers)
 from dev.support.node import running_node
+from dev.support.tiers import marked
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.codec import decode_response
 from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel_broker.handlers.registry import advertised
 
+QUICK = [ApiKey.PRODUCE, ApiKey.FETCH, ApiKey.METADATA, ApiKey.API_VERSIONS]
 
-@pytest.mark.parametrize("api_key", sorted(advertised()), ids=lambda k: ApiKey(k).name)
+
+@pytest.mark.parametrize(
+    "api_key",
+    marked(sorted(advertised()), pytest.mark.ci, except_for=QUICK),
+    ids=lambda k: ApiKey(k).name,
+)
 async def test_each_version_is_answered(api_key: int) -> None:
     async with running_node() as node:
         info = advertised()[api_key]

@@ -94,6 +94,7 @@ _LARGE: dict[str, Callable[[], Message]] = {
 }
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("kind", _LARGE)
 async def test_no_turn_does_most_of_the_work_for_a_large_request(kind: str) -> None:
     async with node_with_coordinator() as (_, client):

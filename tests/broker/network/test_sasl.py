@@ -282,6 +282,7 @@ async def test_a_session_expires_and_can_be_renewed_on_its_connection() -> None:
         assert await client.is_closed()
 
 
+@pytest.mark.ci
 def test_a_client_outlives_its_sessions(caplog: pytest.LogCaptureFixture) -> None:
     """KIP-368: connections are replaced before their session expires, without any errors."""
 

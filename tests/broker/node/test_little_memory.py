@@ -29,6 +29,7 @@ async def _send(node, partitions: int, size: int, codec: Codec = Codec.NONE) -> 
     return {one.error_code for one in response.responses[0].partition_responses}
 
 
+@pytest.mark.ci
 async def test_requests_with_a_batch_for_each_of_many_partitions_are_accepted() -> None:
     async with running_node(**LIMITED) as node:
         await node.create("t", partitions=40)

@@ -20,6 +20,7 @@ from pegel_broker.config.node_config import ListenerConfig
 from pegel_broker.network.receiving import ReceivingMemory
 
 
+@pytest.mark.ci
 async def test_refused_requests_are_freed_without_the_garbage_collector(
     caplog: pytest.LogCaptureFixture,
 ) -> None:

@@ -58,7 +58,8 @@ async def _drained(consumer, total, *, across):
     return sizes
 
 
-@pytest.mark.parametrize("across", [False, pytest.param(True, marks=pytest.mark.ci)])
+@pytest.mark.ci
+@pytest.mark.parametrize("across", [False, True])
 async def test_a_slow_sink_catches_up_with_defaults(across):
     async with (
         connected(partitions=1) as (cluster, client),

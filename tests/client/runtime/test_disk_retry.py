@@ -12,6 +12,7 @@ import pytest
 
 from dev.support.disk_queue import LoopDiskQueue
 from dev.support.memory_disk import MemoryDisk
+from dev.support.tiers import marked
 from pegel.runtime.disk import DiskResult, RealDisk, SyncError
 from pegel.runtime.disk_retry import TEMPORARY, RetryingDiskQueue, is_temporary, lacks_room
 from pegel.runtime.reserved_space import RESERVED_SPACE_FILE, ReservedSpace
@@ -47,7 +48,9 @@ class Calls:
         return done
 
 
-@pytest.mark.parametrize("lack", sorted(TEMPORARY))
+@pytest.mark.parametrize(
+    "lack", marked(sorted(TEMPORARY), pytest.mark.ci, except_for=[errno.ENOSPC])
+)
 async def test_a_call_that_lacks_space_is_retried_and_those_behind_it_wait(lack: int) -> None:
     calls = Calls()
     queue = calls.queue

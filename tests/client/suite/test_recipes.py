@@ -72,6 +72,7 @@ def test_recipe(system: System, number: int, code: str, caplog: pytest.LogCaptur
         assert "UNKNOWN_TOPIC_OR_PARTITION True" in out.getvalue()
 
 
+@pytest.mark.ci
 def test_examples_of_transactions(system: System) -> None:
     purchases, bills, prefix = (f"{w}-{uuid.uuid4().hex[:12]}" for w in ("p", "bills", "id"))
     names = {

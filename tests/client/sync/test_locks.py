@@ -116,6 +116,7 @@ def test_who_waits_for_the_loss_is_told_of_the_release(client: Client) -> None:
     assert told == [False]
 
 
+@pytest.mark.ci
 def test_a_forked_child_does_not_have_the_lock(client: Client) -> None:
     warnings = "ignore::DeprecationWarning"  # from Python 3.12 on
     command = [sys.executable, "-W", warnings, "-c", _FORK, bootstrap(client)]

@@ -57,6 +57,7 @@ class Reading:
         return sum(len(set(offsets)) for offsets in self.read.values())
 
 
+@pytest.mark.ci
 async def test_the_coordinator_is_killed_while_eight_consume(cluster: LocalCluster) -> None:
     name = f"eight-{uuid.uuid4().hex[:10]}"
     async with AsyncClient(cluster.bootstrap) as client:

@@ -117,6 +117,7 @@ def test_churn_leaves_no_cycles(kind):
             assert all(session.privileged for session in sessions)
 
 
+@pytest.mark.ci
 def test_moving_leaders_and_coordinators_leaves_no_cycles():
     with story() as told:
         told.write(b"first")

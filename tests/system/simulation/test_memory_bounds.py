@@ -3,6 +3,8 @@
 import asyncio
 import gc
 
+import pytest
+
 from dev.simulation.cluster.story import story
 from pegel.protocol.messages.produce import ProduceRequest
 from pegel_broker.addons.queues.leader import batch_cache
@@ -33,6 +35,7 @@ def test_a_write_that_waits_for_followers_does_not_keep_its_records():
         told.until_healthy()
 
 
+@pytest.mark.ci
 def test_a_queue_with_a_backlog_in_many_partitions_caches_only_some(monkeypatch):
     monkeypatch.setattr(batch_cache, "CACHED_BYTES_MAX", 50_000)
     jobs = [b"%1000d" % number for number in range(200)]

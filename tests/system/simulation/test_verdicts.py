@@ -11,7 +11,6 @@ import pytest
 import pegel
 from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.story import Story, story
-from dev.support.tiers import marked
 from pegel_broker.monitoring.http.views import node_view, readiness
 from pegel_broker.node.run import service_status
 from pegel_tools.addons.page.live import Live
@@ -122,7 +121,8 @@ def _page(told: Story, is_outdated: Callable[[], bool] = lambda: False) -> Live:
     return Live(open_client, clock, is_outdated=is_outdated)
 
 
-@pytest.mark.parametrize("survivor", marked([1, 2, 3], pytest.mark.ci, except_for=[1]))
+@pytest.mark.ci
+@pytest.mark.parametrize("survivor", [1, 2, 3])
 def test_the_page_does_not_blame_the_disk_of_the_last_broker(survivor: int) -> None:
     with story() as told:
         page = _page(told)

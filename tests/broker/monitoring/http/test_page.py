@@ -172,6 +172,7 @@ async def test_a_node_without_known_brokers_shows_no_other_cluster(
         assert "yet to hear of a broker" in json.loads(told)["error"]
 
 
+@pytest.mark.ci
 @pytest.mark.process
 def test_a_node_does_not_import_the_page_or_the_client_at_its_start() -> None:
     """They would take a tenth of an idle broker's memory."""

@@ -57,6 +57,7 @@ def test_a_question_is_answered_with_an_error() -> None:
     assert nothing.error_code == CODE
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("key", [key for key in APIS if key != ApiKey.API_VERSIONS])
 def test_every_request_can_fail(key: int) -> None:
     """The answer can be sent, in the oldest version and in the newest."""

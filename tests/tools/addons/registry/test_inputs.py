@@ -195,6 +195,7 @@ def test_parameters(line, body, expected):
         assert f"`{name}" in LISTED
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("line", "body", "name", "value", "expected"), FIELDS)
 def test_fields(line, body, name, value, expected):
     assert outcome(observed(line, body), observed(line, body | {name: value})) == expected
