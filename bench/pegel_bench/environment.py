@@ -6,6 +6,7 @@ import os
 import platform
 import time
 from datetime import UTC, datetime
+from functools import cache
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
@@ -37,6 +38,7 @@ def environment() -> dict[str, object]:
     }
 
 
+@cache
 def copy_gb_per_s() -> float:
     """How fast one core copies memory that is in no cache: the best of a few attempts.
 
