@@ -303,6 +303,7 @@ def test_the_replicas_of_a_partition_are_on_different_hosts(tmp_path: Path) -> N
             node.wait()
 
 
+@pytest.mark.ci
 @pytest.mark.process
 @pytest.mark.skipif(sys.platform != "linux", reason="elsewhere there is only one loopback address")
 def test_three_hosts_start_from_their_files_and_restart(tmp_path: Path) -> None:

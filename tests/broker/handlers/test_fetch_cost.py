@@ -53,6 +53,7 @@ async def test_unchanged_partitions_are_not_read_again(monkeypatch, has_session)
         assert not len(node.node.broker.fetch_sessions)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("seed", range(3))
 async def test_an_old_connection_gets_what_a_new_one_gets(seed):
     rng = Random(seed)

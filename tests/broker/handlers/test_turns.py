@@ -35,6 +35,7 @@ def _offsets_of(groups: int) -> OffsetFetchRequest:
     )
 
 
+@pytest.mark.ci
 async def test_ten_times_the_offsets_take_more_turns_and_not_longer_ones() -> None:
     async with node_with_coordinator() as (_, client):
         await commit(client, 7, group="g39")

@@ -78,6 +78,7 @@ async def _clean_all(cleaner: Cleaner) -> int:
     return passes
 
 
+@pytest.mark.ci
 @pytest.mark.interpreted
 def test_ten_times_the_keys_cost_ten_times_as_much(cost: Counter[str]) -> None:
     async def measure(keys: int) -> Counter[str]:

@@ -49,6 +49,7 @@ async def _result(found: Reading) -> ReadResult:
     return result
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("memory_bytes", [0, None])
 @pytest.mark.parametrize("is_compacted", [False, True])
 async def test_ten_times_the_reads_take_more_turns_and_not_longer_ones(

@@ -71,6 +71,7 @@ async def test_min_bytes_makes_brokers_wait_for_more(site):
         assert sum(map(len, await consumer.next_batches(timeout=1.0))) == 2
 
 
+@pytest.mark.ci
 @simulated
 async def test_a_slow_reader_gets_no_more_than_it_can_finish_as_a_member(site):
     await site.write(b"order", count=300)

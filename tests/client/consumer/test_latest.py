@@ -34,6 +34,7 @@ async def test_another_clients_offsets_do_not_make_old_partitions_new(site, capl
     assert "orders-1 at 7, orders-2 at 7" in warning.message
 
 
+@pytest.mark.ci
 @simulated
 async def test_a_wider_pattern_starts_old_topics_at_their_end_and_then_owes_new_ones(site):
     await site.client.create_topic("offers", partitions=1)
@@ -55,6 +56,7 @@ async def test_a_group_that_was_taken_over_owes_the_partitions_added_since(site)
     assert await _read_as_group(site, "orders") == [b"backfill"]
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("topic", ["orders", "offers"])
 @simulated
 async def test_a_start_that_was_never_saved_is_the_time_at_which_the_group_began(site, topic):

@@ -46,6 +46,7 @@ async def test_skipped_records_are_logged_with_their_offsets(site, caplog):
     assert 'offset 3 is not in the log; offset_reset="latest" skips to offset 100' in skipped
 
 
+@pytest.mark.ci
 @simulated
 async def test_an_unreachable_leader_is_named_once_with_its_address(site, caplog):
     site.cluster.network.cut("client", "n2")

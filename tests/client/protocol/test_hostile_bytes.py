@@ -57,6 +57,7 @@ def test_any_bytes(data: bytes) -> None:
     read_request(data)
 
 
+@pytest.mark.ci
 @settings(
     max_examples=500,
     suppress_health_check=list(HealthCheck),

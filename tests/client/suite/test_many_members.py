@@ -39,6 +39,7 @@ async def test_many_members_share_as_many_partitions(system: System, count: int)
             await asyncio.gather(*(m.close() for m in members))
 
 
+@pytest.mark.ci
 async def test_1000_groups_are_listed_and_described(system: System) -> None:
     name = f"groups-{uuid.uuid4().hex[:10]}"
     async with AsyncClient(system.bootstrap) as client:

@@ -189,6 +189,7 @@ async def test_the_next_controller_fences_a_broker_that_died_with_the_last(
         assert not alive.image.brokers[2].fenced
 
 
+@pytest.mark.ci
 def test_restarted_controllers_have_all_metadata(tmp_path: Path) -> None:
     async def first() -> None:
         async with running_cluster(tmp_path) as cluster:

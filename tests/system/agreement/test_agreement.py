@@ -92,9 +92,8 @@ CHANGES = {
 }
 
 
-@pytest.mark.parametrize(
-    "name", marked(CHANGES, pytest.mark.ci, except_for=["another replica is elected"])
-)
+@pytest.mark.ci
+@pytest.mark.parametrize("name", CHANGES)
 def test_a_changed_rule_is_detected(name: str) -> None:
     story, where, old, new, line = CHANGES[name]
     script = SCRIPTS[story]
@@ -103,6 +102,7 @@ def test_a_changed_rule_is_detected(name: str) -> None:
     assert line in set(found) - set(_transcript(script)), "\n".join(found)
 
 
+@pytest.mark.ci
 def test_a_changed_setting_is_detected() -> None:
     """The script of an unclean election cannot finish if those are disabled."""
     script = SCRIPTS["unclean"]

@@ -114,6 +114,7 @@ def test_every_broker_is_described(driver: Driver, clients: Clients) -> None:
         assert ids == sorted(clients.local.nodes)
 
 
+@pytest.mark.ci
 def test_killing_a_leader_loses_nothing(driver: Driver, clients: Clients, topic: str) -> None:
     """With three brokers another one takes over; a single one is restarted."""
     cluster = clients.local

@@ -37,6 +37,7 @@ def connect(cluster: LocalCluster, who: object = None) -> pegel.Client:
     return pegel.Client(cluster.bootstrap, credentials=credentials, options=OPTIONS)  # type: ignore[arg-type]
 
 
+@pytest.mark.ci
 def test_replication_and_groups_work(cluster: LocalCluster) -> None:
     """All internal traffic of the cluster, and a client with all its connections."""
     with connect(cluster) as client:

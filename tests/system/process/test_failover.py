@@ -107,6 +107,7 @@ def test_a_paused_leader_rejects_writes_when_it_resumes(cluster: LocalCluster) -
     writer.assert_nothing_lost(cluster.bootstrap)
 
 
+@pytest.mark.ci
 def test_a_paused_controller_is_replaced(cluster: LocalCluster) -> None:
     active = cluster.active_controller()
     topic = _topic_led_by(cluster, "pause-controller", active)

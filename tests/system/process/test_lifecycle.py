@@ -93,9 +93,8 @@ def _ports_of(ready: dict[str, Any]) -> Ports:
     return ports
 
 
-@pytest.mark.parametrize(
-    "number", [signal.SIGTERM, pytest.param(signal.SIGINT, marks=pytest.mark.ci)]
-)
+@pytest.mark.ci
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 def test_a_start_prints_one_ready_line_and_a_stop_is_clean(
     tmp_path: Path, number: signal.Signals
 ) -> None:

@@ -326,6 +326,7 @@ def test_damage_ends_once_its_records_are_deleted(site: Site) -> None:
     site.until(lambda: not any(site.replicas(n).repairs.damaged() for n in site.nodes))
 
 
+@pytest.mark.ci
 def test_the_background_pass_goes_on_after_a_restart(monkeypatch) -> None:
     monkeypatch.setattr(background_pass, "START_DELAY", 8.0)
     monkeypatch.setattr(background_pass, "SAVE_INTERVAL", 0.0)

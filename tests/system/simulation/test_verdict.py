@@ -191,6 +191,7 @@ def _claims(verdict: dict[str, Any]) -> dict[str, int]:
     return {kind: headline["about"][kind] for kind in ("nothing", "without_all")}
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "failure",
     [
@@ -199,9 +200,9 @@ def _claims(verdict: dict[str, Any]) -> dict[str, int]:
         two_dead_brokers,
         pytest.param(a_host_that_vanishes, marks=pytest.mark.nightly),
         pytest.param(a_full_disk, marks=pytest.mark.nightly),
-        pytest.param(a_disk_that_hangs, marks=pytest.mark.ci),
+        a_disk_that_hangs,
         pytest.param(a_slow_disk, marks=pytest.mark.nightly),
-        pytest.param(no_majority, marks=pytest.mark.ci),
+        no_majority,
         pytest.param(a_cut_link, marks=pytest.mark.nightly),
     ],
 )

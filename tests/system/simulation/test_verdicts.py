@@ -144,6 +144,7 @@ def test_the_page_names_a_disk_that_hangs() -> None:
         assert ("disk stuck", node_id) in _page_problems(told, page, 2.4)
 
 
+@pytest.mark.ci
 def test_the_page_of_a_node_that_is_cut_off_says_that_it_may_be_out_of_date() -> None:
     with story(shape=Shape(nodes=4)) as told:
         node = told.cluster.nodes[4].node

@@ -12,7 +12,6 @@ from dev.simulation.cluster.impairments import cut_off, separate_controllers
 from dev.simulation.cluster.story import story
 from dev.simulation.cluster.transport import ANY_PORT
 from dev.support.replicas import batch
-from dev.support.tiers import marked
 from pegel.admin.events import BROKER_FENCED
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
@@ -194,8 +193,9 @@ def test_a_leader_that_was_replaced_while_it_stalled_acknowledges_nothing():
         assert error_of(told, produce_at(told, old, acks=1)) is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-@pytest.mark.parametrize("cut", marked(PORTS, pytest.mark.ci, except_for=["all"]))
-@pytest.mark.parametrize("acks", ["all", pytest.param(1, marks=pytest.mark.ci)])
+@pytest.mark.ci
+@pytest.mark.parametrize("cut", PORTS)
+@pytest.mark.parametrize("acks", ["all", 1])
 def test_an_isolated_leader_sends_its_producers_away(cut, acks):
     """It cannot know the new leader, and clients keep asking the broker they are connected to."""
     with story() as told:

@@ -82,6 +82,7 @@ def test_any_plan_is_sound(cluster: tuple[list[BrokerLoad], list[PartitionLoad]]
     assert found.after == again.before
 
 
+@pytest.mark.ci
 @settings(max_examples=300)
 @given(cluster=clusters(racks=False))
 def test_without_racks_counts_and_leaders_get_within_one(

@@ -45,6 +45,7 @@ def test_a_table_that_fits_is_printed_in_one_part_and_markup_stays_text():
     assert [line.split() for line in lines if line.strip(" ─")] == [["name", "n"], ["[red]a", "1"]]
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("workload", table.COLUMNS)
 def test_the_tables_of_each_benchmark_fit_80_columns(workload):
     figures = dict.fromkeys((column[0] for column in table.COLUMNS[workload]), 1_234_567.0)

@@ -185,6 +185,7 @@ def outcome(without, given):
     return EFFECT if given[0] == 200 else REFUSED if given[0] in {400, 422} else given
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("line", "body", "expected"), PARAMETERS, ids=[p[0] for p in PARAMETERS])
 def test_parameters(line, body, expected):
     without = observed(line, body)
