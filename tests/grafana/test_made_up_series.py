@@ -105,6 +105,37 @@ def test_the_same_count_after_a_gap_is_news_only_after_a_restart(
     check(tmp_path, given, (140, f"max_over_time({firing(alert)}[70m])", fires))
 
 
+@pytest.mark.parametrize(
+    "active",
+    [
+        ("1x5 0x9", "0x15", "0x7 1x7"),
+        ("1x6 0x8", "0x5 1 1 0x7", "0x6 1x8"),
+    ],
+    ids=["none seen", "two seen"],
+)
+def test_handovers_between_the_scrapes_of_different_nodes_raise_no_alert(tmp_path, active):
+    """A rolling restart moves the active controller twice within two minutes."""
+    given = {}
+    for instance, values in zip("abc", active, strict=True):
+        given[series("pegel_controller_active", instance)] = values
+        given[series("pegel_raft_leader_id", instance)] = "0x5 1 2x8"
+        given[series("pegel_metadata_outdated", instance)] = "0x15"
+    alerts = firing("NoActiveController"), firing("SeveralActiveControllers")
+    check(tmp_path, given, *((15, f"max_over_time({alert}[15m])", None) for alert in alerts))
+
+
+@pytest.mark.parametrize(
+    ("leader", "outdated"), [(-1, 0), (1, 1)], ids=["no leader", "leader does not answer"]
+)
+def test_a_missing_active_controller_needs_only_one_kind_of_evidence(tmp_path, leader, outdated):
+    given = {
+        series("pegel_controller_active"): "0x5",
+        series("pegel_raft_leader_id"): f"{leader}x5",
+        series("pegel_metadata_outdated"): f"{outdated}x5",
+    }
+    check(tmp_path, given, (2, firing("NoActiveController"), 1))
+
+
 def test_brokers_report_that_the_only_controller_is_dead(tmp_path):
     """At first, one broker is merely cut off."""
     given = {

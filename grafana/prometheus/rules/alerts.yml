@@ -42,10 +42,11 @@ groups:
           description: 'All have left its targets, or their job is not called pegel. No other alert can begin.'
           runbook: docs/runbook.md#pegelclustermissing
 
+      # Nodes are scraped at different moments, so the scrapes can miss a leader that the others know.
       # If all controllers are dead, only the brokers can tell.
       - alert: PegelNoActiveController
         expr: |
-          sum by (cluster, job) (pegel_controller_active) == 0
+          sum by (cluster, job) (pegel_controller_active) == 0 unless max by (cluster, job) (pegel_raft_leader_id) >= 0
           or min by (cluster, job) (pegel_metadata_outdated) == 1
         for: 15s
         keep_firing_for: 5m
@@ -56,8 +57,9 @@ groups:
           description: 'Elections, new topics and ISR changes are impossible. A partition can be written until one of its in-sync replicas fails.'
           runbook: docs/runbook.md#pegelnoactivecontroller
 
+      # A new leader counts only after a minute, when its predecessor has been scraped again.
       - alert: PegelSeveralActiveControllers
-        expr: sum by (cluster, job) (pegel_controller_active) > 1
+        expr: sum by (cluster, job) (pegel_controller_active and pegel_controller_active offset 1m == 1) > 1
         for: 15s
         keep_firing_for: 5m
         labels:
