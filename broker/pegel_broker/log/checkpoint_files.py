@@ -42,7 +42,7 @@ STRAY_DIRECTORY_SUFFIX = "-stray"
 _VERSION = "0"
 _MAX_DIRECTORY_NAME = 255
 _DIRECTORY = re.compile(r"([a-zA-Z0-9._-]+)(?:-|\++)(\d+)\Z")
-_DELETED_DIRECTORY = re.compile(rf".+-\d+\.[0-9a-f]{{32}}{DELETED_DIRECTORY_SUFFIX}\Z")
+_RENAMED_DIRECTORY = re.compile(r".+-\d+\.[0-9a-f]{32}(-[a-z]+)\Z")
 _SEGMENT = re.compile(r"(\d{20})(\.\w+)\Z")
 _PROPERTY_SPECIAL = re.compile(r"([\\:=#! ])")
 _PROPERTY_ESCAPES = re.compile(r"\\(.)")
@@ -202,19 +202,20 @@ def parse_directory_name(name: str) -> tuple[str, int] | None:
     return (match.group(1), int(match.group(2))) if match else None
 
 
-def renamed_directory_name(topic: str, partition: int, unique: str, ending: str) -> str:
+def renamed_directory_name(topic: str, partition: int, unique: int, ending: str) -> str:
     """Return the directory name ``topic-partition.unique``, followed by ``ending``.
 
-    ``ending`` is a suffix such as ``-delete``. As in Kafka, the topic is shortened if the name
-    would be too long for a directory.
+    ``unique`` is written as 32 hexadecimal digits, and ``ending`` is a suffix such as ``-delete``.
+    As in Kafka, the topic is shortened if the name would be too long for a directory.
     """
-    suffix = f"-{partition}.{unique}{ending}"
+    suffix = f"-{partition}.{unique:032x}{ending}"
     return topic[: _MAX_DIRECTORY_NAME - len(suffix)] + suffix
 
 
-def is_deleted_directory(name: str) -> bool:
-    """Whether a broker has given this name to the directory of a deleted log."""
-    return _DELETED_DIRECTORY.match(name) is not None
+def renamed_directory_ending(name: str) -> str | None:
+    """Return the ending of a name from ``renamed_directory_name``, or None for any other name."""
+    match = _RENAMED_DIRECTORY.match(name)
+    return match.group(1) if match else None
 
 
 def segment_name(base_offset: int, suffix: str = LOG_SUFFIX) -> str:

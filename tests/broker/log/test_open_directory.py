@@ -96,7 +96,7 @@ def test_an_unreadable_checkpoint_is_not_taken_for_an_empty_one(disk):
     assert_refused_and_untouched(disk)
 
 
-def test_only_folders_of_deleted_logs_are_listed_for_removal(disk):
+def test_only_folders_that_a_broker_renamed_are_removed_or_reported(disk):
     deleted, stray = f"/logs/a-0.{1:032x}-delete", f"/logs/b-0.{2:032x}-stray"
     for folder in (
         deleted,
@@ -104,6 +104,8 @@ def test_only_folders_of_deleted_logs_are_listed_for_removal(disk):
         "/logs/lost+found",
         "/logs/t-0.do-not-delete",
         "/logs/backup-2026.12-delete",
+        "/logs/notes-on-a-stray",
+        f"/logs/c-0.{3:032x}-future",
         "/logs/do-not-delete-0",
     ):
         disk.make_directories(folder)

@@ -14,6 +14,7 @@ from pegel.runtime.reserved_space import ReservedSpace
 from pegel_broker.log.checkpoint_files import (
     CLEAN_SHUTDOWN_FILE,
     CLEANER_FILE,
+    DELETED_DIRECTORY_SUFFIX,
     HIGH_WATERMARK_FILE,
     LOCK_FILE,
     LOG_START_FILE,
@@ -29,8 +30,8 @@ from pegel_broker.log.checkpoint_files import (
     encode_offsets,
     encode_properties,
     encode_uuid,
-    is_deleted_directory,
     parse_directory_name,
+    renamed_directory_ending,
 )
 from pegel_broker.log.errors import CorruptLogError, LogDirectoryError
 from pegel_broker.log.loading.load import (
@@ -158,10 +159,10 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
     progress.logs = sum(parse_directory_name(name) is not None for name in names)
     for name in names:
         folder = f"{path}/{name}"
-        if is_deleted_directory(name):
+        ending = renamed_directory_ending(name)
+        if ending == DELETED_DIRECTORY_SUFFIX:
             opened.to_remove.append(folder)
-            continue
-        if name.endswith(STRAY_DIRECTORY_SUFFIX):
+        elif ending == STRAY_DIRECTORY_SUFFIX:
             opened.set_aside.append(folder)
         parsed = parse_directory_name(name)
         if parsed is None:

@@ -45,7 +45,7 @@ def remove_directory(
     segments = list(state.segments.all)
     for segment in segments:
         directory.handles.drop_reader(segment)
-    unique = f"{checkpoints.next_unique():032x}"
+    unique = checkpoints.next_unique()
     ending = STRAY_DIRECTORY_SUFFIX if keeps_files else DELETED_DIRECTORY_SUFFIX
     name = name or renamed_directory_name(state.topic, state.partition, unique, ending)
     target = f"{directory.path}/{name}"

@@ -62,7 +62,7 @@ class LogTruncation:
         if not truncation.keeps_copy or state.truncation is not truncation:
             self._lower_checkpoints()
             return
-        unique = f"{self._checkpoints.next_unique():032x}"
+        unique = self._checkpoints.next_unique()
         # The copy has the ``-delete`` suffix until it is complete. So if the process dies earlier,
         # the next start removes the incomplete copy.
         incomplete, target = (

@@ -45,7 +45,7 @@ class OldFiles:
 
     def add(self, key: Key, log: PartitionLog, epoch: int | None, finding: str) -> str:
         """Note a repair in the journal, and return the name for the folder of ``log``."""
-        unique = f"{log.checkpoints.next_unique():032x}"
+        unique = log.checkpoints.next_unique()
         name = renamed_directory_name(log.topic, log.partition, unique, STRAY_DIRECTORY_SUFFIX)
         repair = Repair(self._clock.wall_ms(), name, epoch, finding)
         self._journal.repairs.setdefault(key, []).append(repair)
