@@ -6,7 +6,6 @@ import os
 import platform
 import time
 from datetime import UTC, datetime
-from functools import cache
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
@@ -38,7 +37,6 @@ def environment() -> dict[str, object]:
     }
 
 
-@cache
 def copy_gb_per_s() -> float:
     """How fast one core copies memory that is in no cache: the best of a few attempts.
 

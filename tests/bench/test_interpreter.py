@@ -31,7 +31,6 @@ def test_a_distributions_debug_build_is_not_trusted():
 @pytest.mark.parametrize(("is_optimized", "notes"), [(True, []), (False, [interpreter.NOTE])])
 def test_a_result_records_the_build_and_notes_a_slow_one(monkeypatch, is_optimized, notes):
     monkeypatch.setattr(environment, "is_optimized", lambda: is_optimized)
-    monkeypatch.setattr(environment, "copy_gb_per_s", float)
     result = replace(report(), environment=environment.environment())
     assert result.environment["python_optimized"] is is_optimized
     assert result.notes == notes
