@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import faulthandler
 import os
 import shutil
 import signal
@@ -75,7 +76,8 @@ def conduct(campaign: Callable[[Path], Sequence[str]]) -> int:
 def in_background(work: Callable[[threading.Event], object]) -> Iterator[Callable[[], None]]:
     """Run ``work`` in a thread. At the end of the block its event is set, and it has to return.
 
-    Yields a function that raises ClusterError if ``work`` has failed; so does the end of the block.
+    Yields a function that raises ClusterError if ``work`` has failed. So does the end of the block,
+    and also if ``work`` does not return in time.
     """
     stopped, errors = threading.Event(), list[Exception]()
 
@@ -95,7 +97,11 @@ def in_background(work: Callable[[threading.Event], object]) -> Iterator[Callabl
         yield check
     finally:
         stopped.set()
-    thread.join()
+    # The work may itself wait for TIMEOUT, and then has a better message.
+    thread.join(2 * TIMEOUT)
+    if thread.is_alive():
+        faulthandler.dump_traceback()
+        raise ClusterError("work in the background does not return; the stacks are above")
     check()
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import tempfile
+import threading
 from contextlib import nullcontext
 from random import Random
 from unittest.mock import AsyncMock, MagicMock, Mock
@@ -11,6 +12,7 @@ from unittest.mock import AsyncMock, MagicMock, Mock
 import pytest
 
 import pegel
+from dev.campaigns import runner
 from dev.campaigns.exactly_once.expected import copied, counted, joined
 from dev.campaigns.one_of_many import __main__ as one_of_many
 from dev.campaigns.one_of_many.journal import STEPS, Entry
@@ -112,6 +114,20 @@ def test_there_is_at_least_one_fault_and_each_one_ends(overlap):
 def test_an_error_in_the_background_is_raised():
     with pytest.raises(ClusterError, match="ZeroDivisionError"), in_background(lambda _: 1 / 0):
         pass
+
+
+def test_work_in_the_background_that_hangs_fails_and_shows_where(monkeypatch, capfd):
+    began, released = threading.Event(), threading.Event()
+
+    def deaf_work(_stopped):
+        began.set()
+        released.wait()
+
+    monkeypatch.setattr(runner, "TIMEOUT", 0)
+    with pytest.raises(ClusterError), in_background(deaf_work):
+        began.wait()
+    released.set()
+    assert "deaf_work" in capfd.readouterr().err
 
 
 def test_only_a_failed_campaign_keeps_its_logs(monkeypatch, tmp_path, capsys):
