@@ -8,11 +8,16 @@ import inspect
 import itertools
 from random import Random
 
+import pytest
+
 import pegel
 from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.story import story
 
 SHAPE = Shape(settings={"group.initial.rebalance.delay.ms": "100"})
+protocols = pytest.mark.parametrize(
+    "protocol", ["consumer", pytest.param("classic", marks=pytest.mark.ci)]
+)
 
 
 class Site:

@@ -11,12 +11,9 @@ import pytest
 
 import pegel
 from pegel.consumer.beginning import Beginning
-from tests.client.consumer.simulated import read, simulated
+from tests.client.consumer.simulated import protocols, read, simulated
 from tests.client.sync.served import served
 
-protocols = pytest.mark.parametrize(
-    "protocol", ["consumer", pytest.param("classic", marks=pytest.mark.ci)]
-)
 MANUAL = {"commit": "manual", "offset_reset": "earliest"}
 
 

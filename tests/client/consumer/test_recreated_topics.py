@@ -8,14 +8,11 @@ import pytest
 
 import pegel
 from dev.support.tiers import marked
-from tests.client.consumer.simulated import read, simulated
+from tests.client.consumer.simulated import protocols, read, simulated
 
 # With a full buffer, a consumer sends no fetch whose response could tell it of the deletion.
 LAGGING = {"offset_reset": "earliest", "max_records": 10, "prefetch_bytes": 1024}
 NEW = [b"new"] * 100
-protocols = pytest.mark.parametrize(
-    "protocol", ["consumer", pytest.param("classic", marks=pytest.mark.ci)]
-)
 
 
 async def recreate(site):
