@@ -13,6 +13,7 @@ import pytest
 
 import pegel
 from dev.support.node import free_port
+from dev.support.tiers import marked
 
 IMAGE = Path(__file__).resolve().parents[2] / "deploy/image"
 COMMON = {
@@ -77,9 +78,8 @@ MODULES = {
 # Node's module calls the same as Java's for Confluent's image, with and without ZooKeeper.
 
 
-@pytest.mark.ci
 @pytest.mark.process
-@pytest.mark.parametrize("module", MODULES)
+@pytest.mark.parametrize("module", marked(MODULES, pytest.mark.ci, except_for=["java"]))
 def test_a_module_starts_the_image(module: str, tmp_path: Path) -> None:
     """The script runs on the files of the image, in a folder in place of the root directory."""
     environment, ready, script = MODULES[module]

@@ -10,6 +10,7 @@ import pytest
 
 from dev.support.logs import NOW, TOPIC_ID, Harness, batch, config, drain, read, read_all, settle
 from dev.support.memory_disk import MemoryFile
+from dev.support.tiers import marked
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime.disk import RealDisk
@@ -77,10 +78,9 @@ async def test_a_check_finds_wrong_index_entries(suffix: str, wanted) -> None:
     assert missed == ([11, 23] if suffix == ".timeindex" else [])
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("policy", ["delete", "compact"])
 @pytest.mark.parametrize("suffix", [".log", ".index"])
-@pytest.mark.parametrize("start", [0, 2, 6, 8])
+@pytest.mark.parametrize("start", marked([0, 2, 6, 8], pytest.mark.ci, except_for=[2]))
 async def test_a_read_neither_changes_nor_skips_records(
     policy: str, suffix: str, start: int
 ) -> None:

@@ -294,9 +294,10 @@ async def test_a_job_that_ends_the_event_loop_uses_up_its_deliveries() -> None:
         assert (await errors_of(real)).keys() == {b"job"}
 
 
-@pytest.mark.ci
 @pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
-@pytest.mark.parametrize("decorator", ["drops", "drops in a task", "runs"])
+@pytest.mark.parametrize(
+    "decorator", marked(["drops", "drops in a task", "runs"], pytest.mark.ci, except_for=["drops"])
+)
 async def test_a_coroutine_that_a_decorator_drops_has_not_done_its_job(decorator: str) -> None:
     async def send(job: pegel.Job) -> None:
         done.append(job.value)
