@@ -125,13 +125,15 @@ def test_handovers_between_the_scrapes_of_different_nodes_raise_no_alert(tmp_pat
 
 
 @pytest.mark.parametrize(
-    ("leader", "outdated"), [(-1, 0), (1, 1)], ids=["no leader", "leader does not answer"]
+    ("leader", "outdated"), [(-1, 1), (1, 0)], ids=["no leader", "leader never becomes active"]
 )
-def test_a_missing_active_controller_needs_only_one_kind_of_evidence(tmp_path, leader, outdated):
+def test_dedicated_controllers_without_an_active_one_raise_the_alert(tmp_path, leader, outdated):
+    """A dedicated controller counts as up to date while it knows a leader."""
     given = {
         series("pegel_controller_active"): "0x5",
         series("pegel_raft_leader_id"): f"{leader}x5",
         series("pegel_metadata_outdated"): f"{outdated}x5",
+        series("pegel_metadata_outdated", "broker"): "1x5",
     }
     check(tmp_path, given, (2, firing("NoActiveController"), 1))
 

@@ -42,11 +42,11 @@ groups:
           description: 'All have left its targets, or their job is not called pegel. No other alert can begin.'
           runbook: docs/runbook.md#pegelclustermissing
 
-      # Nodes are scraped at different moments, so the scrapes can miss a leader that the others know.
+      # Nodes are scraped at different moments, so the scrapes can miss a controller that answers all nodes.
       # If all controllers are dead, only the brokers can tell.
       - alert: PegelNoActiveController
         expr: |
-          sum by (cluster, job) (pegel_controller_active) == 0 unless max by (cluster, job) (pegel_raft_leader_id) >= 0
+          sum by (cluster, job) (pegel_controller_active) == 0 unless max by (cluster, job) (pegel_metadata_outdated) == 0
           or min by (cluster, job) (pegel_metadata_outdated) == 1
         for: 15s
         keep_firing_for: 5m
@@ -66,7 +66,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $value }} controllers of {{ $labels.cluster }} report that they are active'
-          description: 'Only one may be active. While leadership moves, two may appear for one scrape.'
+          description: 'Only one may be active, but several have been for more than a minute.'
           runbook: docs/runbook.md#pegelseveralactivecontrollers
 
       - alert: PegelOfflinePartitions
