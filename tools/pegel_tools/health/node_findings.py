@@ -47,7 +47,7 @@ def set_aside_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
         )
         command = (
             f"on its host, pegel backup salvage PLACE {shlex.quote(directory)}; restore what you "
-            "need, then remove the folders that end in -stray"
+            "need, then remove the folders called TOPIC-PARTITION.ID-stray"
         )
         about: dict[str, object] = {
             "broker": node.node_id,
