@@ -8,11 +8,14 @@ servers watch with the unchanged rules; one scrapes every five seconds, and one 
 from __future__ import annotations
 
 import argparse
+import itertools
+import json
+import signal
 import socket
 import sys
 import time
-from collections.abc import Mapping
-from contextlib import ExitStack, closing, suppress
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from threading import Event
@@ -20,7 +23,7 @@ from threading import Event
 from confluent_kafka import Consumer, Producer
 
 import pegel
-from dev.campaigns.runner import conduct, http_request, in_background, say, until
+from dev.campaigns.runner import Program, conduct, http_request, in_background, say, until
 from dev.install_programs import install
 from dev.support.prometheus import Stack
 from pegel.runtime.parsing.addresses import parse_address
@@ -40,11 +43,18 @@ def _write(settings: Settings, stopped: Event) -> None:
     producer.flush(30)
 
 
-def _read(settings: Settings, stopped: Event) -> None:
-    with closing(Consumer({**settings, "group.id": "billing"})) as consumer:
-        consumer.subscribe(["orders"])
-        while not stopped.is_set():
-            consumer.poll(1)
+@contextmanager
+def _reading(settings: Settings, log: Path) -> Iterator[None]:
+    """Run a consumer, and stop it as a deployment does: with SIGTERM, and later with SIGKILL."""
+    member = json.dumps({**settings, "group.id": "billing"})
+    command = [sys.executable, "-m", "dev.campaigns.ordinary_life.consumer", member]
+    with Program(command, log, stop_with=signal.SIGTERM) as consumer:
+        yield
+        consumer.check_running()
+    if consumer.process.returncode == -signal.SIGKILL:
+        say(f"{consumer} did not close in time, and was killed (see librdkafka's issue 4884)")
+    elif consumer.process.returncode:
+        consumer.check_running()
 
 
 def _check_ports(cluster: LocalCluster, stopped: Event) -> None:
@@ -77,9 +87,9 @@ def _is_in_sync(address: str) -> bool:
     return False
 
 
-def _live(cluster: LocalCluster, clients: ExitStack, seconds: float) -> None:
+def _live(cluster: LocalCluster, clients: ExitStack, seconds: float, folder: Path) -> None:
     """The events come early, because the slowest alerts take a quarter of an hour."""
-    began = time.monotonic()
+    began, numbers = time.monotonic(), itertools.count()
     settings: Settings = {
         "bootstrap.servers": cluster.bootstrap,
         "security.protocol": "SSL",
@@ -93,7 +103,7 @@ def _live(cluster: LocalCluster, clients: ExitStack, seconds: float) -> None:
 
     def start_consumer() -> ExitStack:
         consumer = clients.enter_context(ExitStack())
-        consumer.enter_context(in_background(partial(_read, settings)))
+        consumer.enter_context(_reading(settings, folder / f"consumer-{next(numbers)}.log"))
         return consumer
 
     with pegel.Client(cluster.bootstrap, tls=cluster.authority) as client:
@@ -140,7 +150,7 @@ def run(minutes: float, folder: Path) -> list[str]:
             )
             for interval in SCRAPE_SECONDS
         }
-        _live(cluster, running, 60 * minutes)
+        _live(cluster, running, 60 * minutes, folder)
         return [text for interval, stack in stacks.items() for text in _findings(stack, interval)]
 
 
