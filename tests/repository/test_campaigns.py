@@ -21,6 +21,7 @@ RUN_BY_TESTS = {
 STARTED_BY_CAMPAIGNS = {
     "exactly_once.loops",
     "one_of_many.worker",
+    "ordinary_life.consumer",
     "sinks.loops",
     "uneventful_day.applications",
 }
