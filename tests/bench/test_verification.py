@@ -10,9 +10,9 @@ from pegel_bench.load.spec import LoadResult
 WHOLE = {"lost": 0, "beyond_end": 0, "doubled": 0, "unreplicated": 0, "deleted": 0}
 
 
-def checked(monkeypatch, acks, **found):
+def checked(monkeypatch, acks, earlier=None, **found):
     monkeypatch.setattr(verification, "verify", lambda *_: SimpleNamespace(**WHOLE | found))
-    spec, result = SimpleNamespace(verify=True, topic="t", acks=acks), LoadResult()
+    spec, result = SimpleNamespace(verify=True, topic="t", acks=acks), earlier or LoadResult()
     verification.check(None, spec, None, SimpleNamespace(records=100), result)
     return result
 
@@ -31,3 +31,9 @@ def test_a_missing_tail_is_excused_only_without_acknowledgements(
 def test_a_load_is_verified_only_if_every_record_could_be_looked_up(monkeypatch, unseen):
     assert checked(monkeypatch, 0).verified
     assert not checked(monkeypatch, 0, **unseen).verified
+
+
+def test_a_clean_check_does_not_erase_earlier_findings(monkeypatch):
+    earlier = checked(monkeypatch, -1, lost=7, doubled=3)
+    result = checked(monkeypatch, -1, earlier)
+    assert (result.lost, result.doubled) == (7, 3)

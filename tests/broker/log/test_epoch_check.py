@@ -5,7 +5,8 @@ from __future__ import annotations
 
 import pytest
 
-from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, settle
+from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, reopen, settle
+from pegel_broker.log.checkpoint_files import encode_epochs
 
 EPOCHS = f"{PATH}/t-0/leader-epoch-checkpoint"
 
@@ -88,3 +89,20 @@ async def test_an_epoch_without_records_is_dropped_when_older_records_are_copied
     assert again is not None
     assert (again.offline, again.epochs.entries()) == (None, [(1, 0)])
     await manager.close()
+
+
+async def test_an_epoch_keeps_its_start_if_compaction_has_removed_its_first_batch() -> None:
+    harness = Harness()
+    manager = await harness.manager(config(segment_bytes=300))
+    log = manager.create("t", 0, TOPIC_ID)
+    log.append_as_leader(batch(2), 1, NOW)
+    after_gap = batch(3, base_offset=5)
+    after_gap[12:16] = (2).to_bytes(4, "big")
+    log.append_as_follower(after_gap)
+    for _ in range(9):  # A start takes the epochs of the last batches from the batches themselves.
+        log.append_as_leader(batch(2), 2, NOW)
+    await settle(log)
+    await manager.close()
+    harness.disk.write_file(EPOCHS, encode_epochs([(1, 0), (2, 2)]))
+    _, again = await reopen(harness.disk)
+    assert (again.offline, again.epochs.entries()) == (None, [(1, 0), (2, 2)])

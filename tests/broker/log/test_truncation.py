@@ -24,6 +24,7 @@ from dev.support.logs import (
 )
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.log import LogError, PartitionLog
+from pegel_broker.log.write.cutting import Cut
 
 
 async def _log(harness: Harness, count: int = 10, **settings: int | str) -> PartitionLog:
@@ -329,3 +330,24 @@ async def test_a_truncation_can_set_aside_exactly_what_it_removes(offset: int) -
     assert log.log_end_offset == offset
     assert batches_in(log.folder) + batches_in(folder) == before
     assert harness.disk.exists(f"{folder}/partition.metadata")
+
+
+async def test_segments_that_a_cut_has_removed_do_not_return_after_a_power_failure() -> None:
+    """The log would have a hole between the cut and those segments."""
+    harness = Harness()
+    log = await _log(harness, segment_bytes=200)
+    await log.flush()
+    segments = list(log.segments)
+    cut = Cut(
+        offset=3,
+        segments=segments,
+        snapshots=[],
+        aborted=b"",
+        log_start_offset=0,
+        high_watermark=3,
+        index_interval_bytes=4096,
+        now_ms=NOW,
+    )
+    cut.apply(harness.disk)
+    harness.lose_power()
+    assert [s.base_offset for s in segments if harness.disk.exists(s.path())] == [0, 2]

@@ -130,6 +130,14 @@ async def test_a_log_that_contradicts_the_metadata_is_not_used(
     assert is_offline or (log.topic_id, log.config) == (topic_id, settings)
 
 
+async def test_a_new_log_has_the_settings_of_its_topic():
+    """With the broker's settings, retention might delete what the topic is meant to keep."""
+    logs, known = await Harness().manager(), _image(TOPIC_ID, 0, (1, 2))
+    settings = config(retention_ms=-1)
+    log = open_log(logs, known, 1, (TOPIC, 0), TOPIC_ID, known.partition(TOPIC, 0), settings)
+    assert log.config == settings != logs.config
+
+
 async def test_a_replica_that_is_replaced_keeps_its_old_files() -> None:
     async with Replicas(2) as replicas:
         replicas.create(1, 2)

@@ -167,9 +167,13 @@ def test_a_log_that_contradicts_an_installed_snapshot_is_dropped(tmp_path: Path)
     assert _open(tmp_path)[1].entries == []
 
 
-def test_a_commit_index_beyond_the_log_is_an_error(tmp_path: Path) -> None:
+@pytest.mark.parametrize(("last", "committed"), [(1, 5), (1, 2), (0, 1)])
+def test_a_commit_index_beyond_the_log_is_an_error(
+    tmp_path: Path, last: int, committed: int
+) -> None:
     log, _ = _open(tmp_path)
-    log.append(None, [_entry(1, 1)], HardState(1, None, 5), sync=True)
+    entries = [_entry(index, 1) for index in range(1, last + 1)]
+    log.append(None, entries, HardState(1, None, committed), sync=True)
     log.close()
     with pytest.raises(RaftError, match="were committed"):
         _open(tmp_path)

@@ -131,6 +131,15 @@ async def test_a_group_that_has_moved_keeps_no_other_group_from_following(mirror
     assert a.admin.mock_calls == []
 
 
+async def test_failed_sessions_are_repeated_after_ever_longer_pauses(mirror, monkeypatch):
+    outage = [AuthorizationError("passes")] * 7
+    mirror._run_session = AsyncMock(side_effect=[*outage, ReplacedError("the end")])
+    monkeypatch.setattr(module, "asyncio", SimpleNamespace(sleep=(sleep := AsyncMock())))
+    with pytest.raises(ReplacedError):
+        await mirror._copy()
+    assert sleep.mock_calls == [call(pause) for pause in (0.1, 0.2, 0.4, 0.8, 1, 1, 1)]
+
+
 def test_a_missing_right_ends_only_a_mirror_that_has_never_copied(mirror):
     mirror._on_error("copy", AuthorizationError("refused"))
     mirror._owned_since_ms = None
