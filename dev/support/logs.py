@@ -85,6 +85,7 @@ def batch(
     timestamp: int = NOW,
     producer: tuple[int, int, int] | None = None,
     base_offset: int = 0,
+    leader_epoch: int = -1,
     fill: bytes = b"x",
 ) -> bytearray:
     """``count`` records of ``size`` bytes; ``producer`` is (id, epoch, base sequence)."""
@@ -94,6 +95,7 @@ def batch(
         values,
         timestamps=timestamp,
         base_offset=base_offset,
+        leader_epoch=leader_epoch,
         producer_id=producer_id,
         producer_epoch=epoch,
         base_sequence=sequence,

@@ -74,9 +74,7 @@ async def test_an_epoch_without_records_is_dropped_when_older_records_are_copied
     log.assign_epoch(2)
     assert log.epochs.entries() == [(1, 0), (2, 2)]
     log.checkpoints.write_files()
-    older = batch(3, base_offset=2)
-    older[12:16] = (1).to_bytes(4, "big")
-    log.append_as_follower(older)
+    log.append_as_follower(batch(3, base_offset=2, leader_epoch=1))
     await settle(log)
     assert log.epochs.entries() == [(1, 0)]
     # A crash before the file is updated, when the recovery point is already beyond it.
@@ -96,9 +94,7 @@ async def test_an_epoch_keeps_its_start_if_compaction_has_removed_its_first_batc
     manager = await harness.manager(config(segment_bytes=300))
     log = manager.create("t", 0, TOPIC_ID)
     log.append_as_leader(batch(2), 1, NOW)
-    after_gap = batch(3, base_offset=5)
-    after_gap[12:16] = (2).to_bytes(4, "big")
-    log.append_as_follower(after_gap)
+    log.append_as_follower(batch(3, base_offset=5, leader_epoch=2))
     for _ in range(9):  # A start takes the epochs of the last batches from the batches themselves.
         log.append_as_leader(batch(2), 2, NOW)
     await settle(log)
