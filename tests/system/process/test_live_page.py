@@ -140,12 +140,16 @@ async def test_the_tour_loses_records_that_only_the_leader_acknowledged(
     async with open_page(f"{cluster.page}#/learn/acks", locale="en") as page:
         await _begin(page, "1")
         leader = await _leader(page)
-        followers = [name for name in ("Broker 1", "Broker 2", "Broker 3") if name != leader]
-        for follower in followers:
-            await _press(page, follower, "Pause")
-        await page.locator(".tank .lacks").nth(1).wait_for()  # both lack what it acknowledges
+        first, second = (name for name in ("Broker 1", "Broker 2", "Broker 3") if name != leader)
+        # This follower may be the active controller. Until its successor renews the leader's
+        # lease, writes wait for the ISR, so none of them could be lost.
+        await _press(page, first, "Pause")
+        await page.locator(".tank.gone").wait_for()
+        # The first records after a pause still reach the follower's socket. The lease lasts longer.
+        await _press(page, second, "Pause")
+        await page.get_by_text("The controllers have lost their majority").wait_for()
         await _press(page, leader, "Kill")
-        for follower in followers:
+        for follower in (first, second):
             await _press(page, follower, "Resume")
         await _elected_after(page, f"{leader} was killed")
         await _press(page, leader, "Start")

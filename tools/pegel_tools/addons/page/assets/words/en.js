@@ -252,8 +252,9 @@ export const en = {
   "tour.acks.try": [
     "Start the load with acks=0, and pause the leader. The producer does not notice that nothing arrives.",
     "When another broker leads, resume the paused one, and check whether anything is lost.",
-    "Now with acks=1. Followers are usually only a millisecond behind, so pause both of them, one right after the other, and then kill the leader.",
-    "Resume both, start the third broker, and check again. Do the same with acks=all.",
+    "Now with acks=1. Followers are usually only a millisecond behind, so hold them up: pause one, and wait until its gauge shows it as down.",
+    "Pause the other follower. When the writes have stopped, kill the leader.",
+    "Resume both followers, start the third broker, and check again. Do the same with acks=all.",
   ],
   "tour.split": "Two leaders?",
   "tour.split.text": [

@@ -380,8 +380,9 @@ export const zh = {
   "tour.acks.try": [
     "用 acks=0 開始寫入，然後暫停 leader。沒有人告訴寫入者，什麼都沒有送到。",
     "寫入在別處恢復後，讓暫停的 broker 繼續，然後清點。",
-    "再試 acks=1：follower 通常只落後一毫秒，所以要先拖住它們。連續暫停兩個 follower，接著終止 leader。",
-    "讓那兩個繼續，啟動第三個，然後清點。再用 acks=all 做一次。",
+    "再試 acks=1：follower 通常只落後一毫秒，所以要先拖住它們。暫停其中一個，等到它顯示「不在了」。",
+    "再暫停另一個 follower。寫入停止後，終止 leader。",
+    "讓兩個 follower 繼續，啟動第三個，然後清點。再用 acks=all 做一次。",
   ],
   "tour.split": "會有兩個 leader 嗎？",
   "tour.split.text": [
