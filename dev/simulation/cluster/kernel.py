@@ -308,7 +308,7 @@ class SimLoop(asyncio.AbstractEventLoop):
                 callback(*entry[1])
             except BaseException as error:
                 if not self.dead:  # otherwise it was killed during this call
-                    if not isinstance(error, Exception):
+                    if not isinstance(error, Exception | asyncio.CancelledError):
                         raise
                     self._problem(f"a callback raised {error!r}", error)
             if self.dead:

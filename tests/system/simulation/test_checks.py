@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import itertools
 from collections.abc import Sequence
 from typing import Any
@@ -214,14 +215,15 @@ def _replicas_of(n: int, node: Node) -> list[Any]:
 
 
 @pytest.mark.ci
-def test_a_request_handler_that_raises_is_a_violation(monkeypatch):
+@pytest.mark.parametrize("error", [KeyError("a bug"), asyncio.CancelledError()], ids=repr)
+def test_a_request_handler_that_raises_is_a_violation(monkeypatch, error):
     honest, calls = ProduceRequests.produce, itertools.count()
 
     def produce(*arguments, **options):
         if not next(calls):  # only once: the client tries again, and nothing else goes wrong
-            raise KeyError("a bug")
+            raise error
         return honest(*arguments, **options)
 
     monkeypatch.setattr(ProduceRequests, "produce", produce)
     (violation,) = simulate(5, only=[]).violations
-    assert "a request failed: KeyError('a bug')" in violation
+    assert repr(error) in violation
