@@ -12,6 +12,7 @@ from dev.support.logs import NOW, TOPIC_ID, Harness, batch, config, drain, read,
 from dev.support.memory_disk import MemoryFile
 from dev.support.tiers import marked
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.check_replica import Verdict
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime.disk import RealDisk
 from pegel_broker.log import CorruptLogError, PartitionLog, ReadResult
@@ -19,6 +20,7 @@ from pegel_broker.log.checking import log_check
 from pegel_broker.log.checking.log_check import LogCheck
 from pegel_broker.log.compaction.cleaner import Cleaner
 from pegel_broker.log.read.file_slice import SliceLostError
+from pegel_broker.replication.repair.requested_checks import RequestedChecks
 
 PER_SEGMENT = 5
 
@@ -64,6 +66,17 @@ async def test_a_check_finds_a_change_of_any_byte(policy: str, segment: int) -> 
         assert not await _is_intact(log), at
         assert log.damage.segment is log.segments[segment]
     assert await _is_intact(log)
+
+
+async def test_a_check_that_a_shutdown_interrupts_has_no_verdict() -> None:
+    """A broker answers requests while it hands its partitions over, after its checks have ended."""
+    (_, finished), (_, interrupted) = await _stored(Harness()), await _stored(Harness())
+    checks = RequestedChecks()
+    await checks.start(finished)
+    checks.start(interrupted)
+    await checks.close()
+    assert checks.verdict(interrupted)[0] is Verdict.UNKNOWN
+    assert checks.verdict(finished)[0] is Verdict.INTACT
 
 
 @pytest.mark.parametrize(

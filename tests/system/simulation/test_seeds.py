@@ -68,6 +68,8 @@ REGRESSIONS = (
     312, 461,
     # Without an active controller, a new producer kept asking a broker that had no producer ids.
     1798575956,
+    # A broker that was shutting down failed at a question about a check that it had interrupted.
+    1798741045,
     # Bugs in the simulation and its rules.
     629, 900003, 601876, 840743, 912840, 913157, 1200369, 1202083, 1202281, 1301050, 1403436,
     1798561997, 1798590568,

@@ -35,7 +35,8 @@ class RequestedChecks:
         check, task = self._latest[log]
         if not task.done():
             return Verdict.CHECKING, check.checked_bytes
-        return Verdict.INTACT if task.result() else Verdict.UNKNOWN, check.checked_bytes
+        is_intact = not task.cancelled() and task.result()  # A shutdown cancels checks.
+        return Verdict.INTACT if is_intact else Verdict.UNKNOWN, check.checked_bytes
 
     def forget_deleted(self) -> None:
         self._latest = {
