@@ -249,6 +249,13 @@ Offsets beyond a lost end:
     has receipts for commit markers, as records of type 20000. Kafka does none of this.
   where: {}
 
+Complete lists:
+  group: otherwise
+  text: >-
+    ListGroups and ListTransactions omit, without an error, what no broker coordinates at that moment. On request, Pegel
+    names the omitted partitions in tagged fields, so that its own client can wait for a coordinator that is moving.
+  where: {}
+
 Large patterns:
   group: otherwise
   text: >-

@@ -6,7 +6,7 @@ import asyncio
 import logging
 import math
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from functools import partial
 from types import MappingProxyType
 from typing import Any, TypeVar
@@ -302,6 +302,20 @@ class CoordinatorManager:
         """Return the partition of ``key``, or ``NO_PARTITION`` if the internal topic is missing."""
         topic = self.image.topics_by_name.get(kind.topic)
         return NO_PARTITION if topic is None else partition_for(key, len(topic.partitions))
+
+    def left_out(
+        self, runtime: CoordinatorRuntime[Any], listed: Container[int]
+    ) -> tuple[list[int], list[int], list[int]]:
+        """Return the partitions that are not ``listed``.
+
+        The second list has those of them without a leader, the third those that failed to load.
+        """
+        topic = self.image.topics_by_name.get(runtime.topic)
+        partitions = () if topic is None else topic.partitions
+        others = [number for number in range(len(partitions)) if number not in listed]
+        leaderless = [number for number in others if partitions[number].leader < 0]
+        failed = [number for number in others if (shard := runtime.shard(number)) and shard.failed]
+        return others, leaderless, failed
 
     def group_partition(self, group_id: str) -> int:
         return self.partition_of(GROUPS, group_id)

@@ -51,6 +51,7 @@ async def list_groups(request: Request) -> ListGroupsResponse:
     types = {kind.lower() for kind in message.types_filter}
     error = ErrorCode.NONE
     groups: list[ListedGroup] = []
+    listed: set[int] = set()
     checked = 0
     for partition in coordinators.groups.partitions():
         problem = coordinators.groups.check(partition)
@@ -58,6 +59,7 @@ async def list_groups(request: Request) -> ListGroupsResponse:
             if problem is ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
                 error = problem
             continue
+        listed.add(partition)
         for group in list(coordinators.groups.machine(partition).groups.values()):
             checked += 1
             if checked % LISTED_PER_TURN == 0:
@@ -66,7 +68,11 @@ async def list_groups(request: Request) -> ListGroupsResponse:
                 not types or type_of(group) in types
             ):
                 groups.append(_listed(group))
-    return ListGroupsResponse(error_code=error, groups=sorted(groups, key=lambda g: g.group_id))
+    response = ListGroupsResponse(error_code=error, groups=sorted(groups, key=lambda g: g.group_id))
+    if message.wants_left_out:
+        omitted = coordinators.left_out(coordinators.groups, listed)
+        response.left_out, response.leaderless, response.failed = omitted
+    return response
 
 
 def _listed(group: Group) -> ListedGroup:

@@ -53,17 +53,22 @@ async def list_transactions(request: Request) -> ListTransactionsResponse:
     """The transactions that this broker coordinates."""
     message = request.message
     assert isinstance(message, ListTransactionsRequest)
-    runtime = request.broker.coordinators.transactions
+    coordinators = request.broker.coordinators
+    runtime = coordinators.transactions
     states = {partition: runtime.check(partition) for partition in runtime.partitions()}
     if ErrorCode.COORDINATOR_LOAD_IN_PROGRESS in states.values():
         return ListTransactionsResponse(error_code=ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
-    shards = [runtime.machine(partition) for partition, error in states.items() if not error]
+    shards = {number: runtime.machine(number) for number, error in states.items() if not error}
     try:
-        found = await _listed(request, shards)
+        found = await _listed(request, shards.values())
     except PatternError:
         return ListTransactionsResponse(error_code=ErrorCode.INVALID_REGULAR_EXPRESSION)
     unknown = [name for name in dict.fromkeys(message.state_filters) if name not in BY_NAME]
-    return ListTransactionsResponse(unknown_state_filters=unknown, transaction_states=found)
+    response = ListTransactionsResponse(unknown_state_filters=unknown, transaction_states=found)
+    if message.wants_left_out:
+        omitted = coordinators.left_out(runtime, shards)
+        response.left_out, response.leaderless, response.failed = omitted
+    return response
 
 
 async def _listed(request: Request, shards: Iterable[TransactionShard]) -> list[ListedTransaction]:

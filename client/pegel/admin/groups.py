@@ -12,6 +12,7 @@ from pegel.admin.base import AdminBase, soon_known
 from pegel.admin.describe_groups import describe_at
 from pegel.admin.group_kinds import GroupKind
 from pegel.admin.lag import find_unread, with_losses
+from pegel.admin.listings import COORDINATOR_MOVED, list_on_all_brokers
 from pegel.admin.types import (
     GroupActivity,
     GroupDescription,
@@ -58,11 +59,6 @@ from pegel.types import CommittedOffset, TopicPartition
 
 # Groups per DescribeGroups request: the response includes the assignment of every member.
 _DESCRIBED_AT_ONCE = 200
-_MOVED = {
-    ErrorCode.NOT_COORDINATOR,
-    ErrorCode.COORDINATOR_NOT_AVAILABLE,
-    ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
-}
 
 
 class GroupAdmin(AdminBase):
@@ -77,7 +73,8 @@ class GroupAdmin(AdminBase):
     ) -> list[GroupListing]:
         """Return the groups of all brokers, sorted by name.
 
-        Retries brokers that are still loading their groups, until the time-out.
+        Waits for coordinators that are moving or loading, until the time-out. Groups whose
+        partition of ``__consumer_offsets`` is offline are missing.
 
         Args:
             states: only groups in one of these states, such as "Stable" and "Empty".
@@ -85,34 +82,15 @@ class GroupAdmin(AdminBase):
         Raises:
             PegelError: a broker does not respond, so the list would be incomplete.
         """
-        clock, attempts = self._cluster.clock, 0
-        deadline = clock.monotonic() + self._timeout(timeout)
-        while True:
-            left = max(0.001, deadline - clock.monotonic())
-            try:
-                return await self._list_groups(states, left)
-            except PegelError as error:
-                pause = self._cluster.retry_pause(attempts)
-                if error.code not in _MOVED or clock.monotonic() + pause >= deadline:
-                    raise
-            await asyncio.sleep(pause)
-            attempts += 1
-
-    async def _list_groups(self, states: Sequence[str], wait: float) -> list[GroupListing]:
-        await self._cluster.metadata.refresh(timeout=wait)
-        nodes = sorted(self._cluster.metadata.view.brokers)
-        request = ListGroupsRequest(states_filter=list(states))
-        answers = await asyncio.gather(
-            *(self._ask_broker(n, request, ListGroupsResponse, wait) for n in nodes)
+        request = ListGroupsRequest(states_filter=list(states), wants_left_out=True)
+        answers = await list_on_all_brokers(
+            self._cluster, request, ListGroupsResponse, "groups", self._timeout(timeout)
         )
-        found: dict[str, GroupListing] = {}
-        for node_id, answer in zip(nodes, answers, strict=True):
-            if answer.error_code:
-                raise broker_error(answer.error_code, f"groups of broker {node_id}")
-            for g in answer.groups:
-                found[g.group_id] = GroupListing(
-                    g.group_id, g.group_state, g.group_type, g.protocol_type
-                )
+        found = {
+            g.group_id: GroupListing(g.group_id, g.group_state, g.group_type, g.protocol_type)
+            for answer in answers.values()
+            for g in answer.groups
+        }
         return [found[name] for name in sorted(found)]
 
     async def describe_group(self, group: str, *, timeout: float | None = None) -> GroupDescription:
@@ -174,7 +152,7 @@ class GroupAdmin(AdminBase):
         again: list[str] = []
         error: PegelError | None = None
         for one in itertools.chain.from_iterable(answers):
-            if to_error_code(one.error_code) in _MOVED:
+            if to_error_code(one.error_code) in COORDINATOR_MOVED:
                 again.append(one.group)
                 error = broker_error(one.error_code, f"group {one.group!r}")
             elif one.error_code:

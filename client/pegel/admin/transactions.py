@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from pegel.admin.base import AdminBase
+from pegel.admin.listings import list_on_all_brokers, offline
 from pegel.admin.types import (
     OPEN_STATES,
     HeldBack,
@@ -58,6 +59,9 @@ class TransactionAdmin(AdminBase):
     ) -> list[TransactionListing]:
         """Return the transactional ids of all coordinators, sorted by name.
 
+        Waits for coordinators that are moving or loading, until the time-out. Ids whose
+        partition of ``__transaction_state`` is offline are missing.
+
         Args:
             states: only transactions in one of these states, such as "Ongoing".
             producer_ids: only transactions of these producers.
@@ -65,24 +69,25 @@ class TransactionAdmin(AdminBase):
         Raises:
             PegelError: a broker does not respond, so the list would be incomplete.
         """
-        wait = self._timeout(timeout)
-        await self._cluster.metadata.refresh(timeout=wait)
-        nodes = sorted(self._cluster.metadata.view.brokers)
-        request = ListTransactionsRequest(
-            state_filters=list(states), producer_id_filters=list(producer_ids)
-        )
-        answers = await asyncio.gather(
-            *(self._ask_broker(n, request, ListTransactionsResponse, wait) for n in nodes)
-        )
-        found: dict[str, TransactionListing] = {}
-        for node_id, answer in zip(nodes, answers, strict=True):
-            if answer.error_code:
-                raise broker_error(answer.error_code, f"transactions of broker {node_id}")
-            for t in answer.transaction_states:
-                found[t.transactional_id] = TransactionListing(
-                    t.transactional_id, t.transaction_state, t.producer_id, node_id
-                )
+        answers = await self._list_transactions(states, producer_ids, self._timeout(timeout))
+        found = {
+            t.transactional_id: TransactionListing(
+                t.transactional_id, t.transaction_state, t.producer_id, node_id
+            )
+            for node_id, answer in answers.items()
+            for t in answer.transaction_states
+        }
         return [found[name] for name in sorted(found)]
+
+    async def _list_transactions(
+        self, states: Sequence[str], producer_ids: Sequence[int], wait: float
+    ) -> dict[int, ListTransactionsResponse]:
+        request = ListTransactionsRequest(
+            state_filters=list(states), producer_id_filters=list(producer_ids), wants_left_out=True
+        )
+        return await list_on_all_brokers(
+            self._cluster, request, ListTransactionsResponse, "transactions", wait
+        )
 
     async def describe_transactions(
         self, transactional_ids: Sequence[str], *, timeout: float | None = None
@@ -220,7 +225,8 @@ class TransactionAdmin(AdminBase):
         ``read_committed`` consumers do not get any records from that transaction's first offset on.
 
         Raises:
-            UnsupportedVersionError: Apache Kafka before 3.0 does not report this. PegelError.
+            UnsupportedVersionError: Apache Kafka before 3.0 does not report this.
+            PegelError: among other causes, a transaction's coordinator may be offline.
         """
         wait = self._timeout(timeout)
         wanted = dict.fromkeys((TopicPartition(*tp) for tp in partitions), LATEST)
@@ -306,8 +312,16 @@ class TransactionAdmin(AdminBase):
     async def _transactions_of(
         self, producer_ids: Iterable[int], wait: float
     ) -> dict[int, TransactionDescription]:
-        """What the coordinators know about these producers' open transactions."""
-        listed = await self.list_transactions(producer_ids=sorted(producer_ids), timeout=wait)
+        """What the coordinators know about these producers' open transactions.
+
+        Raises PegelError unless all could tell, because an unknown transaction counts as hanging.
+        """
+        wanted = set(producer_ids)
+        answers = (await self._list_transactions((), sorted(wanted), wait)).values()
+        listed = [t for answer in answers for t in answer.transaction_states]
+        if wanted - {t.producer_id for t in listed} and (missing := offline(answers)):
+            why = f"__transaction_state-{min(missing)} is offline"
+            raise broker_error(ErrorCode.COORDINATOR_NOT_AVAILABLE, "the list of transactions", why)
         described = await self.describe_transactions(
             [t.transactional_id for t in listed], timeout=wait
         )

@@ -354,7 +354,8 @@ class Admin:
     ) -> list[GroupListing]:
         """Return the groups of all brokers, sorted by name.
 
-        Retries brokers that are still loading their groups, until the time-out.
+        Waits for coordinators that are moving or loading, until the time-out. Groups whose
+        partition of ``__consumer_offsets`` is offline are missing.
 
         Args:
             states: only groups in one of these states, such as "Stable" and "Empty".
@@ -761,6 +762,9 @@ class Admin:
     ) -> list[TransactionListing]:
         """Return the transactional ids of all coordinators, sorted by name.
 
+        Waits for coordinators that are moving or loading, until the time-out. Ids whose
+        partition of ``__transaction_state`` is offline are missing.
+
         Args:
             states: only transactions in one of these states, such as "Ongoing".
             producer_ids: only transactions of these producers.
@@ -816,7 +820,8 @@ class Admin:
         ``read_committed`` consumers do not get any records from that transaction's first offset on.
 
         Raises:
-            UnsupportedVersionError: Apache Kafka before 3.0 does not report this. PegelError.
+            UnsupportedVersionError: Apache Kafka before 3.0 does not report this.
+            PegelError: among other causes, a transaction's coordinator may be offline.
         """
         return self._portal.call(self._inner.held_back(partitions, timeout=timeout))
 

@@ -1,0 +1,104 @@
+"""Lists of groups and transactions are complete or fail, also while coordinators move."""
+
+import asyncio
+from contextlib import contextmanager
+
+import pytest
+
+from dev.simulation.cluster.cluster import Shape
+from dev.simulation.cluster.story import story
+from pegel.errors import PegelError
+from pegel.protocol.errors import ErrorCode
+from pegel_broker.coordinator.runtime.kinds import GROUPS, TRANSACTIONS
+
+PLACE = ("t", 0)
+NAMES = [f"name-{number}" for number in range(6)]
+OLDEST = NAMES[0]
+
+
+@contextmanager
+def _in_use(settings=None):
+    """A group and an open transaction of each name."""
+    with story(1, Shape(settings=settings or {})) as told:
+
+        async def begin(name):
+            await told.client.admin.alter_group_offsets(name, {PLACE: 0})
+            producer = told.client.producer(transactional_id=name, transaction_timeout=600.0)
+            transaction = producer.transaction()
+            await transaction.__aenter__()
+            await producer.send("t", b"open")
+            return transaction
+
+        still_open = [told.run(begin(name)) for name in NAMES]
+        told.until_healthy()
+        yield told
+        del still_open
+
+
+def _coordinators(told, node):
+    return told.cluster.nodes[node].node.broker.coordinators
+
+
+async def _groups(admin):
+    return [one.group for one in await admin.list_groups()]
+
+
+async def _transactions(admin):
+    return [one.transactional_id for one in await admin.list_transactions()]
+
+
+async def _hangs(admin):
+    return [held.hangs for held in (await admin.held_back([PLACE])).values()]
+
+
+def test_a_moving_coordinator_hides_no_group_and_no_transaction(monkeypatch):
+    """A backup would lack the group, and an operator would abort the transaction as hanging."""
+    with _in_use() as told:
+        admin = told.client.admin
+        _, leaving = _coordinators(told, 1).locate(TRANSACTIONS, OLDEST)
+        # In a real handover, the gap between two coordinators lasts only for milliseconds.
+        gap_ends = told.cluster.now + 0.5
+        for runtime in _coordinators(told, leaving).runtimes:
+
+            def check(partition, honest=runtime.check):
+                in_gap = told.cluster.now < gap_ends
+                return ErrorCode.NOT_COORDINATOR if in_gap else honest(partition)
+
+            monkeypatch.setattr(runtime, "check", check)
+
+        async def ask():
+            with pytest.raises(PegelError) as caught:
+                await admin.list_groups(timeout=0.2)
+            assert caught.value.code == ErrorCode.COORDINATOR_NOT_AVAILABLE
+            return await asyncio.gather(_groups(admin), _transactions(admin), _hangs(admin))
+
+        assert told.run(ask()) == [NAMES, NAMES, [False]]
+
+
+@pytest.mark.parametrize("cause", ["no leader", "failed to load"])
+def test_an_offline_coordinator_hides_only_its_own_and_makes_no_transaction_hang(cause):
+    settings = {
+        "offsets.topic.replication.factor": "1",
+        "transaction.state.log.replication.factor": "1",
+        "transaction.state.log.min.isr": "1",
+    }
+    with _in_use(settings) as told:
+        admin, known = told.client.admin, _coordinators(told, 1)
+        _, node = known.locate(TRANSACTIONS, OLDEST)
+        groups = [name for name in NAMES if known.locate(GROUPS, name)[1] != node]
+        transactions = [name for name in NAMES if known.locate(TRANSACTIONS, name)[1] != node]
+        assert groups
+        assert transactions
+        if cause == "no leader":
+            told.cluster.nodes[node].down = 1
+            told.cluster.nodes[node].kill()
+            told.pass_time(12.0)
+        else:
+            for runtime in _coordinators(told, node).runtimes:
+                for partition in runtime.partitions():
+                    runtime.shard(partition).failed = "an invalid record"
+        assert told.run(_groups(admin)) == groups
+        assert told.run(_transactions(admin)) == transactions
+        with pytest.raises(PegelError) as caught:
+            told.run(_hangs(admin))
+        assert caught.value.code == ErrorCode.COORDINATOR_NOT_AVAILABLE
