@@ -12,7 +12,7 @@ from pegel.admin.base import AdminBase, soon_known
 from pegel.admin.describe_groups import describe_at
 from pegel.admin.group_kinds import GroupKind
 from pegel.admin.lag import find_unread, with_losses
-from pegel.admin.listings import COORDINATOR_MOVED, list_on_all_brokers
+from pegel.admin.listings import COORDINATOR_MOVED, list_on_all_brokers, offline
 from pegel.admin.types import (
     GroupActivity,
     GroupDescription,
@@ -82,16 +82,23 @@ class GroupAdmin(AdminBase):
         Raises:
             PegelError: a broker does not respond, so the list would be incomplete.
         """
+        groups, _ = await self._list_groups(states, self._timeout(timeout))
+        return groups
+
+    async def _list_groups(
+        self, states: Sequence[str], wait: float
+    ) -> tuple[list[GroupListing], set[int]]:
+        """The groups, and the offline partitions, whose groups are missing."""
         request = ListGroupsRequest(states_filter=list(states), wants_left_out=True)
         answers = await list_on_all_brokers(
-            self._cluster, request, ListGroupsResponse, "groups", self._timeout(timeout)
+            self._cluster, request, ListGroupsResponse, "groups", wait
         )
         found = {
             g.group_id: GroupListing(g.group_id, g.group_state, g.group_type, g.protocol_type)
             for answer in answers.values()
             for g in answer.groups
         }
-        return [found[name] for name in sorted(found)]
+        return [found[name] for name in sorted(found)], offline(answers.values())
 
     async def describe_group(self, group: str, *, timeout: float | None = None) -> GroupDescription:
         """State, assignor and members of a group, with the partitions of each member.

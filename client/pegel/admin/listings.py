@@ -57,8 +57,8 @@ async def list_on_all_brokers(
 
 def offline(responses: Collection[Listing]) -> set[int]:
     """The partitions of the coordinators' topic that have no leader, or that failed to load."""
-    failed = (response.failed for response in responses)
-    return _in_all([response.leaderless for response in responses]).union(*failed)
+    told = [response for response in responses if response.left_out]  # Older brokers do not tell.
+    return _in_all([one.leaderless for one in told]).union(*(one.failed for one in told))
 
 
 async def _list_once(

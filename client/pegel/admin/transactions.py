@@ -225,8 +225,7 @@ class TransactionAdmin(AdminBase):
         ``read_committed`` consumers do not get any records from that transaction's first offset on.
 
         Raises:
-            UnsupportedVersionError: Apache Kafka before 3.0 does not report this.
-            PegelError: among other causes, a transaction's coordinator may be offline.
+            UnsupportedVersionError: Apache Kafka before 3.0 does not report this. PegelError.
         """
         wait = self._timeout(timeout)
         wanted = dict.fromkeys((TopicPartition(*tp) for tp in partitions), LATEST)
@@ -242,7 +241,7 @@ class TransactionAdmin(AdminBase):
         oldest = await self._oldest_open(behind, wait)
         if not oldest:
             return {}
-        known = await self._transactions_of({p.producer_id for p in oldest.values()}, wait)
+        known, doubts = await self._transactions_of({p.producer_id for p in oldest.values()}, wait)
         unknown = [
             tp
             for tp, producer in oldest.items()
@@ -255,7 +254,9 @@ class TransactionAdmin(AdminBase):
             if tp in unknown and _which(again.get(tp)) != _which(producer):
                 continue
             transaction = None if tp in unknown else known[producer.producer_id]
-            found[tp] = HeldBack(tp, producer, transaction, behind[tp])
+            found[tp] = HeldBack(
+                tp, producer, transaction, behind[tp], doubts.get(producer.producer_id, "")
+            )
         return found
 
     async def abort_hanging(self, held: HeldBack, *, timeout: float | None = None) -> None:
@@ -263,7 +264,7 @@ class TransactionAdmin(AdminBase):
 
         Raises:
             ValueError: the transaction is known to its coordinator; use ``abort_transaction``,
-                which ends it in all partitions.
+                which ends it in all partitions. Also if it is not known to hang.
             PegelError: the transaction could not be ended.
         """
         if held.transaction is not None:
@@ -271,6 +272,8 @@ class TransactionAdmin(AdminBase):
                 f"the transaction of {held.transaction.transactional_id!r} is not hanging: use "
                 "abort_transaction(), which ends it in all of its partitions"
             )
+        if held.why_unknown:
+            raise ValueError(f"the transaction is not known to hang: {held.why_unknown}")
         wait, tp = self._timeout(timeout), held.partition
         (leader,) = await self._by_leader([tp], wait)
         request = WriteTxnMarkersRequest(
@@ -311,21 +314,23 @@ class TransactionAdmin(AdminBase):
 
     async def _transactions_of(
         self, producer_ids: Iterable[int], wait: float
-    ) -> dict[int, TransactionDescription]:
-        """What the coordinators know about these producers' open transactions.
-
-        Raises PegelError unless all could tell, because an unknown transaction counts as hanging.
-        """
+    ) -> tuple[dict[int, TransactionDescription], dict[int, str]]:
+        """By producer: its open transaction; and why its absence from the lists proves nothing."""
         wanted = set(producer_ids)
         answers = (await self._list_transactions((), sorted(wanted), wait)).values()
         listed = [t for answer in answers for t in answer.transaction_states]
-        if wanted - {t.producer_id for t in listed} and (missing := offline(answers)):
+        doubts: dict[int, str] = {}
+        if missing := offline(answers):
             why = f"__transaction_state-{min(missing)} is offline"
-            raise broker_error(ErrorCode.COORDINATOR_NOT_AVAILABLE, "the list of transactions", why)
+            doubts = dict.fromkeys(wanted - {t.producer_id for t in listed}, why)
+        for answer in answers:
+            doubts |= dict.fromkeys(
+                answer.hidden, "this user may not describe its transactional id"
+            )
         described = await self.describe_transactions(
             [t.transactional_id for t in listed], timeout=wait
         )
-        return {t.producer_id: t for t in described.values() if t.is_open}
+        return {t.producer_id: t for t in described.values() if t.is_open}, doubts
 
     async def _by_leader(
         self, partitions: Collection[TopicPartition], wait: float

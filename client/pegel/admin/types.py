@@ -594,17 +594,21 @@ class HeldBack:
     ``transaction`` is the coordinator's description, or ``None`` if no coordinator knows the
     transaction, which will then never end (it *hangs*). ``records`` is the number of records, from
     the transaction's first offset on, that such consumers do not get yet.
+
+    If the coordinator is offline, or the user may not describe the transactional id,
+    ``transaction`` is ``None`` too, and ``why_unknown`` says so.
     """
 
     partition: TopicPartition
     producer: ProducerDescription
     transaction: TransactionDescription | None
     records: int
+    why_unknown: str = ""
 
     @property
     def hangs(self) -> bool:
-        """Whether the transaction will never end on its own."""
-        return self.transaction is None
+        """Whether the transaction is known never to end on its own."""
+        return self.transaction is None and not self.why_unknown
 
 
 @dataclass(frozen=True, slots=True)

@@ -820,8 +820,7 @@ class Admin:
         ``read_committed`` consumers do not get any records from that transaction's first offset on.
 
         Raises:
-            UnsupportedVersionError: Apache Kafka before 3.0 does not report this.
-            PegelError: among other causes, a transaction's coordinator may be offline.
+            UnsupportedVersionError: Apache Kafka before 3.0 does not report this. PegelError.
         """
         return self._portal.call(self._inner.held_back(partitions, timeout=timeout))
 
@@ -830,7 +829,7 @@ class Admin:
 
         Raises:
             ValueError: the transaction is known to its coordinator; use ``abort_transaction``,
-                which ends it in all partitions.
+                which ends it in all partitions. Also if it is not known to hang.
             PegelError: the transaction could not be ended.
         """
         return self._portal.call(self._inner.abort_hanging(held, timeout=timeout))

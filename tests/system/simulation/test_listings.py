@@ -10,6 +10,7 @@ from dev.simulation.cluster.story import story
 from pegel.errors import PegelError
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.runtime.kinds import GROUPS, TRANSACTIONS
+from pegel_tools.addons.backups.snapshot import offsets_of_groups
 
 PLACE = ("t", 0)
 NAMES = [f"name-{number}" for number in range(6)]
@@ -73,6 +74,8 @@ def test_a_moving_coordinator_hides_no_group_and_no_transaction(monkeypatch):
             return await asyncio.gather(_groups(admin), _transactions(admin), _hangs(admin))
 
         assert told.run(ask()) == [NAMES, NAMES, [False]]
+        saved = told.run(offsets_of_groups(told.client, 1.0))
+        assert (sorted(saved.committed), saved.why_incomplete) == (NAMES, "")
 
 
 @pytest.mark.parametrize("cause", ["no leader", "failed to load"])
@@ -99,6 +102,9 @@ def test_an_offline_coordinator_hides_only_its_own_and_makes_no_transaction_hang
                     runtime.shard(partition).failed = "an invalid record"
         assert told.run(_groups(admin)) == groups
         assert told.run(_transactions(admin)) == transactions
-        with pytest.raises(PegelError) as caught:
-            told.run(_hangs(admin))
-        assert caught.value.code == ErrorCode.COORDINATOR_NOT_AVAILABLE
+        (held,) = told.run(admin.held_back([PLACE])).values()
+        assert (held.hangs, held.transaction, bool(held.why_unknown)) == (False, None, True)
+        with pytest.raises(ValueError, match="not known to hang"):
+            told.run(admin.abort_hanging(held))
+        saved = told.run(offsets_of_groups(told.client, 1.0))
+        assert (sorted(saved.committed), bool(saved.why_incomplete)) == (groups, True)

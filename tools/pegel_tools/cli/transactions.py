@@ -139,14 +139,16 @@ async def hanging(
     pegel transactions hanging orders --abort
     """
     async with connect(bootstrap, timeout) as client:
-        found = await find_hanging(client, topics, timeout)
+        still_open = await _held_back(client, topics, timeout)
+        found = [held for held in still_open if held.hangs]
+        unknown = [held for held in still_open if held.why_unknown]
         for held in found if aborts else ():
             await client.admin.abort_hanging(held, timeout=timeout)
     if as_json:
         print_json({"hanging": [_held_document(held) for held in found], "aborted": aborts})
-    elif not found:
+    elif not (found or unknown):
         echo("there are no hanging transactions")
-    else:
+    elif found:
         rows = [
             [
                 held.partition.topic,
@@ -164,12 +166,25 @@ async def hanging(
             echo(f"{counted(len(found), 'transaction')} aborted")
         else:
             echo(highlight("--abort aborts them; their records are not committed", "yellow"))
+    if unknown:
+        from pegel.errors import PegelError
+
+        raise PegelError(
+            f"cannot tell whether the open transaction in {unknown[0].partition} hangs: "
+            f"{unknown[0].why_unknown}"
+        )
 
 
 async def find_hanging(
     client: AsyncClient, topics: tuple[str, ...], timeout: float
 ) -> list[HeldBack]:
     """In these topics, or in all."""
+    return [found for found in await _held_back(client, topics, timeout) if found.hangs]
+
+
+async def _held_back(
+    client: AsyncClient, topics: tuple[str, ...], timeout: float
+) -> list[HeldBack]:
     from pegel.types import TopicPartition
 
     if topics:
@@ -182,8 +197,7 @@ async def find_hanging(
         for p in topic.partitions
         if p.leader >= 0
     ]
-    held = await client.admin.held_back(partitions, timeout=timeout)
-    return [found for found in held.values() if found.hangs]
+    return list((await client.admin.held_back(partitions, timeout=timeout)).values())
 
 
 def _row(t: TransactionDescription) -> list[object]:

@@ -149,6 +149,13 @@ def explain_held_back(held: HeldBack) -> Obstacle:
         f"read_committed consumers wait at offset {held.producer.open_since_offset}, "
         f"{counted(held.records, 'record')} before the end"
     )
+    if held.why_unknown:
+        return Obstacle(
+            f"{where}: a transaction of producer {held.producer.producer_id} is open, and "
+            f"{held.why_unknown}",
+            held.producer.last_written_ms,
+            "pegel transactions abort TRANSACTIONAL_ID",
+        )
     transaction = held.transaction
     if transaction is None:
         return Obstacle(

@@ -153,24 +153,29 @@ def describe_topic_partitions(asking: AuthorizedRequest) -> Answer:
 def list_groups(asking: AuthorizedRequest) -> Answer:
     if asking.may(_O.DESCRIBE, _R.CLUSTER, quietly=True):
         return asking.go_on()
-    return _only(
-        asking,
-        "groups",
-        lambda group: asking.may(_O.DESCRIBE, _R.GROUP, group.group_id, quietly=True),
-    )
+
+    def finish(answer: Any) -> Message:
+        answer.groups = [
+            group
+            for group in answer.groups
+            if asking.may(_O.DESCRIBE, _R.GROUP, group.group_id, quietly=True)
+        ]
+        return answer  # type: ignore[no-any-return]
+
+    return after(asking.go_on(), finish)
 
 
 def list_transactions(asking: AuthorizedRequest) -> Answer:
-    return _only(
-        asking,
-        "transaction_states",
-        lambda t: asking.may(_O.DESCRIBE, _R.TRANSACTIONAL_ID, t.transactional_id, quietly=True),
-    )
+    message = asking.message
 
-
-def _only(asking: AuthorizedRequest, field: str, is_seen: Callable[[Any], bool]) -> Answer:
     def finish(answer: Any) -> Message:
-        setattr(answer, field, list(filter(is_seen, getattr(answer, field))))
+        found, answer.transaction_states = answer.transaction_states, []
+        for one in found:
+            if asking.may(_O.DESCRIBE, _R.TRANSACTIONAL_ID, one.transactional_id, quietly=True):
+                answer.transaction_states.append(one)
+            elif message.wants_left_out and message.producer_id_filters:
+                # Otherwise the client would take this producer's transaction for a hanging one.
+                answer.hidden = [*answer.hidden, one.producer_id]
         return answer  # type: ignore[no-any-return]
 
     return after(asking.go_on(), finish)

@@ -34,3 +34,5 @@ class ListTransactionsResponse(Message):
     left_out: list[int] = array("int32", "0+", tag=FIRST_OWN_TAG)
     leaderless: list[int] = array("int32", "0+", tag=FIRST_OWN_TAG + 1)
     failed: list[int] = array("int32", "0+", tag=FIRST_OWN_TAG + 2)
+    # Producers that the request names, and whose transactional ids the user may not describe.
+    hidden: list[int] = array("int64", "0+", tag=FIRST_OWN_TAG + 3)

@@ -90,7 +90,8 @@ async def offsets_of_groups(client: AsyncClient, timeout: float) -> OffsetsOfGro
             return None
 
     await if_available(_wait_for_coordinators(client, timeout))
-    groups = await if_available(client.admin.list_groups(timeout=timeout)) or []
+    groups, offline = await if_available(client.admin._list_groups((), timeout)) or ([], set())
+    reasons += [f"{_OFFSETS_TOPIC}-{partition} is offline" for partition in sorted(offline)]
     answers = await each(groups, lambda group: if_available(_offsets_of(client, group, timeout)))
     for group, offsets in zip(groups, answers, strict=True):
         if offsets:
