@@ -4,7 +4,11 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
+
+from pegel.admin.listings import why_unlisted
 from pegel.admin.types import HeldBack, ProducerDescription, TransactionDescription
+from pegel.protocol.messages.list_transactions import ListTransactionsResponse, TransactionState
 from pegel.types import TopicPartition
 from pegel_tools.health.explain import explain_held_back
 from pegel_tools.health.health import Health, hanging_problems
@@ -37,3 +41,24 @@ def test_a_hanging_transaction() -> None:
     )
     assert problem.health is Health.DEGRADED
     assert problem.text.startswith("orders: 2 hanging transactions, so")
+
+
+@pytest.mark.parametrize(
+    ("second_broker", "last_written_ms", "is_in_doubt"),
+    [
+        ({"names_left_out": True}, 1_000_000, False),
+        ({"names_left_out": True, "hidden": [7]}, 0, True),
+        ({"names_left_out": True, "hidden": [8]}, 0, False),
+        ({}, 100_000, True),
+        ({}, 99_999, False),
+        ({}, -1, True),
+        ({"transaction_states": [TransactionState(producer_id=7)]}, 1_000_000, False),
+    ],
+)
+def test_whether_the_lists_prove_anything(second_broker, last_written_ms, is_in_doubt):
+    responses = [
+        ListTransactionsResponse(names_left_out=True),
+        ListTransactionsResponse(**second_broker),
+    ]
+    producer = replace(HELD.producer, last_written_ms=last_written_ms)
+    assert (HERE in why_unlisted({HERE: producer}, responses, 1_000_000)) == is_in_doubt

@@ -68,6 +68,7 @@ async def list_transactions(request: Request) -> ListTransactionsResponse:
     if message.wants_left_out:
         omitted = coordinators.left_out(runtime, shards)
         response.left_out, response.leaderless, response.failed = omitted
+        response.names_left_out = True
     return response
 
 

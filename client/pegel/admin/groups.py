@@ -82,16 +82,16 @@ class GroupAdmin(AdminBase):
         Raises:
             PegelError: a broker does not respond, so the list would be incomplete.
         """
-        groups, _ = await self._list_groups(states, self._timeout(timeout))
+        groups, _ = await self._list_groups(states, timeout)
         return groups
 
     async def _list_groups(
-        self, states: Sequence[str], wait: float
+        self, states: Sequence[str], timeout: float | None
     ) -> tuple[list[GroupListing], set[int]]:
         """The groups, and the offline partitions, whose groups are missing."""
         request = ListGroupsRequest(states_filter=list(states), wants_left_out=True)
         answers = await list_on_all_brokers(
-            self._cluster, request, ListGroupsResponse, "groups", wait
+            self._cluster, request, ListGroupsResponse, "groups", self._timeout(timeout)
         )
         found = {
             g.group_id: GroupListing(g.group_id, g.group_state, g.group_type, g.protocol_type)

@@ -2,15 +2,16 @@
 
 While a partition of a coordinators' topic changes its leader, no broker lists its contents, and
 none reports an error. So Pegel's brokers name the partitions that their response leaves out.
-Other brokers name none, and their lists have to be trusted.
+Apache Kafka and brokers before 0.5.0 name none.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from typing import TypeVar
 
+from pegel.admin.types import ProducerDescription
 from pegel.cluster.cluster import Cluster
 from pegel.errors import PegelError, broker_error
 from pegel.protocol.errors import ErrorCode
@@ -19,12 +20,16 @@ from pegel.protocol.messages.list_transactions import (
     ListTransactionsRequest,
     ListTransactionsResponse,
 )
+from pegel.types import TopicPartition
 
 COORDINATOR_MOVED = {
     ErrorCode.NOT_COORDINATOR,
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
     ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
 }
+
+# The default of transaction.max.timeout.ms. Kafka's own tool suspects no younger transaction.
+_LONGEST_TRANSACTION_MINUTES = 15
 
 Listing = TypeVar("Listing", ListGroupsResponse, ListTransactionsResponse)
 
@@ -59,6 +64,33 @@ def offline(responses: Collection[Listing]) -> set[int]:
     """The partitions of the coordinators' topic that have no leader, or that failed to load."""
     told = [response for response in responses if response.left_out]  # Older brokers do not tell.
     return _in_all([one.leaderless for one in told]).union(*(one.failed for one in told))
+
+
+def why_unlisted(
+    producers: Mapping[TopicPartition, ProducerDescription],
+    responses: Collection[ListTransactionsResponse],
+    now_ms: int,
+) -> dict[TopicPartition, str]:
+    """For each producer that the lists lack although a coordinator may know it, the reason."""
+    listed = {t.producer_id for response in responses for t in response.transaction_states}
+    hidden = {producer_id for response in responses for producer_id in response.hidden}
+    missing = offline(responses)
+    may_omit_more = not all(response.names_left_out for response in responses)
+    timed_out_before_ms = now_ms - _LONGEST_TRANSACTION_MINUTES * 60_000
+    reasons = {}
+    for tp, producer in producers.items():
+        if producer.producer_id in listed:
+            continue
+        if producer.producer_id in hidden:
+            reasons[tp] = "this user may not describe its transactional id"
+        elif missing:
+            reasons[tp] = f"__transaction_state-{min(missing)} is offline"
+        elif may_omit_more and not 0 <= producer.last_written_ms < timed_out_before_ms:
+            reasons[tp] = (
+                "these brokers may not list all transactions, so it counts as hanging only "
+                f"{_LONGEST_TRANSACTION_MINUTES} minutes after its last record"
+            )
+    return reasons
 
 
 async def _list_once(

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from pegel.admin.base import AdminBase
-from pegel.admin.listings import list_on_all_brokers, offline
+from pegel.admin.listings import list_on_all_brokers, offline, why_unlisted
 from pegel.admin.types import (
     OPEN_STATES,
     HeldBack,
@@ -69,7 +69,14 @@ class TransactionAdmin(AdminBase):
         Raises:
             PegelError: a broker does not respond, so the list would be incomplete.
         """
-        answers = await self._list_transactions(states, producer_ids, self._timeout(timeout))
+        transactions, _ = await self._list_transactions(states, producer_ids, timeout)
+        return transactions
+
+    async def _list_transactions(
+        self, states: Sequence[str], producer_ids: Sequence[int], timeout: float | None
+    ) -> tuple[list[TransactionListing], set[int]]:
+        """The transactional ids, and the offline partitions, whose ids are missing."""
+        answers = await self._ask_for_transactions(states, producer_ids, self._timeout(timeout))
         found = {
             t.transactional_id: TransactionListing(
                 t.transactional_id, t.transaction_state, t.producer_id, node_id
@@ -77,9 +84,9 @@ class TransactionAdmin(AdminBase):
             for node_id, answer in answers.items()
             for t in answer.transaction_states
         }
-        return [found[name] for name in sorted(found)]
+        return [found[name] for name in sorted(found)], offline(answers.values())
 
-    async def _list_transactions(
+    async def _ask_for_transactions(
         self, states: Sequence[str], producer_ids: Sequence[int], wait: float
     ) -> dict[int, ListTransactionsResponse]:
         request = ListTransactionsRequest(
@@ -241,7 +248,10 @@ class TransactionAdmin(AdminBase):
         oldest = await self._oldest_open(behind, wait)
         if not oldest:
             return {}
-        known, doubts = await self._transactions_of({p.producer_id for p in oldest.values()}, wait)
+        producer_ids = sorted({producer.producer_id for producer in oldest.values()})
+        answers = (await self._ask_for_transactions((), producer_ids, wait)).values()
+        doubts = why_unlisted(oldest, answers, self._cluster.clock.wall_ms())
+        known = await self._open_among(answers, wait)
         unknown = [
             tp
             for tp, producer in oldest.items()
@@ -254,9 +264,7 @@ class TransactionAdmin(AdminBase):
             if tp in unknown and _which(again.get(tp)) != _which(producer):
                 continue
             transaction = None if tp in unknown else known[producer.producer_id]
-            found[tp] = HeldBack(
-                tp, producer, transaction, behind[tp], doubts.get(producer.producer_id, "")
-            )
+            found[tp] = HeldBack(tp, producer, transaction, behind[tp], doubts.get(tp, ""))
         return found
 
     async def abort_hanging(self, held: HeldBack, *, timeout: float | None = None) -> None:
@@ -312,25 +320,13 @@ class TransactionAdmin(AdminBase):
                 found[tp] = first
         return found
 
-    async def _transactions_of(
-        self, producer_ids: Iterable[int], wait: float
-    ) -> tuple[dict[int, TransactionDescription], dict[int, str]]:
-        """By producer: its open transaction; and why its absence from the lists proves nothing."""
-        wanted = set(producer_ids)
-        answers = (await self._list_transactions((), sorted(wanted), wait)).values()
-        listed = [t for answer in answers for t in answer.transaction_states]
-        doubts: dict[int, str] = {}
-        if missing := offline(answers):
-            why = f"__transaction_state-{min(missing)} is offline"
-            doubts = dict.fromkeys(wanted - {t.producer_id for t in listed}, why)
-        for answer in answers:
-            doubts |= dict.fromkeys(
-                answer.hidden, "this user may not describe its transactional id"
-            )
-        described = await self.describe_transactions(
-            [t.transactional_id for t in listed], timeout=wait
-        )
-        return {t.producer_id: t for t in described.values() if t.is_open}, doubts
+    async def _open_among(
+        self, answers: Iterable[ListTransactionsResponse], wait: float
+    ) -> dict[int, TransactionDescription]:
+        """Describe the listed transactions that are open, by producer."""
+        names = [t.transactional_id for answer in answers for t in answer.transaction_states]
+        described = await self.describe_transactions(names, timeout=wait)
+        return {t.producer_id: t for t in described.values() if t.is_open}
 
     async def _by_leader(
         self, partitions: Collection[TopicPartition], wait: float

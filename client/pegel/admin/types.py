@@ -595,8 +595,8 @@ class HeldBack:
     transaction, which will then never end (it *hangs*). ``records`` is the number of records, from
     the transaction's first offset on, that such consumers do not get yet.
 
-    If the coordinator is offline, or the user may not describe the transactional id,
-    ``transaction`` is ``None`` too, and ``why_unknown`` says so.
+    ``transaction`` is ``None`` too if a coordinator may know the transaction but has not listed it,
+    for example because the coordinator is offline. ``why_unknown`` then has the reason.
     """
 
     partition: TopicPartition

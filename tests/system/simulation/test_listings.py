@@ -7,14 +7,21 @@ import pytest
 
 from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.story import story
+from pegel.admin import listings
 from pegel.errors import PegelError
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.runtime.kinds import GROUPS, TRANSACTIONS
 from pegel_tools.addons.backups.snapshot import offsets_of_groups
+from pegel_tools.dry_run.features import why_not_lower
 
 PLACE = ("t", 0)
 NAMES = [f"name-{number}" for number in range(6)]
 OLDEST = NAMES[0]
+ONE_REPLICA = {
+    "offsets.topic.replication.factor": "1",
+    "transaction.state.log.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
+}
 
 
 @contextmanager
@@ -80,12 +87,7 @@ def test_a_moving_coordinator_hides_no_group_and_no_transaction(monkeypatch):
 
 @pytest.mark.parametrize("cause", ["no leader", "failed to load"])
 def test_an_offline_coordinator_hides_only_its_own_and_makes_no_transaction_hang(cause):
-    settings = {
-        "offsets.topic.replication.factor": "1",
-        "transaction.state.log.replication.factor": "1",
-        "transaction.state.log.min.isr": "1",
-    }
-    with _in_use(settings) as told:
+    with _in_use(ONE_REPLICA) as told:
         admin, known = told.client.admin, _coordinators(told, 1)
         _, node = known.locate(TRANSACTIONS, OLDEST)
         groups = [name for name in NAMES if known.locate(GROUPS, name)[1] != node]
@@ -108,3 +110,53 @@ def test_an_offline_coordinator_hides_only_its_own_and_makes_no_transaction_hang
             told.run(admin.abort_hanging(held))
         saved = told.run(offsets_of_groups(told.client, 1.0))
         assert (sorted(saved.committed), bool(saved.why_incomplete)) == (groups, True)
+
+
+@pytest.fixture
+def older_brokers(monkeypatch):
+    """Brokers respond without Pegel's tagged fields, as 0.4.0 and Apache Kafka do."""
+
+    async def list_once(cluster, request, *rest, honest=listings._list_once):
+        request.wants_left_out = False
+        return await honest(cluster, request, *rest)
+
+    monkeypatch.setattr(listings, "_list_once", list_once)
+
+
+def _forget(told, name):
+    """Makes the transaction hang."""
+    _, node = _coordinators(told, 1).locate(TRANSACTIONS, name)
+    coordinators = _coordinators(told, node)
+    partition = coordinators.partition_of(TRANSACTIONS, name)
+    coordinators.transactions.machine(partition).known.pop(name)
+
+
+def test_a_hanging_transaction_is_aborted_and_the_next_one_stays_open():
+    with _in_use() as told:
+        admin = told.client.admin
+        _forget(told, OLDEST)
+        (held,) = told.run(admin.held_back([PLACE])).values()
+        assert held.hangs
+        told.run(admin.abort_hanging(held))
+        (held,) = told.run(admin.held_back([PLACE])).values()
+        assert (held.hangs, held.transaction.transactional_id) == (False, NAMES[1])
+
+
+@pytest.mark.usefixtures("older_brokers")
+def test_an_offline_coordinator_of_older_brokers_proves_nothing():
+    features = ("group.version", "share.version", "transaction.version")
+    with _in_use(ONE_REPLICA) as told:
+        client = told.client
+
+        def refusals():
+            return [bool(told.run(why_not_lower(client, one, 5.0))) for one in features]
+
+        for name in NAMES[1:]:
+            told.run(client.admin.abort_transaction(name))
+        assert refusals() == [False, False, True]
+        _, node = _coordinators(told, 1).locate(TRANSACTIONS, OLDEST)
+        told.cluster.nodes[node].down = 1
+        told.cluster.nodes[node].kill()
+        told.pass_time(12.0)
+        assert refusals() == [True, True, True]
+        assert told.run(_hangs(client.admin)) == [False]

@@ -17,7 +17,7 @@ from pegel_tools.cli.deleting import delete_each
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.login import as_seen
 from pegel_tools.cli.options import cluster_options, connect, json_option
-from pegel_tools.cli.output import echo, highlight, print_json, print_table
+from pegel_tools.cli.output import echo, highlight, print_json, print_table, warn_incomplete
 from pegel_tools.cli.times import show_seconds
 from pegel_tools.cli.value_types import PAST_TIME
 
@@ -101,10 +101,13 @@ async def list_groups(
     pegel groups list
     pegel groups list --state Empty --json | jq -r '.groups[].group'
     """
+    from pegel_tools.health.listings import listed_groups
+
     async with connect(bootstrap, timeout) as client:
-        listed = await client.admin.list_groups(states=states, timeout=timeout)
+        listed, why_incomplete = await listed_groups(client.admin, timeout, states)
         names = [g.group for g in listed if g.protocol_type in {"consumer", "share", ""}]
         described = await client.admin.describe_groups(names, timeout=timeout)
+    warn_incomplete(why_incomplete)
     rows = [(g, described.get(g.group)) for g in listed]  # a group may have been deleted in between
     if as_json:
         print_json(

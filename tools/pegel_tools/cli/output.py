@@ -113,6 +113,12 @@ def numbers(values: Iterable[int]) -> str:
     return ",".join(map(str, values))
 
 
+def warn_incomplete(reason: str) -> None:
+    """Say that a list may lack entries, if there is a reason."""
+    if reason:
+        echo(f"pegel: this list may be incomplete, because {reason}", err=True)
+
+
 def warn_outdated() -> None:
     """Say that brokers answer from metadata that no controller keeps up to date."""
     echo(

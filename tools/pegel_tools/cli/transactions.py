@@ -11,7 +11,7 @@ from pegel.runtime.plurals import counted
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.login import as_seen
 from pegel_tools.cli.options import cluster_options, connect, json_option
-from pegel_tools.cli.output import echo, highlight, print_json, print_table
+from pegel_tools.cli.output import echo, highlight, print_json, print_table, warn_incomplete
 from pegel_tools.cli.times import show_seconds
 
 if TYPE_CHECKING:
@@ -44,13 +44,15 @@ async def list_transactions(bootstrap: str, timeout: float, only_open: bool, as_
         jq -r '.transactions[].transactional_id'
     """
     from pegel.admin.types import OPEN_STATES
+    from pegel_tools.health.listings import listed_transactions
 
     async with connect(bootstrap, timeout) as client:
-        listed = await client.admin.list_transactions(
-            states=OPEN_STATES if only_open else (), timeout=timeout
+        listed, why_incomplete = await listed_transactions(
+            client.admin, timeout, OPEN_STATES if only_open else ()
         )
         names = [t.transactional_id for t in listed]
         described = await client.admin.describe_transactions(names, timeout=timeout)
+    warn_incomplete(why_incomplete)
     found = sorted(described.values(), key=lambda t: t.started_ms or 1 << 62)
     if as_json:
         print_json({"transactions": [_document(t) for t in found]})

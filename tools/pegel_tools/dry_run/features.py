@@ -10,14 +10,14 @@ from pegel.client import AsyncClient
 from pegel.runtime.plurals import counted
 from pegel_tools.health.addon_checks import FEATURE_CHECKS
 from pegel_tools.health.groups_in_use import groups_in_use
+from pegel_tools.health.listings import listed_transactions
 
 
 async def _open_transactions(admin: Admin, timeout: float) -> str:
-    found = [
-        one.transactional_id
-        for one in await admin.list_transactions(timeout=timeout)
-        if one.state in OPEN_STATES
-    ]
+    listed, why_incomplete = await listed_transactions(admin, timeout)
+    found = [one.transactional_id for one in listed if one.state in OPEN_STATES]
+    if not found and why_incomplete:
+        return f"cannot tell whether transactions are open, because {why_incomplete}"
     if not found:
         return ""
     return (

@@ -36,3 +36,5 @@ class ListTransactionsResponse(Message):
     failed: list[int] = array("int32", "0+", tag=FIRST_OWN_TAG + 2)
     # Producers that the request names, and whose transactional ids the user may not describe.
     hidden: list[int] = array("int64", "0+", tag=FIRST_OWN_TAG + 3)
+    # Tells a broker that leaves nothing out from one that does not know these fields.
+    names_left_out: bool = boolean("0+", tag=FIRST_OWN_TAG + 4)

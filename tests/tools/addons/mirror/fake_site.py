@@ -65,6 +65,7 @@ class FakeSite:
         self.groups: dict[str, dict[TopicPartition, CommittedOffset]] = {}
         self.members: defaultdict[str, list[str]] = defaultdict(list)
         self.share_groups: list[str] = []
+        self.offline_groups: list[str] = []
         self.refusals: dict[str, PegelError] = {}
 
     def add(self, name: str, *logs: FakeLog, settings=()) -> FakeTopic:
@@ -80,7 +81,7 @@ class FakeSite:
 
     # -- the admin
 
-    async def list_topics(self):
+    async def list_topics(self, *, internal=False, timeout=None):
         return list(self.topics.values())
 
     async def describe_topic(self, name):
@@ -117,6 +118,10 @@ class FakeSite:
     async def list_groups(self):
         types = dict.fromkeys(self.groups, "Classic") | dict.fromkeys(self.share_groups, "Share")
         return [SimpleNamespace(group=name, type=kind) for name, kind in types.items()]
+
+    async def _list_groups(self, states, timeout):
+        groups = [one for one in await self.list_groups() if one.group not in self.offline_groups]
+        return groups, {0} if self.offline_groups else set()
 
     async def describe_groups(self, names):
         return {name: SimpleNamespace(members=self.members[name]) for name in names}

@@ -115,6 +115,23 @@ async def test_a_group_moves_against_the_direction_of_the_route(switch, a, b):
     assert a.groups["g"][TP].offset == 14
 
 
+async def test_an_offline_group_stops_only_a_switch_that_may_include_it(switch, a, b):
+    a.offline_groups.append("h")
+    assert not await switch(ROUTE)
+    assert not await switch(replace(ROUTE, groups=("*",)))
+    assert not await switch(replace(ROUTE, groups=("g", "h")), force=True)
+    assert await switch(ONLY_G)
+    assert await switch(ROUTE, force=True)
+    assert b.groups == G_MOVED
+
+
+async def test_a_switch_waits_for_the_election_of_a_coordinator(switch, a, b, clock):
+    a.offline_groups.append("h")
+    clock.events.append(a.offline_groups.clear)
+    assert await switch(replace(ROUTE, groups=("*",)))
+    assert b.groups == G_MOVED | H_MOVED
+
+
 async def test_a_mistyped_name_stops_the_switch(switch):
     assert not await switch(replace(ROUTE, groups=("g", "typo")), force=True)
     assert not await switch(replace(ROUTE, topics=("t", "typo")), force=True)

@@ -85,10 +85,18 @@ async def test_only_the_groups_of_the_route_follow(a, b):
     a.commit("other", TP, 12)
     a.share_groups.append("g-share")
     translator = GroupTranslator(a, b, WITH_GROUPS)
-    assert await translator.read_groups(("g*",)) == {"g": a.groups["g"]}
+    assert await translator.read_groups(("g*",)) == ({"g": a.groups["g"]}, "")
     assert await translator.plan_takeover() == ({"g": {COPY: moved(0)}}, [])
     offsets, problems = await GroupTranslator(a, b, replace(ROUTE, groups=("x",))).plan_takeover()
     assert (offsets, len(problems)) == ({}, 1)
+
+
+async def test_an_offline_group_is_a_problem_and_the_others_still_follow(a, b):
+    a.commit("g", TP, 10)
+    a.commit("g-offline", TP, 12)
+    a.offline_groups.append("g-offline")
+    offsets, problems = await GroupTranslator(a, b, WITH_GROUPS).plan_takeover()
+    assert (offsets, len(problems)) == ({"g": {COPY: moved(0)}}, 1)
 
 
 async def test_only_an_offset_of_the_mirror_goes_back(a, b):

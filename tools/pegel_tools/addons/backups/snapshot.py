@@ -34,11 +34,11 @@ from pegel_tools.addons.backups.format import (
 )
 from pegel_tools.copying.asking import each, settings_of
 from pegel_tools.copying.settings import TopicSettings, tombstones_kept_ms
+from pegel_tools.health.listings import GROUPS_TOPIC, leaderless, listed_groups
 
 T = TypeVar("T")
 
 _READ_COMMITTED = 1
-_OFFSETS_TOPIC = "__consumer_offsets"
 
 
 class TopicNow(NamedTuple):
@@ -90,8 +90,9 @@ async def offsets_of_groups(client: AsyncClient, timeout: float) -> OffsetsOfGro
             return None
 
     await if_available(_wait_for_coordinators(client, timeout))
-    groups, offline = await if_available(client.admin._list_groups((), timeout)) or ([], set())
-    reasons += [f"{_OFFSETS_TOPIC}-{partition} is offline" for partition in sorted(offline)]
+    groups, why_incomplete = await if_available(listed_groups(client.admin, timeout)) or ([], "")
+    if why_incomplete:
+        reasons.append(why_incomplete)
     answers = await each(groups, lambda group: if_available(_offsets_of(client, group, timeout)))
     for group, offsets in zip(groups, answers, strict=True):
         if offsets:
@@ -100,17 +101,12 @@ async def offsets_of_groups(client: AsyncClient, timeout: float) -> OffsetsOfGro
 
 
 async def _wait_for_coordinators(client: AsyncClient, timeout: float) -> None:
-    """No broker lists the groups of a partition without a leader, and none reports an error."""
+    """Wait for elections, so that a failover does not leave a backup without some groups."""
     cluster, attempts = client._cluster, 0
     deadline = cluster.clock.monotonic() + timeout
-    while leaderless := [
-        TopicPartition(topic.name, one.partition)
-        for topic in await client.admin.list_topics(internal=True, timeout=timeout)
-        for one in topic.partitions
-        if topic.name == _OFFSETS_TOPIC and one.leader < 0
-    ]:
+    while waiting := await leaderless(client.admin, GROUPS_TOPIC, timeout):
         if cluster.clock.monotonic() >= deadline:
-            raise PegelError(f"{leaderless[0]} has no leader", retriable=True)
+            raise PegelError(f"{GROUPS_TOPIC}-{waiting[0]} has no leader", retriable=True)
         await asyncio.sleep(cluster.retry_pause(attempts))
         attempts += 1
 

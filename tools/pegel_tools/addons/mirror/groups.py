@@ -20,6 +20,7 @@ from pegel_tools.addons.mirror.routes import Route, matches, origins_among
 from pegel_tools.addons.mirror.source import copy_of
 from pegel_tools.copying.asking import each, topic_ids
 from pegel_tools.copying.proof import has_records
+from pegel_tools.health.listings import listed_groups
 
 Offsets = Mapping[TopicPartition, CommittedOffset]
 _Place = tuple[TopicPartition, int]
@@ -79,15 +80,23 @@ class GroupTranslator:
         # By group and partition of the destination, the offsets that are known to be the mirror's.
         self._followed: dict[str, dict[TopicPartition, int]] = {}
 
-    async def read_groups(self, patterns: tuple[str, ...]) -> dict[str, Offsets]:
-        """The offsets of the source's groups that match. Share groups have none to translate."""
+    async def read_groups(self, patterns: tuple[str, ...]) -> tuple[dict[str, Offsets], str]:
+        """The offsets of the source's groups that match, and a sentence if some may be missing.
+
+        Share groups have no offsets to translate.
+        """
         admin = self._source.admin
+        groups, why_incomplete = await listed_groups(admin)
         names = [
             listed.group
-            for listed in await admin.list_groups()
+            for listed in groups
             if listed.type.lower() != "share" and matches(listed.group, patterns)
         ]
-        return dict(zip(names, await each(names, admin.group_offsets), strict=True))
+        offsets = dict(zip(names, await each(names, admin.group_offsets), strict=True))
+        are_all_named = offsets.keys() >= set(patterns)
+        if are_all_named or not why_incomplete:
+            return offsets, ""
+        return offsets, f"groups in {self._route.source} may be missing, because {why_incomplete}"
 
     async def translate(
         self, groups: Mapping[str, Offsets]
@@ -138,9 +147,9 @@ class GroupTranslator:
         An offset goes back only if the mirror has put it there: the group may have moved already.
         """
         route = self._route
-        groups = await self.read_groups(route.groups)
+        groups, missing = await self.read_groups(route.groups)
         translated = await self.translate(groups)
-        plan = Takeover({}, unmatched_groups(route, translated))
+        plan = Takeover({}, [missing] if missing else unmatched_groups(route, translated))
         followed, self._followed = self._followed, {}
         for group, found in translated.items():
             now = await self._destination.admin.group_offsets(group) if found else {}

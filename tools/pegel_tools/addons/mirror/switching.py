@@ -39,7 +39,8 @@ class Switch:
         wait: seconds to wait for each condition.
         quiet: seconds without new records after which producers count as stopped. Groups are
             watched for twice as long, because consumers usually commit every five seconds.
-        force: go on although records are lost, a pattern is unused, or a group is not exact.
+        force: go on although records are lost, a pattern is unused, or a group is offline or not
+            exact.
         say: prints a line for the operator.
     """
 
@@ -56,6 +57,7 @@ class Switch:
         self._wait, self._quiet, self._force, self._say = wait, quiet, force, say
         self._translator = GroupTranslator(seen.source, seen.destination, seen.route)
         self._groups: dict[str, Offsets] = {}
+        self._missing = ""  # says why these may not be all groups
         self._translated: dict[str, dict[TopicPartition, Translated]] = {}
 
     async def run(self) -> None:
@@ -177,17 +179,19 @@ class Switch:
     async def _readers(self) -> str:
         """Also reads and translates the offsets, which may change while a group has members."""
         route, seen, patterns = self._route, self._seen, self._route.groups or ("*",)
-        self._groups = await self._translator.read_groups(patterns)
+        self._groups, self._missing = await self._translator.read_groups(patterns)
+        if self._missing and not self._force:
+            return f"{self._missing}; start its brokers, or move only the others with --force"
         translated = await self._translator.translate(self._groups)
         self._translated = {group: found for group, found in translated.items() if found}
         if unmatched := unmatched_groups(route, translated):
-            raise MirrorError("; ".join(unmatched))
+            raise MirrorError(self._missing or "; ".join(unmatched))
         for site, client in ((route.source, seen.source), (route.destination, seen.destination)):
             described = await client.admin.describe_groups(list(self._translated))
             if active := sorted(name for name, group in described.items() if group.members):
                 return f"stop the consumers of {_some(active)} in {site}"
         # The last member may have committed and left after the offsets were read.
-        if await self._translator.read_groups(patterns) != self._groups:
+        if await self._translator.read_groups(patterns) != (self._groups, self._missing):
             return f"groups in {route.source} are still committing offsets"
         for group, found in self._translated.items():
             for tp, there in found.items():
@@ -208,6 +212,8 @@ class Switch:
                 self._say(f"{group} got no offsets for {_some(unset)}")
             if left := sorted({tp.topic for tp in offsets.keys() - translated.keys()}):
                 self._say(f"{group} also reads {_some(left)}, which this route does not copy")
+        if self._missing:
+            self._say(f"note: {self._missing}")
         if not self._route.groups:
             found = counted(len(self._groups), "group")
             self._say(f"found {found} in {self._route.source}, and moved {len(self._translated)}")
