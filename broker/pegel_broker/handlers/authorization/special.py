@@ -167,13 +167,20 @@ def list_groups(asking: AuthorizedRequest) -> Answer:
 
 def list_transactions(asking: AuthorizedRequest) -> Answer:
     message = asking.message
+    # With any other filter, the hidden producers would reveal what the filter has matched.
+    names_hidden = (
+        message.wants_left_out
+        and message.producer_id_filters
+        and not (message.transactional_id_pattern or message.state_filters)
+        and message.duration_filter < 0
+    )
 
     def finish(answer: Any) -> Message:
         found, answer.transaction_states = answer.transaction_states, []
         for one in found:
             if asking.may(_O.DESCRIBE, _R.TRANSACTIONAL_ID, one.transactional_id, quietly=True):
                 answer.transaction_states.append(one)
-            elif message.wants_left_out and message.producer_id_filters:
+            elif names_hidden:
                 # Otherwise the client would take this producer's transaction for a hanging one.
                 answer.hidden = [*answer.hidden, one.producer_id]
         return answer  # type: ignore[no-any-return]
