@@ -77,11 +77,12 @@ async def _listed(request: Request, shards: Iterable[TransactionShard]) -> list[
     assert isinstance(request.message, ListTransactionsRequest)
     is_wanted = _filter(request.message, request.broker.world)
     found: list[ListedTransaction] = []
-    for shard in shards:
-        for number, name in enumerate(list(shard.known), 1):
+    # Take all tables before the first pause: a shard that is unloaded gets an empty one.
+    for table in [shard.known for shard in shards]:
+        for number, name in enumerate(list(table), 1):
             if number % TOLD_PER_TURN == 0:
                 await asyncio.sleep(0)
-            known = shard.known.get(name)
+            known = table.get(name)
             if known is not None and is_wanted(name, known):
                 found.append(
                     ListedTransaction(

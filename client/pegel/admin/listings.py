@@ -8,7 +8,8 @@ Apache Kafka and brokers before 0.5.0 name none.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
+from functools import partial
 from typing import TypeVar
 
 from pegel.admin.types import ProducerDescription
@@ -31,6 +32,7 @@ COORDINATOR_MOVED = {
 # The default of transaction.max.timeout.ms. Kafka's own tool suspects no younger transaction.
 _LONGEST_TRANSACTION_MINUTES = 15
 
+T = TypeVar("T")
 Listing = TypeVar("Listing", ListGroupsResponse, ListTransactionsResponse)
 
 
@@ -46,12 +48,20 @@ async def list_on_all_brokers(
     Raises:
         PegelError: a broker does not respond, or a coordinator is not ready in time.
     """
+    attempt = partial(_list_once, cluster, request, response_type, what)
+    return await despite_moves(cluster, attempt, timeout)
+
+
+async def despite_moves(
+    cluster: Cluster, attempt: Callable[[float], Awaitable[T]], timeout: float
+) -> T:
+    """Repeat ``attempt``, which gets the seconds that are left, while coordinators move."""
     clock, attempts = cluster.clock, 0
     deadline = clock.monotonic() + timeout
     while True:
         left = max(0.001, deadline - clock.monotonic())
         try:
-            return await _list_once(cluster, request, response_type, what, left)
+            return await attempt(left)
         except PegelError as error:
             pause = cluster.retry_pause(attempts)
             if error.code not in COORDINATOR_MOVED or clock.monotonic() + pause >= deadline:

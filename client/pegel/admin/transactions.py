@@ -5,9 +5,10 @@ from __future__ import annotations
 import asyncio
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from functools import partial
 
 from pegel.admin.base import AdminBase
-from pegel.admin.listings import list_on_all_brokers, offline, why_unlisted
+from pegel.admin.listings import despite_moves, list_on_all_brokers, offline, why_unlisted
 from pegel.admin.types import (
     OPEN_STATES,
     HeldBack,
@@ -104,7 +105,12 @@ class TransactionAdmin(AdminBase):
         Raises:
             PegelError: a transaction cannot be described; errors never cause an omission.
         """
-        wait = self._timeout(timeout)
+        attempt = partial(self._describe_transactions, transactional_ids)
+        return await despite_moves(self._cluster, attempt, self._timeout(timeout))
+
+    async def _describe_transactions(
+        self, transactional_ids: Sequence[str], wait: float
+    ) -> dict[str, TransactionDescription]:
         found: dict[str, TransactionDescription] = {}
         for portion in in_portions(dict.fromkeys(transactional_ids)):
             where = await find_coordinators(self._cluster, portion, wait, Kind.TRANSACTION)
@@ -267,8 +273,11 @@ class TransactionAdmin(AdminBase):
             found[tp] = HeldBack(tp, producer, transaction, behind[tp], doubts.get(tp, ""))
         return found
 
-    async def abort_hanging(self, held: HeldBack, *, timeout: float | None = None) -> None:
+    async def abort_hanging(self, held: HeldBack, *, timeout: float | None = None) -> bool:
         """End, in one partition, a transaction that no coordinator will end.
+
+        Looks at the partition again first. Returns False, and changes nothing, if that transaction
+        is no longer known to hang: the abort could otherwise hit its producer's next transaction.
 
         Raises:
             ValueError: the transaction is known to its coordinator; use ``abort_transaction``,
@@ -283,6 +292,9 @@ class TransactionAdmin(AdminBase):
         if held.why_unknown:
             raise ValueError(f"the transaction is not known to hang: {held.why_unknown}")
         wait, tp = self._timeout(timeout), held.partition
+        now = (await self.held_back([tp], timeout=wait)).get(tp)
+        if now is None or not now.hangs or _which(now.producer) != _which(held.producer):
+            return False
         (leader,) = await self._by_leader([tp], wait)
         request = WriteTxnMarkersRequest(
             markers=[
@@ -302,8 +314,12 @@ class TransactionAdmin(AdminBase):
         codes = [p.error_code for m in answer.markers for t in m.topics for p in t.partitions]
         if not codes:
             raise left_out(str(tp))
+        if codes[0] == ErrorCode.REQUEST_TIMED_OUT:
+            why = "its leader is waiting for coordinators or replicas; try again"
+            raise broker_error(codes[0], str(tp), why)
         if codes[0]:
             raise broker_error(codes[0], str(tp), needs="alter")
+        return True
 
     async def _oldest_open(
         self, partitions: Iterable[TopicPartition], wait: float

@@ -824,8 +824,11 @@ class Admin:
         """
         return self._portal.call(self._inner.held_back(partitions, timeout=timeout))
 
-    def abort_hanging(self, held: HeldBack, *, timeout: float | None = None) -> None:
+    def abort_hanging(self, held: HeldBack, *, timeout: float | None = None) -> bool:
         """End, in one partition, a transaction that no coordinator will end.
+
+        Looks at the partition again first. Returns False, and changes nothing, if that transaction
+        is no longer known to hang: the abort could otherwise hit its producer's next transaction.
 
         Raises:
             ValueError: the transaction is known to its coordinator; use ``abort_transaction``,

@@ -2,6 +2,7 @@
 
 import asyncio
 from contextlib import contextmanager
+from dataclasses import replace
 
 import pytest
 
@@ -11,8 +12,10 @@ from pegel.admin import listings
 from pegel.errors import PegelError
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.runtime.kinds import GROUPS, TRANSACTIONS
+from pegel_broker.handlers import transactions as handlers
 from pegel_tools.addons.backups.snapshot import offsets_of_groups
 from pegel_tools.dry_run.features import why_not_lower
+from pegel_tools.health.hanging import abort_all_hanging, search
 
 PLACE = ("t", 0)
 NAMES = [f"name-{number}" for number in range(6)]
@@ -55,6 +58,10 @@ async def _transactions(admin):
     return [one.transactional_id for one in await admin.list_transactions()]
 
 
+async def _described(admin):
+    return sorted(await admin.describe_transactions(NAMES))
+
+
 async def _hangs(admin):
     return [held.hangs for held in (await admin.held_back([PLACE])).values()]
 
@@ -78,9 +85,11 @@ def test_a_moving_coordinator_hides_no_group_and_no_transaction(monkeypatch):
             with pytest.raises(PegelError) as caught:
                 await admin.list_groups(timeout=0.2)
             assert caught.value.code == ErrorCode.COORDINATOR_NOT_AVAILABLE
-            return await asyncio.gather(_groups(admin), _transactions(admin), _hangs(admin))
+            return await asyncio.gather(
+                _groups(admin), _transactions(admin), _described(admin), _hangs(admin)
+            )
 
-        assert told.run(ask()) == [NAMES, NAMES, [False]]
+        assert told.run(ask()) == [NAMES, NAMES, NAMES, [False]]
         saved = told.run(offsets_of_groups(told.client, 1.0))
         assert (sorted(saved.committed), saved.why_incomplete) == (NAMES, "")
 
@@ -131,15 +140,42 @@ def _forget(told, name):
     coordinators.transactions.machine(partition).known.pop(name)
 
 
-def test_a_hanging_transaction_is_aborted_and_the_next_one_stays_open():
+def test_hanging_transactions_are_aborted_and_the_next_one_stays_open():
     with _in_use() as told:
         admin = told.client.admin
-        _forget(told, OLDEST)
+        _forget(told, NAMES[0])
+        _forget(told, NAMES[1])
+        aborted, unknown = told.run(abort_all_hanging(admin, ["t"], 5.0))
+        assert (len(aborted), unknown) == (2, {})
         (held,) = told.run(admin.held_back([PLACE])).values()
-        assert held.hangs
-        told.run(admin.abort_hanging(held))
-        (held,) = told.run(admin.held_back([PLACE])).values()
-        assert (held.hangs, held.transaction.transactional_id) == (False, NAMES[1])
+        assert (held.hangs, held.transaction.transactional_id) == (False, NAMES[2])
+        # An outdated finding must not hit a transaction that its coordinator knows by now.
+        assert told.run(admin.abort_hanging(replace(held, transaction=None))) is False
+        assert told.run(admin.held_back([PLACE])) == {PLACE: held}
+        _forget(told, NAMES[2])
+        assert told.run(admin.abort_hanging(aborted[0])) is False
+        assert told.run(_hangs(admin)) == [True]
+
+
+def test_a_coordinator_that_is_unloaded_during_a_list_hides_nothing(monkeypatch):
+    with _in_use() as told:
+        _, node = _coordinators(told, 1).locate(TRANSACTIONS, OLDEST)
+        runtime = _coordinators(told, node).transactions
+
+        def load_again():
+            for partition in runtime.partitions():
+                log = runtime.shard(partition).log
+                runtime.unload(partition)
+                runtime.load(partition, log)
+
+        async def listed(request, shards, honest=handlers._listed):
+            if request.broker.coordinators.transactions is runtime:
+                asyncio.get_running_loop().call_soon(load_again)
+            return await honest(request, shards)
+
+        monkeypatch.setattr(handlers, "TOLD_PER_TURN", 1)
+        monkeypatch.setattr(handlers, "_listed", listed)
+        assert told.run(_transactions(told.client.admin)) == NAMES
 
 
 @pytest.mark.usefixtures("older_brokers")
@@ -159,4 +195,5 @@ def test_an_offline_coordinator_of_older_brokers_proves_nothing():
         told.cluster.nodes[node].kill()
         told.pass_time(12.0)
         assert refusals() == [True, True, True]
-        assert told.run(_hangs(client.admin)) == [False]
+        hanging, unknown = told.run(search(client.admin, ["t", GROUPS.topic], 5.0))
+        assert (hanging, {tp.topic for tp in unknown}) == ([], {"t", GROUPS.topic})

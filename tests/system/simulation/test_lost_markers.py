@@ -9,7 +9,10 @@ import pytest
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
 from dev.simulation.cluster.power_cuts import cut_power, delay_orphan_checks, write_back
 from dev.simulation.cluster.site_clients import Teller, read, start_with
+from pegel.admin.admin import Admin
 from pegel.admin.types import ConfigResourceType
+from pegel.errors import BrokerError
+from pegel.protocol.errors import ErrorCode
 
 TRANSACTIONS = "__transaction_state"
 
@@ -170,3 +173,45 @@ def test_a_receipt_does_not_cover_new_records_at_lost_offsets(site: DisasterSite
     write_back(site)
     teller.write(b"half", commits=False)
     _check_after_power_cut(site, TRANSACTIONS)
+
+
+@pytest.mark.parametrize(
+    "error", [ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS]
+)
+def test_an_operator_cannot_abort_a_commit_while_its_coordinator_is_away(site, monkeypatch, error):
+    _transact(site, Teller(site, "bank", 600.0), b"paid", commits=True)
+    cut_power(site, loses=TOPIC)
+    delay_orphan_checks(site)
+    site.wait(1.0)
+    admin = site.client.admin
+    found = site.do(admin.held_back([(TOPIC, 0)]))
+
+    async def trusted(*_, **__):
+        return found
+
+    async def abort():
+        with pytest.raises(BrokerError) as caught:
+            await admin.abort_hanging(found[TOPIC, 0])
+        return caught.value.code
+
+    assert site.do(abort()) == ErrorCode.REQUEST_TIMED_OUT
+    with monkeypatch.context() as patch:
+        patch.setattr(Admin, "held_back", trusted)  # Kafka's own tool does not look again.
+        patch.setattr(site.nodes[1].node.broker.coordinators.transactions, "check", lambda _: error)
+        site.wait(4.0)
+        assert site.do(abort()) == ErrorCode.REQUEST_TIMED_OUT
+    site.wait(4.0)
+    assert read(site) == site.acknowledged
+
+
+def test_an_operator_aborts_what_no_coordinator_knows(site: DisasterSite) -> None:
+    _transact(site, Teller(site, "bank", 600.0), b"paid", commits=True)
+    write_back(site)
+    Teller(site, "forgotten", 600.0).write(b"half", commits=False)
+    cut_power(site, loses=TRANSACTIONS)
+    site.until_healthy()
+    site.write()
+    site.wait(2.0)
+    (held,) = site.do(site.client.admin.held_back([(TOPIC, 0)])).values()
+    assert site.do(site.client.admin.abort_hanging(held))
+    assert read(site) == site.acknowledged

@@ -134,20 +134,31 @@ async def hanging(
 ) -> None:
     """Find transactions that no coordinator knows, and that therefore never end.
 
-    They block consumers of committed records, and the compaction of old records.
+    They block consumers of committed records, and the compaction of old records. Exits with 1
+    if a partition cannot be judged, for example because it or a coordinator is offline.
 
     \b
     pegel transactions hanging                  # in all topics
     pegel transactions hanging orders --abort
     """
+    from pegel.errors import PegelError
+    from pegel_tools.health.hanging import abort_all_hanging, search
+
     async with connect(bootstrap, timeout) as client:
-        still_open = await _held_back(client, topics, timeout)
-        found = [held for held in still_open if held.hangs]
-        unknown = [held for held in still_open if held.why_unknown]
-        for held in found if aborts else ():
-            await client.admin.abort_hanging(held, timeout=timeout)
+        found, unknown = await (abort_all_hanging if aborts else search)(
+            client.admin, topics, timeout
+        )
     if as_json:
-        print_json({"hanging": [_held_document(held) for held in found], "aborted": aborts})
+        print_json(
+            {
+                "hanging": [_held_document(held) for held in found],
+                "aborted": aborts,
+                "unknown": [
+                    {"topic": tp.topic, "partition": tp.partition, "reason": reason}
+                    for tp, reason in sorted(unknown.items())
+                ],
+            }
+        )
     elif not (found or unknown):
         echo("there are no hanging transactions")
     elif found:
@@ -169,11 +180,10 @@ async def hanging(
         else:
             echo(highlight("--abort aborts them; their records are not committed", "yellow"))
     if unknown:
-        from pegel.errors import PegelError
-
+        first = min(unknown)
+        more = f" (and in {len(unknown) - 1} more)" if len(unknown) > 1 else ""
         raise PegelError(
-            f"cannot tell whether the open transaction in {unknown[0].partition} hangs: "
-            f"{unknown[0].why_unknown}"
+            f"cannot tell whether a transaction hangs in {first}{more}: {unknown[first]}"
         )
 
 
@@ -181,25 +191,9 @@ async def find_hanging(
     client: AsyncClient, topics: tuple[str, ...], timeout: float
 ) -> list[HeldBack]:
     """In these topics, or in all."""
-    return [found for found in await _held_back(client, topics, timeout) if found.hangs]
+    from pegel_tools.health.hanging import search
 
-
-async def _held_back(
-    client: AsyncClient, topics: tuple[str, ...], timeout: float
-) -> list[HeldBack]:
-    from pegel.types import TopicPartition
-
-    if topics:
-        described = [await client.admin.describe_topic(name, timeout=timeout) for name in topics]
-    else:
-        described = await client.admin.list_topics(internal=True, timeout=timeout)
-    partitions = [
-        TopicPartition(topic.name, p.partition)
-        for topic in described
-        for p in topic.partitions
-        if p.leader >= 0
-    ]
-    return list((await client.admin.held_back(partitions, timeout=timeout)).values())
+    return (await search(client.admin, topics, timeout)).hanging
 
 
 def _row(t: TransactionDescription) -> list[object]:

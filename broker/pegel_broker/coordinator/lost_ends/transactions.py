@@ -58,6 +58,17 @@ class _Open(NamedTuple):
         return receipt_key(self.producer_id, self.replica.topic_id, self.replica.key[1])
 
 
+class _Told(NamedTuple):
+    """What the coordinators have said: states by producer id, and receipts by key.
+
+    ``unknown`` has the producers that no coordinator lists. It is empty unless all have responded.
+    """
+
+    states: dict[int, TransactionState]
+    receipts: dict[bytes, Receipt]
+    unknown: set[int]
+
+
 def _open_of(replica: LocalReplica, producer_id: int) -> _Open | None:
     producer, role = replica.log.producers.store.get(producer_id), replica.core.state
     if producer is None or producer.transaction_first_offset < 0 or not isinstance(role, Leader):
@@ -71,7 +82,7 @@ class OrphanCheck:
     """Checks the transactions that were open when a partition had an unclean election.
 
     Only a coordinator's word makes a transaction an orphan. If no coordinator lists the producer,
-    the right one may just be away, so that transaction is left to the operator.
+    that transaction is left to the operator, who has to wait until no coordinator is away.
     """
 
     def __init__(
@@ -82,6 +93,8 @@ class OrphanCheck:
         self._corrections = corrections
         # The transactions that their coordinators have confirmed as unfinished.
         self._confirmed: set[tuple[LocalReplica, int, int]] = set()
+        # The transactions for which no coordinator has a state or a receipt.
+        self._unknown: set[tuple[LocalReplica, int, int]] = set()
         self.task = RetriedCheck("check transactions", self._check_all)
 
     def is_unchecked(self, replica: LocalReplica, producer_id: int) -> bool:
@@ -113,14 +126,18 @@ class OrphanCheck:
         return True
 
     def must_wait(self, replica: LocalReplica, marker: EndMarker, *, retries: bool) -> bool:
-        """Whether this marker may belong to a later transaction, and would end an orphan as well.
+        """Whether this marker could give an orphan the wrong outcome.
 
-        ``retries`` is false for an operator, who may abort what no coordinator knows.
+        A coordinator's marker may belong to a later transaction. An operator's marker, for which
+        ``retries`` is false, may abort what no coordinator knows, but not a lost commit.
         """
-        if retries and self.is_unchecked(replica, marker.producer_id):
-            return True
         orphan = _open_of(replica, marker.producer_id)
-        if orphan is None or marker.producer_epoch <= orphan.producer_epoch + 1:
+        if orphan is None:
+            return False
+        is_up_to_sender = not retries and orphan.identity in self._unknown
+        if not is_up_to_sender and self.is_unchecked(replica, marker.producer_id):
+            return True
+        if marker.producer_epoch <= orphan.producer_epoch + 1:
             return False
         if must_wait := self._may_have_lost_marker(orphan):
             self.task.wake()
@@ -150,8 +167,10 @@ class OrphanCheck:
         suspects = [one for each in self._replicas.all_replicas() for one in self._suspects(each)]
         self._confirmed &= {one.identity for one in suspects}
         if not suspects:
+            self._unknown.clear()
             return not self._replicas.pending_replicas
-        states, receipts = await self._describe(suspects)
+        states, receipts, unknown = await self._describe(suspects)
+        self._unknown.clear()
         for suspect in suspects:
             state, receipt = states.get(suspect.producer_id), receipts.get(suspect.receipt_key)
             if receipt and receipt.covers(suspect.replica.log.state, suspect.last_offset):
@@ -160,6 +179,8 @@ class OrphanCheck:
                 self._confirmed.add(suspect.identity)
             elif state is not None:
                 self._end(suspect, commits=False)
+            elif suspect.producer_id in unknown:
+                self._unknown.add(suspect.identity)
         return False
 
     def _suspects(self, replica: LocalReplica) -> list[_Open]:
@@ -173,18 +194,16 @@ class OrphanCheck:
             return False
         return one.replica.log.epoch_for_offset(one.first_offset) < state.unclean_epochs[-1]
 
-    async def _describe(
-        self, suspects: list[_Open]
-    ) -> tuple[dict[int, TransactionState], dict[bytes, Receipt]]:
-        """Return the states by producer id, and the receipts, of the coordinators that respond."""
+    async def _describe(self, suspects: list[_Open]) -> _Told:
         producer_ids = sorted({one.producer_id for one in suspects})
         wanted = [MarkerReceipt(key=one.receipt_key) for one in suspects]
         topic = self._replicas.image.topics_by_name.get(TRANSACTIONS.topic)
-        leaders = set() if topic is None else {p.leader for p in topic.partitions if p.leader >= 0}
+        leaders = [] if topic is None else [p.leader for p in topic.partitions]
+        listing = ListTransactionsRequest(producer_id_filters=producer_ids, wants_left_out=True)
         states, receipts = {}, {}
-        for node in sorted(leaders):
+        unknown, away = set(producer_ids), set(range(len(leaders)))
+        for node in sorted({leader for leader in leaders if leader >= 0}):
             try:
-                listing = ListTransactionsRequest(producer_id_filters=producer_ids)
                 listed = await self._peers.ask(node, listing, TIMEOUT)
                 assert isinstance(listed, ListTransactionsResponse)
                 ids = [one.transactional_id for one in listed.transaction_states]
@@ -198,7 +217,10 @@ class OrphanCheck:
                 {s.producer_id: s for s in described.transaction_states if not s.error_code}
             )
             receipts.update({bytes(r.key): Receipt.decode(r.receipt) for r in described.receipts})
-        return states, receipts
+            unknown -= {one.producer_id for one in listed.transaction_states}
+            if not listed.error_code:
+                away = {p for p in away if leaders[p] != node or p in listed.left_out}
+        return _Told(states, receipts, set() if away else unknown)
 
 
 def _will_mark(state: TransactionState, transaction: _Open) -> bool:

@@ -92,7 +92,8 @@ class GroupTranslator:
             for listed in groups
             if listed.type.lower() != "share" and matches(listed.group, patterns)
         ]
-        offsets = dict(zip(names, await each(names, admin.group_offsets), strict=True))
+        found = await each(names, admin.group_offsets)
+        offsets: dict[str, Offsets] = dict(zip(names, found, strict=True))
         are_all_named = offsets.keys() >= set(patterns)
         if are_all_named or not why_incomplete:
             return offsets, ""

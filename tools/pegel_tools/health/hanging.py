@@ -1,0 +1,50 @@
+"""Finds and aborts the transactions that no coordinator will end."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from pegel.admin.admin import Admin
+from pegel.admin.types import HeldBack
+from pegel.types import TopicPartition
+
+
+class Findings(NamedTuple):
+    """``unknown`` has the partitions that cannot be judged, each with the reason."""
+
+    hanging: list[HeldBack]
+    unknown: dict[TopicPartition, str]
+
+
+async def search(admin: Admin, topics: Sequence[str], timeout: float) -> Findings:
+    """Judge the oldest open transaction in each partition of these topics, or of all."""
+    if topics:
+        described = [await admin.describe_topic(name, timeout=timeout) for name in topics]
+    else:
+        described = await admin.list_topics(internal=True, timeout=timeout)
+    leaders = {
+        TopicPartition(topic.name, one.partition): one.leader
+        for topic in described
+        for one in topic.partitions
+    }
+    unknown = {tp: "the partition has no leader" for tp, leader in leaders.items() if leader < 0}
+    held = await admin.held_back([tp for tp in leaders if tp not in unknown], timeout=timeout)
+    unknown |= {tp: one.why_unknown for tp, one in held.items() if one.why_unknown}
+    return Findings([one for one in held.values() if one.hangs], unknown)
+
+
+async def abort_all_hanging(admin: Admin, topics: Sequence[str], timeout: float) -> Findings:
+    """Return the aborted transactions. Each abort may uncover another one in its partition."""
+    aborted: list[HeldBack] = []
+    tried: set[tuple[TopicPartition, int | None]] = set()
+    while True:
+        hanging, unknown = await search(admin, topics, timeout)
+        by_start = {(one.partition, one.producer.open_since_offset): one for one in hanging}
+        new = [one for start, one in by_start.items() if start not in tried]
+        if not new:
+            return Findings(
+                aborted, unknown | {tp: "it was not aborted; try again" for tp, _ in by_start}
+            )
+        tried.update(by_start)
+        aborted += [one for one in new if await admin.abort_hanging(one, timeout=timeout)]
