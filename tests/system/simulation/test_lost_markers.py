@@ -13,6 +13,9 @@ from pegel.admin.admin import Admin
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import BrokerError
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.list_transactions import ListTransactionsRequest
+from pegel_broker.coordinator.lost_ends import transactions as orphans
+from pegel_tools.health.hanging import abort_all_hanging
 
 TRANSACTIONS = "__transaction_state"
 
@@ -176,9 +179,16 @@ def test_a_receipt_does_not_cover_new_records_at_lost_offsets(site: DisasterSite
 
 
 @pytest.mark.parametrize(
-    "error", [ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS]
+    ("error", "is_older"),
+    [
+        (ErrorCode.NOT_COORDINATOR, False),
+        (ErrorCode.NOT_COORDINATOR, True),
+        (ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, False),
+    ],
 )
-def test_an_operator_cannot_abort_a_commit_while_its_coordinator_is_away(site, monkeypatch, error):
+def test_an_operator_cannot_abort_a_commit_while_its_coordinator_is_away(
+    site, monkeypatch, error, is_older
+):
     _transact(site, Teller(site, "bank", 600.0), b"paid", commits=True)
     cut_power(site, loses=TOPIC)
     delay_orphan_checks(site)
@@ -194,8 +204,14 @@ def test_an_operator_cannot_abort_a_commit_while_its_coordinator_is_away(site, m
             await admin.abort_hanging(found[TOPIC, 0])
         return caught.value.code
 
-    assert site.do(abort()) == ErrorCode.REQUEST_TIMED_OUT
+    def untagged(producer_id_filters, **_):
+        return ListTransactionsRequest(producer_id_filters=producer_id_filters)
+
+    aborted, unknown = site.do(abort_all_hanging(admin, [TOPIC], 5.0))
+    assert (aborted, list(unknown)) == ([], [(TOPIC, 0)])
     with monkeypatch.context() as patch:
+        if is_older:
+            patch.setattr(orphans, "ListTransactionsRequest", untagged)
         patch.setattr(Admin, "held_back", trusted)  # Kafka's own tool does not look again.
         patch.setattr(site.nodes[1].node.broker.coordinators.transactions, "check", lambda _: error)
         site.wait(4.0)

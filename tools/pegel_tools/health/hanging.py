@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from pegel.admin.admin import Admin
 from pegel.admin.types import HeldBack
+from pegel.errors import PegelError
 from pegel.types import TopicPartition
 
 
@@ -38,13 +39,20 @@ async def abort_all_hanging(admin: Admin, topics: Sequence[str], timeout: float)
     """Return the aborted transactions. Each abort may uncover another one in its partition."""
     aborted: list[HeldBack] = []
     tried: set[tuple[TopicPartition, int | None]] = set()
+    errors: dict[TopicPartition, str] = {}
     while True:
         hanging, unknown = await search(admin, topics, timeout)
         by_start = {(one.partition, one.producer.open_since_offset): one for one in hanging}
         new = [one for start, one in by_start.items() if start not in tried]
         if not new:
-            return Findings(
-                aborted, unknown | {tp: "it was not aborted; try again" for tp, _ in by_start}
-            )
+            left = {tp: errors.get(tp, "it was not aborted; try again") for tp, _ in by_start}
+            return Findings(aborted, unknown | left)
         tried.update(by_start)
-        aborted += [one for one in new if await admin.abort_hanging(one, timeout=timeout)]
+        for one in new:
+            try:
+                if await admin.abort_hanging(one, timeout=timeout):
+                    aborted.append(one)
+            except PegelError as error:
+                if not error.retriable:
+                    raise
+                errors[one.partition] = str(error).removeprefix(f"{one.partition}: ")

@@ -165,12 +165,12 @@ class OrphanCheck:
     async def _check_all(self) -> bool:
         """End the orphans; return True if no transaction is left that may be one."""
         suspects = [one for each in self._replicas.all_replicas() for one in self._suspects(each)]
-        self._confirmed &= {one.identity for one in suspects}
+        identities = {one.identity for one in suspects}
+        self._confirmed &= identities
+        self._unknown &= identities
         if not suspects:
-            self._unknown.clear()
             return not self._replicas.pending_replicas
         states, receipts, unknown = await self._describe(suspects)
-        self._unknown.clear()
         for suspect in suspects:
             state, receipt = states.get(suspect.producer_id), receipts.get(suspect.receipt_key)
             if receipt and receipt.covers(suspect.replica.log.state, suspect.last_offset):
@@ -218,7 +218,7 @@ class OrphanCheck:
             )
             receipts.update({bytes(r.key): Receipt.decode(r.receipt) for r in described.receipts})
             unknown -= {one.producer_id for one in listed.transaction_states}
-            if not listed.error_code:
+            if listed.names_left_out:  # An error, or an older broker's list, proves nothing.
                 away = {p for p in away if leaders[p] != node or p in listed.left_out}
         return _Told(states, receipts, set() if away else unknown)
 
