@@ -61,4 +61,4 @@ def test_whether_the_lists_prove_anything(second_broker, last_written_ms, is_in_
         ListTransactionsResponse(**second_broker),
     ]
     producer = replace(HELD.producer, last_written_ms=last_written_ms)
-    assert (HERE in why_unlisted({HERE: producer}, responses, 1_000_000)) == is_in_doubt
+    assert (HERE in why_unlisted({HERE: producer}, responses, (), 1_000_000)) == is_in_doubt

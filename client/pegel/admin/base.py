@@ -84,6 +84,18 @@ class AdminBase:
     def _timeout(self, timeout: float | None) -> float:
         return self._cluster.options.request_timeout if timeout is None else timeout
 
+    async def _without_leader(self, name: str, timeout: float | None) -> set[int]:
+        """The topic's partitions without a leader; none if the user cannot see the topic."""
+        # A request that named a hidden topic would count as a denied one.
+        response = await self._cluster.metadata.fetch(None, timeout=self._timeout(timeout))
+        return {
+            one.partition_index
+            for topic in response.topics
+            if topic.name == name
+            for one in topic.partitions
+            if one.leader_id < 0
+        }
+
     async def _ask_controller(
         self,
         request: Message,

@@ -23,6 +23,9 @@ from pegel.protocol.messages.list_transactions import (
 )
 from pegel.types import TopicPartition
 
+GROUPS_TOPIC = "__consumer_offsets"
+TRANSACTIONS_TOPIC = "__transaction_state"
+
 COORDINATOR_MOVED = {
     ErrorCode.NOT_COORDINATOR,
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -79,12 +82,12 @@ def offline(responses: Collection[Listing]) -> set[int]:
 def why_unlisted(
     producers: Mapping[TopicPartition, ProducerDescription],
     responses: Collection[ListTransactionsResponse],
+    offline_partitions: Collection[int],
     now_ms: int,
 ) -> dict[TopicPartition, str]:
     """For each producer that the lists lack although a coordinator may know it, the reason."""
     listed = {t.producer_id for response in responses for t in response.transaction_states}
     hidden = {producer_id for response in responses for producer_id in response.hidden}
-    missing = offline(responses)
     may_omit_more = not all(response.names_left_out for response in responses)
     timed_out_before_ms = now_ms - _LONGEST_TRANSACTION_MINUTES * 60_000
     reasons = {}
@@ -93,8 +96,8 @@ def why_unlisted(
             continue
         if producer.producer_id in hidden:
             reasons[tp] = "this user may not describe its transactional id"
-        elif missing:
-            reasons[tp] = f"__transaction_state-{min(missing)} is offline"
+        elif offline_partitions:
+            reasons[tp] = f"{TRANSACTIONS_TOPIC}-{min(offline_partitions)} is offline"
         elif may_omit_more and not 0 <= producer.last_written_ms < timed_out_before_ms:
             reasons[tp] = (
                 "these brokers may not list all transactions, so it counts as hanging only "

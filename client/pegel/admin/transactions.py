@@ -8,7 +8,13 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import partial
 
 from pegel.admin.base import AdminBase
-from pegel.admin.listings import despite_moves, list_on_all_brokers, offline, why_unlisted
+from pegel.admin.listings import (
+    TRANSACTIONS_TOPIC,
+    despite_moves,
+    list_on_all_brokers,
+    offline,
+    why_unlisted,
+)
 from pegel.admin.types import (
     OPEN_STATES,
     HeldBack,
@@ -256,7 +262,10 @@ class TransactionAdmin(AdminBase):
             return {}
         producer_ids = sorted({producer.producer_id for producer in oldest.values()})
         answers = (await self._ask_for_transactions((), producer_ids, wait)).values()
-        doubts = why_unlisted(oldest, answers, self._cluster.clock.wall_ms())
+        missing = offline(answers)
+        if not all(answer.names_left_out for answer in answers):
+            missing |= await self._without_leader(TRANSACTIONS_TOPIC, wait)
+        doubts = why_unlisted(oldest, answers, missing, self._cluster.clock.wall_ms())
         known = await self._open_among(answers, wait)
         unknown = [
             tp

@@ -37,7 +37,7 @@ def _in_use(settings=None):
             producer = told.client.producer(transactional_id=name, transaction_timeout=600.0)
             transaction = producer.transaction()
             await transaction.__aenter__()
-            await producer.send("t", b"open")
+            await producer.send("t", b"open", timestamp=1)  # Its age protects no transaction.
             return transaction
 
         still_open = [told.run(begin(name)) for name in NAMES]

@@ -180,8 +180,8 @@ async def hanging(
         else:
             echo(highlight("--abort aborts them; their records are not committed", "yellow"))
     if unknown:
-        first = min(unknown)
-        more = f" (and in {len(unknown) - 1} more)" if len(unknown) > 1 else ""
+        first = next(iter(unknown))
+        more = f" (and in {len(unknown) - 1} more, see --json)" if len(unknown) > 1 else ""
         raise PegelError(
             f"cannot tell whether a transaction hangs in {first}{more}: {unknown[first]}"
         )

@@ -12,7 +12,10 @@ from pegel.types import TopicPartition
 
 
 class Findings(NamedTuple):
-    """``unknown`` has the partitions that cannot be judged, each with the reason."""
+    """``unknown`` has the partitions that cannot be judged, each with the reason.
+
+    Partitions with an open transaction come first.
+    """
 
     hanging: list[HeldBack]
     unknown: dict[TopicPartition, str]
@@ -29,9 +32,9 @@ async def search(admin: Admin, topics: Sequence[str], timeout: float) -> Finding
         for topic in described
         for one in topic.partitions
     }
-    unknown = {tp: "the partition has no leader" for tp, leader in leaders.items() if leader < 0}
-    held = await admin.held_back([tp for tp in leaders if tp not in unknown], timeout=timeout)
-    unknown |= {tp: one.why_unknown for tp, one in held.items() if one.why_unknown}
+    offline = {tp: "the partition has no leader" for tp, leader in leaders.items() if leader < 0}
+    held = await admin.held_back([tp for tp in leaders if tp not in offline], timeout=timeout)
+    unknown = {tp: one.why_unknown for tp, one in held.items() if one.why_unknown} | offline
     return Findings([one for one in held.values() if one.hangs], unknown)
 
 
@@ -46,7 +49,7 @@ async def abort_all_hanging(admin: Admin, topics: Sequence[str], timeout: float)
         new = [one for start, one in by_start.items() if start not in tried]
         if not new:
             left = {tp: errors.get(tp, "it was not aborted; try again") for tp, _ in by_start}
-            return Findings(aborted, unknown | left)
+            return Findings(aborted, left | unknown)
         tried.update(by_start)
         for one in new:
             try:

@@ -9,10 +9,8 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 
 from pegel.admin.admin import Admin
+from pegel.admin.listings import GROUPS_TOPIC, TRANSACTIONS_TOPIC
 from pegel.admin.types import GroupListing, TransactionListing
-
-GROUPS_TOPIC = "__consumer_offsets"
-TRANSACTIONS_TOPIC = "__transaction_state"
 
 
 async def listed_groups(
@@ -29,20 +27,9 @@ async def listed_transactions(
     return transactions, await _why_incomplete(admin, TRANSACTIONS_TOPIC, offline, timeout)
 
 
-async def leaderless(admin: Admin, name: str, timeout: float | None) -> list[int]:
-    """The topic's partitions without a leader; none if it is missing or hidden from the user."""
-    return [
-        one.partition
-        for topic in await admin.list_topics(internal=True, timeout=timeout)
-        if topic.name == name
-        for one in topic.partitions
-        if one.leader < 0
-    ]
-
-
 async def _why_incomplete(
     admin: Admin, topic: str, offline: Collection[int], timeout: float | None
 ) -> str:
     # Apache Kafka and brokers before 0.5.0 name no offline partitions, but the metadata does.
-    offline = offline or await leaderless(admin, topic, timeout)
+    offline = offline or await admin._without_leader(topic, timeout)
     return f"{topic}-{min(offline)} is offline" if offline else ""

@@ -81,7 +81,7 @@ class FakeSite:
 
     # -- the admin
 
-    async def list_topics(self, *, internal=False, timeout=None):
+    async def list_topics(self):
         return list(self.topics.values())
 
     async def describe_topic(self, name):
@@ -122,6 +122,9 @@ class FakeSite:
     async def _list_groups(self, states, timeout):
         groups = [one for one in await self.list_groups() if one.group not in self.offline_groups]
         return groups, {0} if self.offline_groups else set()
+
+    async def _without_leader(self, name, timeout):
+        return set()
 
     async def describe_groups(self, names):
         return {name: SimpleNamespace(members=self.members[name]) for name in names}

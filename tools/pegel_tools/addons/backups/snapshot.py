@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Collection, Iterable, Mapping
 from typing import NamedTuple, TypeVar
 
 from pegel.addons.queues.offsets import share_positions
+from pegel.admin.listings import GROUPS_TOPIC
 from pegel.admin.types import (
     GroupListing,
     TopicDescription,
@@ -34,7 +35,7 @@ from pegel_tools.addons.backups.format import (
 )
 from pegel_tools.copying.asking import each, settings_of
 from pegel_tools.copying.settings import TopicSettings, tombstones_kept_ms
-from pegel_tools.health.listings import GROUPS_TOPIC, leaderless, listed_groups
+from pegel_tools.health.listings import listed_groups
 
 T = TypeVar("T")
 
@@ -104,9 +105,9 @@ async def _wait_for_coordinators(client: AsyncClient, timeout: float) -> None:
     """Wait for elections, so that a failover does not leave a backup without some groups."""
     cluster, attempts = client._cluster, 0
     deadline = cluster.clock.monotonic() + timeout
-    while waiting := await leaderless(client.admin, GROUPS_TOPIC, timeout):
+    while waiting := await client.admin._without_leader(GROUPS_TOPIC, timeout):
         if cluster.clock.monotonic() >= deadline:
-            raise PegelError(f"{GROUPS_TOPIC}-{waiting[0]} has no leader", retriable=True)
+            raise PegelError(f"{GROUPS_TOPIC}-{min(waiting)} has no leader", retriable=True)
         await asyncio.sleep(cluster.retry_pause(attempts))
         attempts += 1
 

@@ -129,6 +129,8 @@ class Switch:
         groups = await admin.list_groups()
         if share := sorted(one.group for one in groups if one.type.lower() == "share"):
             steps.append(f"share groups are not moved: {_some(share)}")
+        if self._missing:
+            steps.append("set the offsets of the groups that were offline, which were not moved")
         steps.append("stop the mirror")
         stamps = await admin.topic_settings(TIMESTAMP_TYPE, list(seen.source.topics))
         steps += [
