@@ -381,14 +381,16 @@ def test_the_values_of_the_list(command) -> None:
     others = [
         replace(GROUP, group=f"of-{kind}", protocol_type=kind) for kind in ("connect", "share", "")
     ]
-    command.admin.list_groups.return_value = [GROUP, *others]
+    command.admin._list_groups.return_value = [GROUP, *others], set()
+    command.admin._without_leader.return_value = set()
     command.admin.describe_groups.return_value = {"g": GROUP}
     assert command.rows("list", "--state=STABLE")[1:3] == [
         "g Stable consumer 1 range 2",
         "of-connect Stable consumer",
     ]
     assert command.admin.mock_calls == [
-        call.list_groups(states=("Stable",), timeout=TIMEOUT),
+        call._list_groups(("Stable",), timeout=TIMEOUT),
+        call._without_leader("__consumer_offsets", timeout=TIMEOUT),
         call.describe_groups(["g", "of-share", "of-"], timeout=TIMEOUT),
     ]
     assert command.json("list")["groups"][0] == {
@@ -400,6 +402,9 @@ def test_the_values_of_the_list(command) -> None:
         "coordinator": 2,
     }
     command.run("list", "--state=typo", code=2)
+    assert not command.run("list").stderr
+    command.admin._without_leader.return_value = {7}
+    assert "__consumer_offsets-7" in command.run("list").stderr
 
 
 def test_the_values_of_a_description(command) -> None:

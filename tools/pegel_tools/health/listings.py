@@ -16,14 +16,14 @@ from pegel.admin.types import GroupListing, TransactionListing
 async def listed_groups(
     admin: Admin, timeout: float | None = None, states: Sequence[str] = ()
 ) -> tuple[list[GroupListing], str]:
-    groups, offline = await admin._list_groups(states, timeout)
+    groups, offline = await admin._list_groups(states, timeout=timeout)
     return groups, await _why_incomplete(admin, GROUPS_TOPIC, offline, timeout)
 
 
 async def listed_transactions(
     admin: Admin, timeout: float | None = None, states: Sequence[str] = ()
 ) -> tuple[list[TransactionListing], str]:
-    transactions, offline = await admin._list_transactions(states, (), timeout)
+    transactions, offline = await admin._list_transactions(states, (), timeout=timeout)
     return transactions, await _why_incomplete(admin, TRANSACTIONS_TOPIC, offline, timeout)
 
 
@@ -31,5 +31,5 @@ async def _why_incomplete(
     admin: Admin, topic: str, offline: Collection[int], timeout: float | None
 ) -> str:
     # Apache Kafka and brokers before 0.5.0 name no offline partitions, but the metadata does.
-    offline = offline or await admin._without_leader(topic, timeout)
+    offline = offline or await admin._without_leader(topic, timeout=timeout)
     return f"{topic}-{min(offline)} is offline" if offline else ""
