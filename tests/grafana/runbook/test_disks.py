@@ -102,8 +102,8 @@ def test_a_full_disk_rejects_records(trial: Trial, tmp_path: Path) -> None:
             trial.names(1, TOPIC="big")
             trial.run("pegel topics create big --partitions 3 --replication 3")
             staged.ask(lambda client: _write(client, "big", 16 << 20))
+            # The load goes on writing. A write of our own would wait until there is space again.
             disk.fill(1 << 20)
-            staged.ask(lambda client: _write(client, "big", 3 << 14))
             trial.fires()
             trial.look()
             trial.do("pegel topics delete")
