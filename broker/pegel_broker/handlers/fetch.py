@@ -1,7 +1,8 @@
 """Fetch: returns records to consumers and follower replicas, which use the same request.
 
 Version 7 adds sessions (KIP-227), 9 leader epochs (KIP-320), 11 racks (KIP-392), 12 diverging
-epochs (KIP-595), 13 topic ids (KIP-516), 15 the epoch of the replica's broker (KIP-903).
+epochs (KIP-595), 13 topic ids (KIP-516), 15 the epoch of the replica's broker (KIP-903), 16 the
+current leader with its address (KIP-951).
 """
 
 from __future__ import annotations

@@ -24,6 +24,11 @@ _aborted: Final = Struct(">qq").pack
 # A tagged field has its tag, its size, and a struct that ends with no tagged fields of its own.
 _diverging_epoch: Final = Struct(">BBiqx").pack
 _current_leader: Final = Struct(">BBiix").pack
+# The schema has a field for the current leader from version 12 on, but one for its address only
+# from this version on (KIP-951). kafka-python stops reading if it cannot find a named leader.
+_NAMES_LEADER: Final = 16
+# Clients with earlier versions do not know KAFKA_STORAGE_ERROR, and would not retry.
+_KNOWS_STORAGE_ERROR: Final = 6
 # Errors of partitions that no log was asked for.
 _UNREAD: Final = {
     ErrorCode.TOPIC_AUTHORIZATION_FAILED,
@@ -125,9 +130,12 @@ class FetchedTopics:
     def _before_records(self, item: FetchItem, result: PartitionFetchResult) -> bytes:
         version = self._version
         is_flexible = version >= FLEXIBLE
+        error = result.error
+        if version < _KNOWS_STORAGE_ERROR and error == ErrorCode.KAFKA_STORAGE_ERROR:
+            error = ErrorCode.NOT_LEADER_OR_FOLLOWER
         encoded = _offsets(
             item.partition,
-            result.error,
+            error,
             result.high_watermark,
             result.last_stable_offset,
             result.log_start_offset,
@@ -154,7 +162,7 @@ class FetchedTopics:
         tagged = []
         if result.diverging is not None:
             tagged.append(_diverging_epoch(0, 13, *result.diverging))
-        if result.leader_id >= 0:
+        if result.leader_id >= 0 and self._version >= _NAMES_LEADER:
             tagged.append(_current_leader(1, 9, result.leader_id, result.leader_epoch))
         return bytes([len(tagged)]) + b"".join(tagged)
 

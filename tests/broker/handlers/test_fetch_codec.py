@@ -126,7 +126,8 @@ def random_partition(rng, number, version, committed):
         case 2:
             data.error_code = result.error = ErrorCode.NOT_LEADER_OR_FOLLOWER
             result.leader_id, result.leader_epoch = 2, 9
-            data.current_leader = f.LeaderIdAndEpoch(leader_id=2, leader_epoch=9)
+            if version >= 16:
+                data.current_leader = f.LeaderIdAndEpoch(leader_id=2, leader_epoch=9)
         case 3 if version >= 12:
             result.diverging, data.diverging_epoch = (
                 (3, 40),

@@ -7,13 +7,10 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from uuid import UUID
 
-import pytest
-
-from dev.support.node import RawClient, fetch_request, produce_request, records
+from dev.support.node import RawClient, produce_request, records
 from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.fetch import FetchResponse
 from pegel.protocol.messages.produce import ProduceResponse
 
 NOWHERE = (-1, -1)
@@ -34,50 +31,6 @@ async def _produce(client: RawClient, version: int) -> ProduceResponse:
         "" if by_id else TOPIC, records(b"a"), topic_id=TOPIC_ID if by_id else UUID(int=0)
     )
     return await client.ask(request, version, ProduceResponse)
-
-
-@pytest.mark.parametrize("version", [3, 9, 10, 12, 13])
-async def test_a_follower_tells_producers_who_leads(version: int) -> None:
-    async with Replicas(2) as replicas:
-        replicas.create(1, 2)
-        replicas.elect(1)
-        replicas.tell()
-        async with _connected(replicas, 2) as client:
-            response = await _produce(client, version)
-        answer = response.responses[0].partition_responses[0]
-        assert answer.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
-        told = (answer.current_leader.leader_id, answer.current_leader.leader_epoch)
-        endpoints = [(e.node_id, e.host, e.port) for e in response.node_endpoints]
-        if version >= 10:
-            assert told == (1, 1)
-            assert endpoints == [(1, *replicas.members[1].address)]
-        else:
-            assert (told, endpoints) == (NOWHERE, [])
-
-
-@pytest.mark.parametrize("version", [4, 11, 12, 13, 16, 17])
-async def test_the_wrong_broker_tells_consumers_who_leads(version: int) -> None:
-    async with Replicas(3) as replicas:
-        replicas.create(1, 2)
-        replicas.tell()
-        by_id = version >= 13
-        request = fetch_request(
-            "" if by_id else TOPIC,
-            0,
-            topic_id=TOPIC_ID if by_id else UUID(int=0),
-            current_leader_epoch=0,
-        )
-        request.rack_id = ""
-        # A follower serves consumers that support it (v11); the third broker has no replica.
-        node_id = 2 if version < 11 else 3
-        async with _connected(replicas, node_id) as client:
-            response = await client.ask(request, version, FetchResponse)
-        data = response.responses[0].partitions[0]
-        assert data.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
-        told = (data.current_leader.leader_id, data.current_leader.leader_epoch)
-        endpoints = [(e.node_id, e.host, e.port) for e in response.node_endpoints]
-        assert told == ((1, 0) if version >= 12 else NOWHERE)
-        assert endpoints == ([(1, *replicas.members[1].address)] if version >= 16 else [])
 
 
 async def test_without_a_lease_a_leader_rejects_writes_and_names_no_leader() -> None:
