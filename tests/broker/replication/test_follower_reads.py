@@ -5,15 +5,16 @@ from __future__ import annotations
 import asyncio
 import random
 from dataclasses import replace
+from uuid import UUID
 
 import pytest
 
-from dev.support.replicas import Replicas
+from dev.support.replicas import TOPIC, Replicas, turns
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import read_header
 from pegel.protocol.record_batch.decode import decode_batch
-from pegel_broker.replication.results import PartitionFetchResult
+from pegel_broker.replication.results import FetchItem, FetchPlan, PartitionFetchResult
 
 RACKS = {1: "a", 2: "b", 3: "c"}
 # Longer than a test may take: only an early response passes.
@@ -115,6 +116,66 @@ async def test_a_follower_serves_nothing_above_its_high_watermark() -> None:
         empty = await replicas.fetch(2, 1, allow_follower=True)
         assert (empty.error, _values(empty)) == (ErrorCode.NONE, [])
         assert not pending.done()
+
+
+def _leave_isr(replicas: Replicas) -> None:
+    """Broker 2 is out of sync, as with a full disk, a slow link or a copy under way."""
+    old = replicas.partition
+    replicas.alter = lambda _item: None
+    replicas.commit([replace(old, isr=(1, 3), partition_epoch=old.partition_epoch + 1)])
+    replicas.tell()
+
+
+def _withdraw(replicas: Replicas) -> None:
+    two = replicas.members[2]
+    two.manager._metadata_applier.withdraw(two.replica(), "a batch is damaged")
+
+
+def _fail(replicas: Replicas) -> None:
+    replicas.members[2].log.fail("the disk is broken")
+
+
+async def _read_at_2(replicas: Replicas, item: FetchItem, wait_ms: int) -> PartitionFetchResult:
+    """Fetch over one connection, which remembers the partition once it is quiet."""
+    plan = FetchPlan([item], wait_ms, 1, 1 << 20, -1, -1, allow_follower=True)
+    found = replicas.members[2].manager.fetch(plan, list, "consumer")
+    return (await found if isinstance(found, asyncio.Future) else found)[0]
+
+
+@pytest.mark.parametrize("is_waiting", [False, True])
+@pytest.mark.parametrize("offset", [1, 5])
+@pytest.mark.parametrize("stop_following", [_leave_isr, _withdraw, _fail])
+async def test_a_replica_that_does_not_keep_up_sends_consumers_to_the_leader(
+    stop_following, offset: int, is_waiting: bool
+) -> None:
+    async with Replicas(racks=RACKS) as replicas:
+        await _start(replicas)
+        replicas.members[1].replica().send_readers_elsewhere()
+        await until(lambda: replicas.members[2].high_watermark == 1)
+        item = FetchItem(TOPIC, UUID(int=0), 0, offset, 1 << 20)
+        before = await _read_at_2(replicas, item, 0)
+        assert before.error is (ErrorCode.NONE if offset == 1 else ErrorCode.OFFSET_NOT_AVAILABLE)
+        fetching = asyncio.ensure_future(_read_at_2(replicas, item, 10 * FOR_EVER_MS))
+        if is_waiting:
+            await turns(5)
+            assert not fetching.done()
+        stop_following(replicas)
+        await until(fetching.done)
+        result = fetching.result()
+        assert (result.error, result.leader_id) == (ErrorCode.NOT_LEADER_OR_FOLLOWER, 1)
+
+
+async def test_a_follower_outside_the_isr_serves_its_records_and_keeps_readers_once_back() -> None:
+    async with Replicas(racks=RACKS) as replicas:
+        await _start(replicas)
+        replicas.members[1].replica().send_readers_elsewhere()
+        await until(lambda: replicas.members[2].high_watermark == 1)
+        _leave_isr(replicas)
+        assert _values(await replicas.fetch(2, 0, allow_follower=True)) == [b"first"]
+        old = replicas.partition
+        replicas.commit([replace(old, isr=(1, 2, 3), partition_epoch=old.partition_epoch + 1)])
+        replicas.tell()
+        assert (await replicas.fetch(2, 1, allow_follower=True)).error is ErrorCode.NONE
 
 
 async def test_old_clients_cannot_fetch_from_followers() -> None:

@@ -31,6 +31,8 @@ _ALL = 2**31
 # While a consumer waits at the log end, the leader sends each record to the followers at once. A
 # consumer's fetch counts as waiting for at most this many seconds, even if it asks to wait longer.
 LONGEST_LOOK = 60.0
+# As in Kafka, only these errors name the partition's leader (KIP-951).
+_MOVED = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
 # The reads from disk that are still in progress, keyed by the index of their result.
 Pending = dict[int, asyncio.Future[ReadResult]]
 Numbered = TypeVar("Numbered", list[PartitionFetchResult], dict[int, PartitionFetchResult])
@@ -124,6 +126,8 @@ class FetchReader:
         self.urgent = True
         if replica is None:
             return _not_found(self._source.metadata.image, item)
+        if error not in _MOVED:
+            return PartitionFetchResult(error)
         leader_id, leader_epoch = replica.leader_hint
         return PartitionFetchResult(error, leader_id=leader_id, leader_epoch=leader_epoch)
 
@@ -205,7 +209,11 @@ class ConsumerReader(FetchReader):
         if replica is None:
             return self._refuse(item, None)
         plan, core, log = self.plan, replica.core, replica.log
-        error = core.check_leader(item.current_leader_epoch, or_follower=plan.allow_follower)
+        leads = isinstance(core.state, Leader)
+        # A follower that is out of service sends the consumer to the leader. After a storage error,
+        # some clients would ask this broker again.
+        or_follower = not leads and plan.allow_follower and replica.may_fetch
+        error = core.check_leader(item.current_leader_epoch, or_follower=or_follower)
         if error or log.state.offline is not None:
             return self._refuse(item, replica, error or ErrorCode.KAFKA_STORAGE_ERROR)
         committed = core.high_watermark
@@ -217,8 +225,10 @@ class ConsumerReader(FetchReader):
             # another broker leads. This broker cannot name that leader.
             self.urgent = True
             return PartitionFetchResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+        if not leads and not replica.in_sync and item.fetch_offset >= limit:
+            # The leader commits records without this follower, which may never get them.
+            return self._refuse(item, replica, ErrorCode.NOT_LEADER_OR_FOLLOWER)
         result = PartitionFetchResult(ErrorCode.NONE, committed, stable, log.state.log_start_offset)
-        leads = isinstance(core.state, Leader)
         if not leads and item.fetch_offset > committed:
             # The consumer's offset is beyond this follower's high watermark. The consumer got that
             # offset from another replica or from its own writes. This follower cannot tell whether

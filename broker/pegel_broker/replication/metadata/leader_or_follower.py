@@ -34,13 +34,15 @@ class ReplicaRoles:
         changes themselves.
         """
         core, log = replica.core, replica.log
-        before, throttled = core.state, replica.throttled
+        before, throttled, was_in_sync = core.state, replica.throttled, replica.in_sync
         replica.set_membership(core.node_id, metadata)
         now = self._clock.monotonic()
         if core.update(now, metadata, log.log_end_offset, log.high_watermark):
             self._change(replica, before, one_of_many)
         elif throttled != replica.throttled:
             self._fetchers.change_throttling(replica)
+        if was_in_sync and not replica.in_sync:
+            replica.wake_readers()
         replica.advance()
         if isinstance(core.state, Leader):
             self._isr.consider(replica)
@@ -97,12 +99,13 @@ class ReplicaRoles:
         replica.fail_waiting(ErrorCode.KAFKA_STORAGE_ERROR)
 
     def set_withdrawn(self, replica: LocalReplica, *, is_withdrawn: bool) -> None:
-        """Stop or resume fetching for a damaged replica."""
+        """Stop or resume fetching for a damaged replica, and serving consumers as a follower."""
         if replica.is_withdrawn != is_withdrawn:
             replica.is_withdrawn = is_withdrawn
             self._fetchers.forget(replica)
             if replica.may_fetch:
                 self._fetchers.follow(replica)
+            replica.wake_readers()
 
     def end(self, replica: LocalReplica) -> None:
         """End the role of a replica that this broker no longer has."""

@@ -429,7 +429,7 @@ class LocalReplica:
                 waiter.signal(item, WakeUrgency.NOW)
 
     def wake_readers(self) -> None:
-        """Make every waiting fetch read this partition again, after a leader or epoch change."""
+        """Make every waiting fetch read this partition again, after the replica's role changed."""
         self.end_quiet()
         for waiter, item in list(self.watchers.items()):
             waiter.signal(item, WakeUrgency.NOW)
