@@ -13,6 +13,7 @@ from dev.support.memory_disk import MemoryDisk
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime import World
+from pegel.runtime.clock import RealClock
 from pegel_broker.log import LogConfig, LogManager, PartitionLog, ReadResult
 
 TOPIC_ID = uuid.UUID("00112233-4455-6677-8899-aabbccddeeff")
@@ -21,13 +22,13 @@ NOW = 1_700_000_000_000
 
 
 class FixedClock:
-    """Wall clock at ``now_ms``, monotonic clock of the running loop."""
+    """Wall clock at ``now_ms``, and the real monotonic clock."""
 
     def __init__(self, now_ms: int = NOW) -> None:
         self.now_ms = now_ms
 
     def monotonic(self) -> float:
-        return asyncio.get_running_loop().time()
+        return RealClock().monotonic()
 
     def wall_ms(self) -> int:
         return self.now_ms

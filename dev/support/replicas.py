@@ -22,6 +22,7 @@ from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.schema import Message
 from pegel.runtime import World
+from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel_broker.coordinator.group.options import GroupOptions
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
@@ -51,10 +52,10 @@ WALL_MS = 1_700_000_000_000
 
 
 class LoopClock:
-    """The time of the running event loop; the wall clock stands still."""
+    """The monotonic clock runs; the wall clock stands still."""
 
     def monotonic(self) -> float:
-        return asyncio.get_running_loop().time()
+        return RealClock().monotonic()
 
     def wall_ms(self) -> int:
         return WALL_MS

@@ -19,6 +19,7 @@ _EXPECTED = (
     (r"client/suite/.*\[kafka", "what only Pegel has|this system has"),
     (r"interop/test_clients\.py", "needs brokers that may be killed"),
     (r"process/test_lifecycle\.py", "nohup"),
+    (r"runtime/test_alarm\.py", "needs time namespaces"),
 )
 
 R = TypeVar("R", pytest.TestReport, pytest.CollectReport)

@@ -29,6 +29,8 @@ from dev.support import process_guard
 from pegel.runtime.clock import RealClock
 
 STEP = 0.02  # seconds
+# Seconds between `RealClock` and the event loop's clock, so that code that mixes them fails.
+LOOP_CLOCK_AHEAD = 10_000.0
 # Linux nearly always delivers loopback packets before `send` returns. For the exceptions, this
 # share of each wait is spent in real time.
 _REAL_SHARE = 0.01
@@ -125,7 +127,7 @@ class SteadyLoop(asyncio.SelectorEventLoop):
         super().__init__(_ShortWaits(clock, self))
 
     def time(self) -> float:
-        return self._steady()
+        return self._steady() + LOOP_CLOCK_AHEAD
 
     def run_in_executor(self, executor: Any, function: Any, *arguments: Any) -> asyncio.Future[Any]:
         if executor is None and self._default_executor is None:

@@ -128,7 +128,7 @@ class CoordinatorManager:
             # transactional id.
             commit_timeout=math.inf,
         )
-        self.markers = MarkerSender(peers, lambda: self.image, self.transactions)
+        self.markers = MarkerSender(peers, lambda: self.image, self.transactions, world.clock)
         self.corrections = Corrections(world.clock)
         self.offset_check: OffsetCheck = OffsetCheck(
             world.clock,

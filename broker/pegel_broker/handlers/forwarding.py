@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
 from pegel.protocol.errors import ErrorCode
+from pegel.runtime.timeouts import expire_in
 from pegel_broker.handlers.context import Request
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.channel import ControllerUnavailableError
@@ -50,14 +51,15 @@ async def without_holding_up(request: Request, work: Awaitable[T]) -> T:
         ControllerMissingError: none is known, and other responses wait behind this request's.
     """
     controllers, loop = request.broker.controllers, asyncio.get_running_loop()
-    began = loop.time()
+    now = request.broker.world.clock.monotonic
+    began = now()
     timer: asyncio.TimerHandle
 
     def check(again: Callable[..., None]) -> None:
         """``again`` is this function, which would form a reference cycle if it named itself."""
         nonlocal timer
         if request.holds_up_responses() and controllers.searching_for() > ELECTION_SECONDS:
-            limit.reschedule(loop.time())
+            expire_in(limit, 0.0)
         else:
             timer = loop.call_later(CHECK_INTERVAL, again, again)
 
@@ -66,8 +68,8 @@ async def without_holding_up(request: Request, work: Awaitable[T]) -> T:
         async with asyncio.timeout(None) as limit:
             return await work
     except TimeoutError:
-        # The margin allows for the coarse clock of the event loop.
-        was_known = controllers.searching_for() < loop.time() - began + CHECK_INTERVAL
+        # The margin allows for a search that began just before the request arrived.
+        was_known = controllers.searching_for() < now() - began + CHECK_INTERVAL
         raise ControllerMissingError(may_have_arrived=was_known) from None
     finally:
         timer.cancel()

@@ -165,7 +165,7 @@ class ClientConnection(FrameProtocol):
         peer = self.transport.get_extra_info("peername")
         self.peer = f"{peer[0]}:{peer[1]}" if isinstance(peer, tuple) else str(peer)
         self._count_for(None, ANONYMOUS)
-        self.last_used = self.opened_at = self._loop.time()
+        self.last_used = self.opened_at = self._now()
         try:
             self.max_frame_bytes = self.login.begin(self.transport, self.peer, self.max_frame_bytes)
         except ValueError as error:
@@ -247,9 +247,12 @@ class ClientConnection(FrameProtocol):
         self._counters.protocol_errors += 1
         self.abort()
 
+    def _time(self) -> float:
+        return self._now()
+
     def pause_writing(self) -> None:
         super().pause_writing()
-        self.last_used = self._loop.time()
+        self.last_used = self._now()
         self._hold()
 
     def resume_writing(self) -> None:
@@ -550,7 +553,7 @@ class ClientConnection(FrameProtocol):
             if self._retired:
                 self.close()
                 return
-            self.last_used = self._loop.time()
+            self.last_used = self._now()
         if self._held:
             self._release()
 

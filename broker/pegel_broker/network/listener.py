@@ -320,7 +320,7 @@ class ClientListener:
 
     def send_refused_away(self, age: float) -> None:
         """Close the connections of refused clients, unless younger than ``age`` seconds."""
-        now, refused = asyncio.get_running_loop().time(), self.broker.refused_clients
+        now, refused = self.broker.world.clock.monotonic(), self.broker.refused_clients
         clients = [c for c in self._connections if c.peer in refused and now - c.opened_at > age]
         for connection in clients:
             connection.abort()
@@ -342,7 +342,7 @@ class ClientListener:
     def _sweep(self) -> None:
         """Runs only while there are connections."""
         self._timer = None
-        now, idle_max = asyncio.get_running_loop().time(), self._idle_max()
+        now, idle_max = self.broker.world.clock.monotonic(), self._idle_max()
         self.dismiss()  # an old secret may have expired
         for connection in list(self._connections):
             since = connection.partial_since

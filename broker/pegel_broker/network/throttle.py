@@ -21,19 +21,20 @@ class Throttle:
         self.timer: asyncio.TimerHandle | None = None
         self.began_at = self.ended_at = 0.0
         self._now = now
-        self._until = 0.0  # the timer's deadline, which not every uvloop handle can tell
+        self._until = 0.0  # when the current pause ends
 
     def pause(self, seconds: float, on_over: Callable[[], None]) -> None:
         """Begin a pause, or extend the current one; call ``on_over`` when the pause ends."""
-        now, loop = self._now(), asyncio.get_running_loop()
-        until = loop.time() + seconds
+        now = self._now()
+        until = now + seconds
         if self.timer is None:
             self.began_at = now
         elif self._until >= until:
             return
         else:
             self.timer.cancel()
-        self.timer, self._until = loop.call_at(until, self._end, on_over), until
+        self.timer = asyncio.get_running_loop().call_later(seconds, self._end, on_over)
+        self._until = until
 
     def _end(self, on_over: Callable[[], None]) -> None:
         self.timer, self.ended_at = None, self._now()

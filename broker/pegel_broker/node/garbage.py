@@ -8,6 +8,7 @@ import gc
 from collections.abc import Callable
 from random import Random
 
+from pegel.runtime.clock import Clock
 from pegel.runtime.ticks import TICK, next_tick
 
 # A topic with a thousand partitions creates about 100,000 objects that stay. With Python's default
@@ -50,7 +51,7 @@ class Collector:
         self._since_full = 0  # own collections
         self._full_after = random.randint(FULL_AFTER, 2 * FULL_AFTER)  # not on all nodes at once
 
-    def start(self) -> None:
+    def start(self, clock: Clock) -> None:
         """Call this when the node has started; it ends with the event loop.
 
         Clients are being served already, so it must not look at everything that has been loaded.
@@ -58,12 +59,12 @@ class Collector:
         gc.collect(1)
         gc.freeze()  # most of these objects stay as well
         _return_free_memory()
-        self._on_beat()
+        self._on_beat(clock)
 
-    def _on_beat(self) -> None:
+    def _on_beat(self, clock: Clock) -> None:
         self.collect_if_due()
-        loop = asyncio.get_running_loop()
-        loop.call_at(next_tick(loop.time(), TICK), self._on_beat)
+        now = clock.monotonic()
+        asyncio.get_running_loop().call_later(next_tick(now, TICK) - now, self._on_beat, clock)
 
     def collect_if_due(self) -> None:
         index = self._index()

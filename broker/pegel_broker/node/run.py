@@ -146,7 +146,7 @@ async def _serve(
     )
     if ready.done() and not stop.done() and not node.failed.done():
         await ready  # raises what start raised
-        garbage.Collector(lambda: _metadata_index(node), world.random).start()
+        garbage.Collector(lambda: _metadata_index(node), world.random).start(world.clock)
         if service is not None:
             service.ready(service_status(node))
         on_ready(node)

@@ -120,7 +120,7 @@ class ReplicaManager:
         metadata = self._metadata = MetadataCache(node_id, broker_epoch, options.static_configs)
         partitions = self._partitions = LocalReplicas(metadata)
         lease = Lease()
-        purgatory = self.purgatory = Purgatory()
+        purgatory = self.purgatory = Purgatory(clock.monotonic)
         if pending_replicas is None:
             pending_replicas = PendingReplicas()
         self.pending_replicas = pending_replicas

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
+from collections.abc import Callable
 from heapq import heappop, heappush
 from typing import ClassVar
 
 from pegel.protocol.mypyc_support import mypyc_attr
-from pegel.runtime.ticks import EARLY_MAX
+from pegel.runtime.alarm import Alarm
 
 # The deadlines of finished operations are removed from the heap once there are more than this many
 # of them and they also outnumber the operations that are still waiting.
@@ -32,26 +33,22 @@ class DelayedOperation:
 
 
 class Purgatory:
-    """Calls an operation's ``on_timeout`` if it is not done by its deadline (in loop time).
-
-    ``on_timeout`` may be called slightly before the deadline, because event loop timers may fire
-    early. Waiting for the exact deadline would cost a second wake-up each time.
+    """Calls an operation's ``on_timeout`` if it is not done by its deadline.
 
     Attributes:
+        now: the clock of all deadlines, in seconds.
         loop: the event loop. It is cached for code that runs on every request, because in Python
             3.11 ``asyncio.get_running_loop`` makes a system call.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, now: Callable[[], float]) -> None:
+        self.now = now
         self.loop = asyncio.get_running_loop()
         self._waiting: dict[int, DelayedOperation] = {}
         # The heap has deadlines and tickets, so that it keeps no finished operation in memory.
         self._heap: list[tuple[float, int]] = []
         self._ticket = 0
-        self._timer: asyncio.TimerHandle | None = None
-        # The time at which ``_timer`` fires. It is kept here because some uvloop handles cannot
-        # report their time.
-        self._timer_at = float("inf")
+        self._alarm = Alarm(now)
 
     def __len__(self) -> int:
         return len(self._waiting)
@@ -64,8 +61,8 @@ class Purgatory:
         self._ticket = operation.ticket = self._ticket + 1
         self._waiting[operation.ticket] = operation
         heappush(self._heap, (operation.deadline, operation.ticket))
-        if self._timer is None or operation.deadline < self._timer_at:
-            self._arm(operation.deadline)
+        if operation.deadline < self._alarm.at:  # saves a call for most operations
+            self._alarm.set(operation.deadline, self._expire)
 
     def finished(self, operation: DelayedOperation) -> None:
         """Forget an operation. Call this for each one that ends before its deadline."""
@@ -74,26 +71,17 @@ class Purgatory:
         if len(self._heap) - len(waiting) > max(_SWEEP_AT, len(waiting)):
             self._heap[:] = sorted([(each.deadline, each.ticket) for each in waiting.values()])
 
-    def _arm(self, deadline: float) -> None:
-        if self._timer is not None:
-            self._timer.cancel()
-        self._timer = self.loop.call_at(deadline, self._expire)
-        self._timer_at = deadline
-
     def _expire(self) -> None:
-        self._timer = None
-        now = self.loop.time() + EARLY_MAX
-        heap = self._heap
+        now, heap = self.now(), self._heap
         while heap and (heap[0][1] not in self._waiting or heap[0][0] <= now):
             operation = self._waiting.pop(heappop(heap)[1], None)
             if operation is not None and not operation.done:
                 operation.done = True
                 operation.on_timeout()
         if heap:
-            self._arm(heap[0][0])
+            self._alarm.set(heap[0][0], self._expire)
 
     def close(self) -> None:
-        if self._timer is not None:
-            self._timer.cancel()
+        self._alarm.cancel()
         self._heap.clear()
         self._waiting.clear()

@@ -19,7 +19,7 @@ from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
 from pegel.runtime.encryption import EncryptedNetwork
-from pegel.runtime.timeouts import unless
+from pegel.runtime.timeouts import expire_in, unless
 from pegel.security.tls import client_contexts
 from pegel.types import TopicPartition
 
@@ -98,7 +98,7 @@ class Cluster:
                             # On a distant link, connecting would leave no time for the response.
                             await self.pool.get(endpoint, purpose)
                             turn = min(turn, deadline - self.clock.monotonic())
-                            limit.reschedule(asyncio.get_running_loop().time() + turn)
+                            expire_in(limit, turn)
                         await self.metadata.discover(endpoint, purpose, turn)
                         response = await self.pool.ask(
                             endpoint,

@@ -328,13 +328,14 @@ class Metadata:
             await asyncio.wait([self._refreshing])
 
     def refresh_within(self, seconds: float) -> None:
-        loop = asyncio.get_running_loop()
-        when = loop.time() + seconds
+        now = self._clock.monotonic()
+        when = now + seconds
         if self._timer is not None:
-            if not self._timer.cancelled() and loop.time() <= self._refresh_at <= when:
+            if not self._timer.cancelled() and now <= self._refresh_at <= when:
                 return
             self._timer.cancel()
-        self._timer, self._refresh_at = loop.call_at(when, self._on_timer), when
+        self._timer = asyncio.get_running_loop().call_later(seconds, self._on_timer)
+        self._refresh_at = when
 
     def _on_timer(self) -> None:
         self._timer = None

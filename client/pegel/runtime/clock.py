@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from collections.abc import Callable
 from functools import partial
-from types import BuiltinFunctionType
 from typing import Protocol
 
 # How much faster one node's monotonic clock may run than another's. Leases leave room for that.
@@ -16,7 +16,11 @@ class Clock(Protocol):
     """Two clocks. Safety never depends on ``wall_ms``."""
 
     def monotonic(self) -> float:
-        """Seconds on the event loop's own clock; comparable only within one process."""
+        """Seconds since an arbitrary moment; comparable only within one process.
+
+        This clock goes on while the machine sleeps, so a lease ends when others believe that it
+        does. It is not the event loop's clock: an ``Alarm`` waits for one of its deadlines.
+        """
         ...
 
     def wall_ms(self) -> int:
@@ -29,19 +33,20 @@ def give_way(seconds: float = 0.0005) -> None:
     time.sleep(seconds)
 
 
-def system_monotonic() -> Callable[[], float]:
-    """Return the system's clock, even if this module is imported while a test has frozen time."""
-    if isinstance(time.monotonic, BuiltinFunctionType):
-        return time.monotonic
-    return partial(time.clock_gettime, getattr(time, "CLOCK_UPTIME_RAW", time.CLOCK_MONOTONIC))
+def _clock_that_counts_sleep() -> int:
+    """Choose the system's clock. ``time.monotonic`` stops while Linux or macOS is suspended."""
+    name = "CLOCK_MONOTONIC_RAW" if sys.platform == "darwin" else "CLOCK_BOOTTIME"
+    return getattr(time, name, time.CLOCK_MONOTONIC)
 
 
 class RealClock:
-    """The host's monotonic clock, which the event loop also uses, and its wall clock."""
+    """The host's clocks."""
 
-    # Not ``loop.time()``: uvloop reads the clock once per iteration, but a lease must be checked
+    # Not ``loop.time()``: uvloop reads its clock once per iteration, but a lease must be checked
     # against the current time, not the time before the process was suspended.
-    monotonic = staticmethod(system_monotonic())
+    monotonic: Callable[[], float] = staticmethod(
+        partial(time.clock_gettime, _clock_that_counts_sleep())
+    )
 
     def wall_ms(self) -> int:
         return time.time_ns() // 1_000_000

@@ -27,6 +27,11 @@ async def within(future: asyncio.Future[T], timeout: float) -> T:
         del future  # The traceback of its error leads here, which would form a reference cycle.
 
 
+def expire_in(limit: asyncio.Timeout, seconds: float) -> None:
+    """Let ``limit`` expire ``seconds`` from now, instead of when it would have."""
+    limit.reschedule(asyncio.get_running_loop().time() + seconds)
+
+
 async def unless(
     work: Coroutine[Any, Any, T], doubt: Callable[[], Coroutine[Any, Any, None]], every: float
 ) -> T:

@@ -69,7 +69,9 @@ class RaftRunner:
         self._options = options
         self._state_machine = state_machine
         self._storage = RaftStorage(world, node_id, directory, options.segment_bytes)
-        self._snapshots = Snapshots(state_machine, self._storage, options, self._die)
+        self._snapshots = Snapshots(
+            state_machine, self._storage, options, self._die, world.clock.monotonic
+        )
         self._node: RaftNode | None = None
         self._loop = asyncio.get_running_loop()
         self._timer = DeadlineTimer(world.clock.monotonic, self._on_timer)

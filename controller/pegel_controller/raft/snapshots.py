@@ -44,6 +44,7 @@ class Snapshots:
         storage: RaftStorage,
         options: RaftOptions,
         on_failed: Callable[[Exception], None],
+        now: Callable[[], float],
     ) -> None:
         self.applied_bytes = 0  # the size of the entries since the last snapshot
         # A snapshot becomes due once the entry with this index is applied.
@@ -52,6 +53,7 @@ class Snapshots:
         self._storage = storage
         self._options = options
         self._on_failed = on_failed
+        self._now = now
         self._loop = asyncio.get_running_loop()
         self._not_before = 0.0
         self._task: asyncio.Task[None] | None = None
@@ -102,7 +104,7 @@ class Snapshots:
             is_worth_it
             and behind > 0
             and node.disk.term == node.term
-            and self._loop.time() >= self._not_before
+            and self._now() >= self._not_before
         )
 
     async def _build_and_save(
@@ -113,7 +115,7 @@ class Snapshots:
         except Exception as error:
             if is_temporary(error):
                 _log.warning("the snapshot of the metadata is postponed: %s", error)
-                self._task, self._not_before = None, self._loop.time() + SNAPSHOT_RETRY
+                self._task, self._not_before = None, self._now() + SNAPSHOT_RETRY
             else:
                 self._on_failed(error)
             return

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable
+from math import inf
 
+from pegel.runtime.alarm import Alarm
 from pegel.runtime.pauses import paused_for
-from pegel.runtime.ticks import EARLY_MAX
 
 # If a timer fires more than this many seconds late, the event loop or the process was stalled.
 STOOD_STILL = 0.050
@@ -26,30 +26,21 @@ class DeadlineTimer:
     def __init__(self, monotonic: Callable[[], float], on_due: Callable[[], None]) -> None:
         self._monotonic = monotonic
         self._on_due = on_due
-        self._handle: asyncio.TimerHandle | None = None
-        # The deadline of ``_handle``. It is kept here because some uvloop handles cannot report
-        # their time.
-        self._at = float("inf")
-        self._has_read = False
+        self._alarm = Alarm(monotonic)
+        self._deadline = 0.0  # the one that the alarm was set for
 
     def arm(self, deadline: float) -> None:
         """Make sure that ``on_due`` is called by ``deadline``; an earlier deadline is kept."""
-        if self._handle is not None:
-            if self._at <= deadline:
-                return
-            self._handle.cancel()
-        self._at, self._has_read = deadline, False
-        self._handle = asyncio.get_running_loop().call_at(deadline + EARLY_MAX, self._fire)
+        if deadline < self._deadline or self._alarm.at == inf:
+            self._deadline = deadline
+            self._alarm.set(deadline, self._fire)
 
     def cancel(self) -> None:
-        if self._handle is not None:
-            self._handle.cancel()
-            self._handle = None
+        self._alarm.cancel()
 
     def _fire(self) -> None:
-        if not self._has_read and paused_for(self._monotonic(), self._at, STOOD_STILL):
-            self._has_read = True
-            self._handle = asyncio.get_running_loop().call_later(READ_FIRST, self._fire)
-            return
-        self._handle = None
-        self._on_due()
+        now = self._monotonic()
+        if paused_for(now, self._deadline, STOOD_STILL):
+            self._alarm.set(now + READ_FIRST, self._on_due)
+        else:
+            self._on_due()

@@ -194,8 +194,8 @@ class ControllerChannel:
         is_change = isinstance(request, Change)
         if isinstance(request, Change) and not request.request_id:
             request = request.under(self._world.random.randbytes(REQUEST_ID_BYTES))
-        loop = asyncio.get_running_loop()
-        deadline = loop.time() + timeout
+        now = self._world.clock.monotonic
+        deadline = now() + timeout
         lost: RpcClosedError | None = None  # why the outcome is unknown
         try:
             while True:
@@ -205,7 +205,7 @@ class ControllerChannel:
                     # good. Without this, the wait below would return at once, for ever, and block
                     # the event loop.
                     self._connected.clear()
-                    async with asyncio.timeout_at(deadline):
+                    async with asyncio.timeout(deadline - now()):
                         await self._connected.wait()
                     continue
                 may_repeat = retry_sent or (is_change and self._remembers)
@@ -214,7 +214,7 @@ class ControllerChannel:
                 try:
                     answer = await within(
                         connection.call(method, request.to_wire(), once=not may_repeat),
-                        deadline - loop.time(),
+                        deadline - now(),
                     )
                 except RpcRefusedError as error:
                     if error.code != ErrorCode.NOT_CONTROLLER:

@@ -16,7 +16,7 @@ from collections import deque
 from collections.abc import Callable, Coroutine, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
-from heapq import heappop, heappush
+from heapq import heapify, heappop, heappush
 from typing import Any
 from unittest import mock
 from weakref import ref
@@ -24,6 +24,9 @@ from weakref import ref
 # This many turns without any time passing mean that a loop is spinning.
 TURNS_AT_ONE_TIME_MAX = 100_000
 HASHED_TOGETHER = 500  # lines of a trace
+# Seconds between a machine's clock and that of its event loop, as on a Mac that has slept.
+LOOP_CLOCK_AHEAD = 10_000.0
+ROUNDING_MARGIN = 1e-9  # seconds
 TASKS_KNOWN = 100  # per event loop, before completed ones are removed
 
 
@@ -162,6 +165,14 @@ class Scheduler:
         self._sequence = sequence = self._sequence + 1
         heappush(self._heap, (self.now + delay, sequence, call, argument))
 
+    def postpone(self, call: Callable[..., None], seconds: float) -> None:
+        """Delay every event that calls ``call``."""
+        self._heap[:] = [
+            (when + seconds if each == call else when, sequence, each, argument)
+            for when, sequence, each, argument in self._heap
+        ]
+        heapify(self._heap)
+
     def run_until(self, end: float, look: Callable[[], None] | None = None) -> None:
         """Process all events before ``end``, then advance the time to it.
 
@@ -212,7 +223,9 @@ class Handle(list[Any]):
 
 
 class SimLoop(asyncio.AbstractEventLoop):
-    """The event loop of one process. ``time()`` is the monotonic clock of its machine.
+    """The event loop of one process. ``rate`` and ``offset`` are those of its machine's clock.
+
+    ``time()`` is far ahead of that clock, so code that mixes the two fails at once.
 
     A ``dead`` loop never runs anything again: the process was killed, so neither ``finally`` blocks
     nor callbacks run. While it is ``paused``, everything waits (SIGSTOP).
@@ -229,6 +242,7 @@ class SimLoop(asyncio.AbstractEventLoop):
         self._scheduler = scheduler
         self._rate = rate
         self._offset = offset
+        self._ahead = LOOP_CLOCK_AHEAD
         self._ready: deque[list[Any]] = deque()
         self._queued = False
         self._tasks: list[ref[asyncio.Task[Any]]] = []
@@ -238,7 +252,7 @@ class SimLoop(asyncio.AbstractEventLoop):
     # -- time
 
     def time(self) -> float:
-        return self._scheduler.now * self._rate + self._offset
+        return self._scheduler.now * self._rate + self._offset + self._ahead
 
     def call_soon(self, callback: Any, *args: Any, context: Any = None) -> Any:
         # Futures and tasks pass a context, and do not use the return value.
@@ -251,21 +265,18 @@ class SimLoop(asyncio.AbstractEventLoop):
 
     call_soon_threadsafe = call_soon
 
-    def call_later(self, delay: float, callback: Any, *args: Any, context: Any = None) -> Any:
-        now = self._scheduler.now * self._rate + self._offset
-        return self.call_at(now + delay, callback, *args)
-
     def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> Any:
-        handle = Handle((callback, args, when))
-        rate, offset = self._rate, self._offset
-        at = (when - offset) / rate
-        # Never early because of a rounding error: a timer that fires early would spin.
-        while at * rate + offset < when:
-            at += 1e-9
-        scheduler = self._scheduler  # inlined ``at``, to save a call
-        scheduler._sequence = sequence = scheduler._sequence + 1
-        now = scheduler.now
-        heappush(scheduler._heap, (at if at > now else now, sequence, self._due, handle))
+        return self.call_later(when - self.time(), callback, *args)
+
+    def call_later(self, delay: float, callback: Any, *args: Any, context: Any = None) -> Any:
+        scheduler, rate = self._scheduler, self._rate
+        at = scheduler.now
+        handle = Handle((callback, args, at * rate + self._offset + self._ahead + delay))
+        if delay > 0:
+            # Never early because of a rounding error: a timer that fires early would spin.
+            at += delay / rate + ROUNDING_MARGIN
+        scheduler._sequence = sequence = scheduler._sequence + 1  # inlined ``at``, to save a call
+        heappush(scheduler._heap, (at, sequence, self._due, handle))
         return handle
 
     def soon(self, entry: list[Any]) -> None:
@@ -318,6 +329,13 @@ class SimLoop(asyncio.AbstractEventLoop):
 
     def pause(self) -> None:
         self.paused = self._still = True
+
+    def sleep(self, seconds: float) -> None:
+        """The machine is suspended, as Linux does it: the loop's clock and its timers stop."""
+        self.pause()
+        self._ahead -= seconds * self._rate
+        self._scheduler.postpone(self._due, seconds)
+        self._scheduler.after(seconds, lambda _: self.resume())
 
     def resume(self) -> None:
         self.paused, self._still = False, self.dead

@@ -8,6 +8,7 @@ from random import Random
 import pytest
 
 from dev.support.logs import TOPIC_ID, Harness, config, drain
+from pegel.runtime.clock import RealClock
 from pegel_broker.log.write import deleting
 from pegel_broker.node import garbage
 from pegel_broker.node.garbage import FULL_AFTER, GC_THRESHOLDS, YOUNG_AFTER, Collector
@@ -52,7 +53,7 @@ def test_nothing_is_collected_until_enough_has_changed(gc: FakeGc) -> None:
 
 def test_the_full_collection_of_a_start_comes_before_clients_wait_for_it(gc: FakeGc) -> None:
     async def start() -> None:
-        Collector(lambda: 0, Random(0)).start()
+        Collector(lambda: 0, Random(0)).start(RealClock())
 
     garbage.prepare()
     assert gc.collected == [2, "frozen"]

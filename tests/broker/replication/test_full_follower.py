@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from unittest.mock import patch
 
 import pytest
@@ -11,6 +10,7 @@ from dev.support.former_peers import FORMER, former
 from dev.support.replicas import TOPIC, Replicas, turns
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
+from pegel.runtime.clock import RealClock
 from pegel_broker.replication.follower import copying, fetcher
 from pegel_broker.replication.leader.fetch_session import SessionError
 from pegel_broker.replication.results import DeleteRecordsResult
@@ -34,7 +34,7 @@ def _set_room(replicas: Replicas, free: int) -> None:
 
 
 async def _fetches_beyond_a_few_a_second(replicas: Replicas) -> float:
-    now = asyncio.get_running_loop().time
+    now = RealClock().monotonic
     manager, began, asked = replicas.members[1].manager, now(), []
     on_request = manager.on_follower_request
     manager.on_follower_request = lambda *request: asked.append(request) or on_request(*request)

@@ -4,13 +4,14 @@ import asyncio
 from types import SimpleNamespace
 
 from pegel.protocol.messages.fetch import FetchResponse
+from pegel.runtime.clock import RealClock
 from pegel_broker.replication.follower.leader_connection import LeaderConnection
 
 RESPONSE = FetchResponse()
 
 
 def connected():
-    leader = LeaderConnection(1, None, None, None)
+    leader = LeaderConnection(1, SimpleNamespace(clock=RealClock()), None, None)
     leader._connection = SimpleNamespace(partial_bytes=0)
     return leader
 

@@ -5,17 +5,19 @@ from __future__ import annotations
 import asyncio
 import random
 import sys
+from functools import partial
 from typing import Any
 
 import pytest
 
 from dev.support.tiers import quick_first
+from pegel.runtime import alarm
 from pegel_broker.replication import purgatory as module
 from pegel_broker.replication.purgatory import DelayedOperation, Purgatory
 
 
 class HandTurnedLoop:
-    """``call_at`` and ``time`` of an event loop; ``turn(to)`` fires the timers that are due, in
+    """``call_later`` and ``time`` of an event loop; ``turn(to)`` fires the timers that are due, in
     order."""
 
     def __init__(self) -> None:
@@ -25,8 +27,8 @@ class HandTurnedLoop:
     def time(self) -> float:
         return self.now
 
-    def call_at(self, when: float, call: Any) -> Timer:
-        timer = Timer(self, when, call)
+    def call_later(self, seconds: float, call: Any, *arguments: Any) -> Timer:
+        timer = Timer(self, self.now + seconds, partial(call, *arguments))
         self.timers.append(timer)
         return timer
 
@@ -61,11 +63,13 @@ class Operation(DelayedOperation):
 def loop(monkeypatch: pytest.MonkeyPatch) -> HandTurnedLoop:
     hand_turned = HandTurnedLoop()
     monkeypatch.setattr(asyncio, "get_running_loop", lambda: hand_turned)
+    monkeypatch.setattr(alarm, "EARLY_MAX", 0.0)  # these timers are exact
+    monkeypatch.setattr(alarm, "WAIT_MAX", float("inf"))
     return hand_turned
 
 
 def test_each_operation_times_out_once_at_its_deadline(loop: HandTurnedLoop) -> None:
-    purgatory = Purgatory()
+    purgatory = Purgatory(loop.time)
     operations = [Operation(loop, deadline) for deadline in (3, 1, 2, 1)]
     for operation in operations:
         purgatory.add(operation)
@@ -77,7 +81,7 @@ def test_each_operation_times_out_once_at_its_deadline(loop: HandTurnedLoop) -> 
 
 
 def test_completed_operations_do_not_time_out(loop: HandTurnedLoop) -> None:
-    purgatory = Purgatory()
+    purgatory = Purgatory(loop.time)
     early, late = Operation(loop, 1), Operation(loop, 2)
     purgatory.add(early)
     purgatory.add(late)
@@ -90,7 +94,7 @@ def test_completed_operations_do_not_time_out(loop: HandTurnedLoop) -> None:
 
 def test_completed_operations_do_not_accumulate(loop: HandTurnedLoop) -> None:
     """Long timeouts with quick responses, as for produce requests: the heap stays small."""
-    purgatory = Purgatory()
+    purgatory = Purgatory(loop.time)
     waiting = Operation(loop, 1_000)
     purgatory.add(waiting)
     for _ in range(20 * module._SWEEP_AT):
@@ -107,7 +111,7 @@ def test_completed_operations_do_not_accumulate(loop: HandTurnedLoop) -> None:
 
 
 def test_nothing_fires_after_close(loop: HandTurnedLoop) -> None:
-    purgatory = Purgatory()
+    purgatory = Purgatory(loop.time)
     operation = Operation(loop, 1)
     purgatory.add(operation)
     purgatory.close()
@@ -121,7 +125,7 @@ def test_random_operations(
 ) -> None:
     monkeypatch.setattr(module, "_SWEEP_AT", 8)
     rng = random.Random(seed)
-    purgatory = Purgatory()
+    purgatory = Purgatory(loop.time)
     waiting: list[Operation] = []
     finished: list[Operation] = []
     for _ in range(500):

@@ -17,6 +17,7 @@ import pytest
 from dev.support.disk_queue import LoopDiskQueue, LoopDiskQueues
 from dev.support.waiting import until
 from dev.support.world import real_world
+from pegel.runtime.clock import RealClock
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
 from pegel_controller.raft import outbox
@@ -161,7 +162,7 @@ async def test_an_isolated_leader_is_replaced_and_its_proposals_fail(tmp_path: P
         await new.propose(b"new")
         with pytest.raises(NotLeaderError):
             await lost
-        assert not old.lease_valid(asyncio.get_running_loop().time())
+        assert not old.lease_valid(RealClock().monotonic())
         cluster.cut.clear()
         machine = cluster.machines[old.node_id]
         await machine.watch_until(lambda: machine.commands == [b"kept", b"new"])

@@ -31,6 +31,7 @@ from pegel.protocol.record_batch.compression import Codec
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime import Clock
+from pegel.runtime.alarm import Alarm
 from pegel.runtime.log_events import Event
 from pegel.runtime.plurals import counted
 from pegel_broker.coordinator.runtime import replaying
@@ -246,8 +247,7 @@ class CoordinatorRuntime(Generic[S]):
         # is 0.
         self._replaying = 0
         self.standbys = Standbys(topic, clock, make, self.is_loading)
-        self._timer: asyncio.TimerHandle | None = None
-        self._timer_at = float("inf")
+        self._alarm = Alarm(clock.monotonic)
 
     # -- queries
 
@@ -379,8 +379,7 @@ class CoordinatorRuntime(Generic[S]):
         tasks = [h.task for h in self._shards.values() if h.task is not None]
         for partition in self.partitions():
             self.unload(partition)
-        if self._timer is not None:
-            self._timer.cancel()
+        self._alarm.cancel()
         await self.standbys.close()
         await asyncio.gather(*tasks, return_exceptions=True)
 
@@ -495,14 +494,9 @@ class CoordinatorRuntime(Generic[S]):
             self._arm_at(deadline)
 
     def _arm_at(self, deadline: float) -> None:
-        if deadline < self._timer_at:
-            if self._timer is not None:
-                self._timer.cancel()
-            self._timer = self.loop.call_at(deadline, self._on_timer)
-            self._timer_at = deadline
+        self._alarm.set(deadline, self._on_timer)
 
     def _on_timer(self) -> None:
-        self._timer, self._timer_at = None, float("inf")
         ready = [shard for _, shard in sorted(self._shards.items()) if shard.ready]
         ran = 0
         for shard in sorted(ready, key=_next_deadline):

@@ -15,6 +15,8 @@ from typing import NamedTuple
 
 from pegel.errors import PegelError
 from pegel.protocol.messages.write_txn_markers import WriteTxnMarkersResponse
+from pegel.runtime.alarm import Alarm
+from pegel.runtime.clock import Clock
 from pegel.runtime.timeouts import end_tasks
 from pegel.types import TopicPartition
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
@@ -53,6 +55,7 @@ class MarkerSender:
         peers: InterBrokerClient,
         image: Callable[[], MetadataImage],
         runtime: CoordinatorRuntime[TransactionShard],
+        clock: Clock,
     ) -> None:
         self._peers = peers
         self._image = image
@@ -61,10 +64,8 @@ class MarkerSender:
         # The tasks that are currently sending a request, keyed by the node id of the receiving
         # broker.
         self._tasks: dict[int, asyncio.Task[None]] = {}
-        self._sorting: asyncio.TimerHandle | None = None
-        # The time at which the ``_sorting`` timer is due, on the event loop's clock. It is stored
-        # here because some timer handles cannot report their time.
-        self._sorts_at = 0.0
+        self._now = clock.monotonic
+        self._sorting = Alarm(self._now)
 
     def of(self, state_partition: int) -> MarkersOfPartition:
         return MarkersOfPartition(self, state_partition)
@@ -88,8 +89,7 @@ class MarkerSender:
             self._sort_in(0.0)
 
     async def close(self) -> None:
-        if self._sorting is not None:
-            self._sorting.cancel()
+        self._sorting.cancel()
         await end_tasks(self._tasks.values())
 
     # -- finding the leaders
@@ -105,16 +105,9 @@ class MarkerSender:
         return shard is not None and shard.log.epoch == ending.coordinator_epoch
 
     def _sort_in(self, seconds: float) -> None:
-        loop = asyncio.get_running_loop()
-        at = loop.time() + seconds
-        if self._sorting is not None:
-            if self._sorts_at <= at:
-                return
-            self._sorting.cancel()
-        self._sorting, self._sorts_at = loop.call_at(at, self._sort), at
+        self._sorting.set(self._now() + seconds, self._sort)
 
     def _sort(self) -> None:
-        self._sorting = None
         for ending, partitions in self._outbox.sort().items():
             self._on_marked(ending, partitions, {})
         for broker in self._outbox.brokers():

@@ -118,9 +118,9 @@ class Cleaner:
                 pass
 
     async def _pause(self, interval: Callable[[], float]) -> None:
-        loop = asyncio.get_running_loop()
-        began = loop.time()
-        while (left := began + interval() - loop.time()) > 0:
+        now = self._world.clock.monotonic
+        began = now()
+        while (left := began + interval() - now()) > 0:
             self._configs_changed.clear()
             with suppress(TimeoutError):
                 async with asyncio.timeout(left):

@@ -65,7 +65,7 @@ class DirectoryCheckpoints:
 
     def __init__(self, directory: LogDirectory, random: Random) -> None:
         self.directory = directory
-        self.syncs = FlushTimer()
+        self.syncs = FlushTimer(directory.clock.monotonic)
         self.saves = SaveTurns(directory)
         self.set_aside = SetAsideFolders(directory)
         self._random = random
@@ -220,13 +220,13 @@ class DirectoryCheckpoints:
         if self._batches_in_flight and self._marked(FILES_AT_ONCE + 1) > FILES_AT_ONCE:
             # This method is called again once the files in flight are written.
             return
-        began = self._loop.time()
+        began = self.directory.clock.monotonic()
 
         def written(_result: None) -> None:
             self._batches_in_flight -= 1
             marked = self._marked(FILES_AT_ONCE + 1)
             if marked > FILES_AT_ONCE and self._files_handle is None:
-                rest = REST_FACTOR * (self._loop.time() - began)
+                rest = REST_FACTOR * (self.directory.clock.monotonic() - began)
                 self._files_handle = self._loop.call_later(rest, self._write_some_files)
             elif marked:
                 self._schedule_files()

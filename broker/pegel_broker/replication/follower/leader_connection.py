@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from functools import partial
-from math import inf
 
 from pegel.cluster.network.backoff import AnswerTimeout
 from pegel.cluster.network.connection import Connection
@@ -12,6 +11,7 @@ from pegel.errors import ConnectionFailedError
 from pegel.protocol.messages.fetch import FetchRequest
 from pegel.protocol.schema import Message
 from pegel.runtime import World
+from pegel.runtime.alarm import Alarm
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.security.sasl.sasl import BrokerCredentials
 
@@ -47,16 +47,16 @@ class LeaderConnection:
         self._fixed_timeout = fixed_timeout
         self._timeout = AnswerTimeout(ANSWER_TIMEOUT_MIN, ANSWER_TIMEOUT_MAX)
         self._loop = asyncio.get_running_loop()
+        self._now = world.clock.monotonic
         self._connection: Connection | None = None
         self._secret = b""  # the secret with which the connection was authenticated
         self._awaited: asyncio.Future[Answer] | None = None
         self._version = 0  # of Fetch
         # The awaited request is abandoned at the deadline, unless more bytes have arrived by then.
-        self._patience = self._deadline = 0.0
+        self._patience = self._deadline = self._alarm_deadline = 0.0
         self._received = 0
         # Timers are expensive, so one serves all requests. It may fire before the deadline.
-        self._timer: asyncio.TimerHandle | None = None
-        self._timer_at = inf
+        self._alarm = Alarm(self._now)
 
     @property
     def is_open(self) -> bool:
@@ -93,7 +93,7 @@ class LeaderConnection:
         return True
 
     def close(self) -> None:
-        self._set_timer(inf)
+        self._alarm.cancel()
         if self._connection is not None:
             self._connection.close()
             self._connection = None
@@ -110,11 +110,11 @@ class LeaderConnection:
 
         Returns None if the request was abandoned. Raises ``ConnectionFailedError``.
         """
-        began, self._awaited = self._loop.time(), answer
+        began, self._awaited = self._now(), answer
         self._patience = self._fixed_timeout or held_for + self._timeout.seconds
         self._deadline, self._received = began + self._patience, 0
-        if self._deadline < self._timer_at:
-            self._set_timer(self._deadline)
+        if self._deadline < self._alarm.at:
+            self._set_alarm()
         try:
             response = await answer
         finally:
@@ -122,7 +122,7 @@ class LeaderConnection:
         if isinstance(response, ConnectionFailedError):
             raise response
         if response is not None:
-            self._timeout.on_answer(self._loop.time() - began - held_for)
+            self._timeout.on_answer(self._now() - began - held_for)
         return response
 
     def abandon(self) -> None:
@@ -130,26 +130,22 @@ class LeaderConnection:
         if self._awaited is not None:
             _settle(self._awaited, None)
 
-    def _set_timer(self, at: float) -> None:
-        if self._timer is not None:
-            self._timer.cancel()
-        self._timer = None if at == inf else self._loop.call_at(at, self._on_timer)
-        self._timer_at = at
+    def _set_alarm(self) -> None:
+        self._alarm_deadline = self._deadline
+        self._alarm.set(self._deadline, self._on_timer)
 
     def _on_timer(self) -> None:
         """Abandon a request that is overdue, unless its response is still arriving."""
-        is_due = self._deadline <= self._timer_at
-        self._set_timer(inf)
         if self._awaited is None or self._connection is None:
             return
-        if is_due:
+        if self._deadline <= self._alarm_deadline:
             if self._connection.partial_bytes <= self._received:
                 self._timeout.on_timeout()
                 self.abandon()
                 return
             self._received = self._connection.partial_bytes
-            self._deadline = self._loop.time() + self._patience
-        self._set_timer(self._deadline)
+            self._deadline = self._now() + self._patience
+        self._set_alarm()
 
 
 def _settle(answer: asyncio.Future[Answer], outcome: Answer) -> None:

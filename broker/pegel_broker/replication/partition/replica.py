@@ -201,11 +201,11 @@ class LocalReplica:
 
     def is_read_elsewhere(self) -> bool:
         """Whether consumers read from a follower of this partition (KIP-392)."""
-        return self.purgatory.loop.time() < self.read_elsewhere_until
+        return self.purgatory.now() < self.read_elsewhere_until
 
     def send_readers_elsewhere(self) -> None:
         """Note that a consumer was redirected to a follower."""
-        now = self.purgatory.loop.time()
+        now = self.purgatory.now()
         self.read_elsewhere_until = now + READ_ELSEWHERE_TIME
         self.expedite_followers(now, READ_ELSEWHERE_TIME)
 
@@ -231,7 +231,7 @@ class LocalReplica:
             bool(self.acks_all)
             or bool(self.delayed_list_offsets)
             or self.on_committed is not None
-            or self.purgatory.loop.time() < self.awaited_until
+            or self.purgatory.now() < self.awaited_until
         )
 
     @property
@@ -269,7 +269,7 @@ class LocalReplica:
             return None
         if not self.core.has_enough_in_sync(self.min_insync_replicas):
             # Do not wait, because the high watermark cannot advance.
-            self.expedite_followers(self.purgatory.loop.time())
+            self.expedite_followers(self.purgatory.now())
             return None
         waiting = DelayedListOffsets(deadline, end, self.delayed_list_offsets)
         self.delayed_list_offsets.append(waiting)

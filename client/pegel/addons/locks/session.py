@@ -17,6 +17,7 @@ from pegel.errors import ClosedError, PegelError, to_error_code
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.state_session import StateSessionRequest, StateSessionResponse
 from pegel.protocol.shared_state import SessionRequestKind
+from pegel.runtime.alarm import Alarm
 from pegel.runtime.plurals import span
 
 _log = logging.getLogger("pegel.state")
@@ -56,7 +57,7 @@ class Session:
         self._now = cluster.clock.monotonic
         self._loop = asyncio.get_running_loop()
         self._on_end: list[Callable[[], None]] = []
-        self._timer: asyncio.TimerHandle | None = None
+        self._expiry = Alarm(self._now)
         self._is_known = False  # whether the end of the session has been noticed
         self._check_expiry()
 
@@ -97,11 +98,9 @@ class Session:
     def _check_expiry(self) -> None:
         """Run the callbacks if the session is over; otherwise, check again when it would expire."""
         if not self.is_over:
-            left = self.clock.trusted_until - self._now()
-            self._timer = self._loop.call_later(max(0.0, left), self._check_expiry)
+            self._expiry.set(self.clock.trusted_until, self._check_expiry)
             return
-        if self._timer is not None:
-            self._timer.cancel()
+        self._expiry.cancel()
         if self.kept and not self._is_known:
             _log.warning("%s is over: %s", self, self.reason)
         self._is_known = True

@@ -3,9 +3,18 @@
 from __future__ import annotations
 
 import asyncio
+import time
+from collections.abc import Callable
 from functools import partial
+from types import BuiltinFunctionType
 
-from pegel.runtime.clock import system_monotonic
+
+def system_monotonic() -> Callable[[], float]:
+    """Return ``time.monotonic``, even if this module is imported while a test has frozen time."""
+    if isinstance(time.monotonic, BuiltinFunctionType):
+        return time.monotonic
+    return partial(time.clock_gettime, getattr(time, "CLOCK_UPTIME_RAW", time.CLOCK_MONOTONIC))
+
 
 # Wrapped, because freezegun replaces every attribute of a module that is one of Python's clocks.
 monotonic = partial(system_monotonic())

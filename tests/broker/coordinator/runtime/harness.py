@@ -11,6 +11,7 @@ from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
+from pegel.runtime.clock import RealClock
 from pegel_broker.coordinator.runtime.effects import Effects, Moment, Record, Write
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime
 
@@ -19,7 +20,7 @@ PARTITION = 7
 
 class LoopClock:
     def monotonic(self) -> float:
-        return asyncio.get_running_loop().time()
+        return RealClock().monotonic()
 
     def wall_ms(self) -> int:
         return 1_700_000_000_000

@@ -21,6 +21,7 @@ from pegel.protocol.record_batch.batch import (
 from pegel.protocol.record_batch.control import EndMarker, encode_marker
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
+from pegel.runtime.clock import RealClock
 from pegel_broker.coordinator.runtime import runtime as runtime_module
 from pegel_broker.coordinator.runtime.effects import (
     Effects,
@@ -259,7 +260,7 @@ async def test_a_deadline_that_passes_without_a_lease_causes_no_busy_loop() -> N
         machine = await loaded(runtime, log)
         log.may_serve = log.may_act = False
         looked = 0
-        past = asyncio.get_running_loop().time() - 1.0
+        past = RealClock().monotonic() - 1.0
 
         def next_deadline() -> float:
             nonlocal looked
@@ -302,14 +303,14 @@ async def test_timers_run_when_they_are_due() -> None:
         machine = await loaded(runtime, log)
         waiting: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
         machine.waiting.append(waiting)
-        due = asyncio.get_running_loop().time() + 0.03
+        due = RealClock().monotonic() + 0.03
         machine.deadline = due + 5
         runtime.call(PARTITION, lambda *_: Effects())
         machine.deadline = due  # an earlier one takes its place
         runtime.call(PARTITION, lambda *_: Effects())
         async with asyncio.timeout(TIMEOUT):
             assert await waiting == "time"
-        assert asyncio.get_running_loop().time() >= due
+        assert RealClock().monotonic() >= due
         assert machine.on_time_calls == 1
 
 

@@ -12,6 +12,7 @@ from dev.support.node import free_port
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import OperationKind
+from pegel.runtime.clock import RealClock
 from pegel_controller.addons.locks import requests as state_requests
 from pegel_controller.addons.locks.messages import (
     ChangeStateRequest,
@@ -96,7 +97,7 @@ async def test_a_refused_change_is_made_later_only_if_the_client_was_told_to_wai
         ):
             for now, error in (replace(limits, **more), expected), (limits, again):
                 state.limits = now
-                state.take_over(asyncio.get_running_loop().time(), node.image)
+                state.take_over(RealClock().monotonic(), node.image)
                 answer = await node.requests.dispatch(PUT.under(expected.name.encode()))
                 assert answer.error == error
 

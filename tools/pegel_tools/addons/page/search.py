@@ -49,18 +49,18 @@ async def search(
     """
     at, scanned = dict(cursor), 0
     found: list[ConsumerRecord] = []
-    loop = asyncio.get_running_loop()
-    began, step = loop.time(), _FIRST
+    now = client._cluster.clock.monotonic
+    began, step = now(), _FIRST
     while True:
         each = max(1, step // max(1, sum(at[p] != bounds[p] for p in at)))
         if backwards:
             window = {p: (max(bounds[p], end - each), end) for p, end in at.items()}
         else:
             window = {p: (begin, min(bounds[p], begin + each)) for p, begin in at.items()}
-        started = loop.time()
+        started = now()
         look = _Matches(client, wanted, schemas, limit - len(found), backwards=backwards)
         await look.at(topic, window)
-        spent = loop.time() - started
+        spent = now() - started
         matches = {p: look.matches.get(p, []) for p in window}
         chosen = list(islice(merge(*matches.values(), key=age, reverse=backwards), look.limit))
         found += chosen
@@ -71,7 +71,7 @@ async def search(
                 at[p] = matches[p][taken].offset + backwards
             scanned += min(look.scanned.get(p, 0), abs(at[p] - before))
         left = sum(abs(bounds[p] - offset) for p, offset in at.items())
-        if not left or len(found) >= limit or loop.time() - began >= SECONDS:
+        if not left or len(found) >= limit or now() - began >= SECONDS:
             return Found(found, at, scanned, not left, left)
         step = next_step(step, spent)
 

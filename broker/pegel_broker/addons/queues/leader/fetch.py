@@ -96,7 +96,7 @@ class ShareFetch(DelayedOperation):
 
     def started(self) -> None:
         """Every partition has been asked once."""
-        if self._found or self.deadline <= self._purgatory.loop.time() or not self._queues:
+        if self._found or self.deadline <= self._purgatory.now() or not self._queues:
             self.finish()
             return
         self.is_waiting = True

@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from pegel.protocol.errors import ErrorCode
+from pegel.runtime.alarm import Alarm
 from pegel.runtime.callbacks import ignore
 from pegel_broker.addons.queues.leader.archiver import Archiver
 from pegel_broker.addons.queues.leader.batch_cache import BatchCache, CacheMemory, cache_of
@@ -128,8 +129,7 @@ class ShareLeader:
         # Who waits for the next write, and for the one that is on its way.
         self._unwritten: list[asyncio.Future[ErrorCode]] = []
         self._sent: list[asyncio.Future[ErrorCode]] = []
-        self._timer: asyncio.TimerHandle | None = None
-        self._timer_at = float("inf")
+        self._alarm = Alarm(replicas.clock.monotonic)
         self._is_gone = False
         self._origin = JobOrigin(key.group_id, *replica.key)
         self.archiver = Archiver(
@@ -264,8 +264,7 @@ class ShareLeader:
         for task in (self._loading, self._reading, self._writing, self.archiver.task):
             if task is not None and task is not asyncio.current_task():
                 task.cancel()
-        if self._timer is not None:
-            self._timer.cancel()
+        self._alarm.cancel()
         for fetch in list(self._queue):
             fetch.deliver(self.key, Delivery(error))
         _settle(self._sent + self._unwritten, error)
@@ -278,8 +277,8 @@ class ShareLeader:
         self._fetched_at = self._now()
         self._queue[fetch] = None
         fetch.join(self)
-        seconds = min(max(fetch.deadline - self._now(), 0.0), LONGEST_LOOK)
-        self._replica.expedite_followers(self._replica.purgatory.loop.time(), seconds)
+        now = self._now()
+        self._replica.expedite_followers(now, min(max(fetch.deadline - now, 0.0), LONGEST_LOOK))
         self.serve()
 
     def leave(self, fetch: ShareFetch) -> None:
@@ -440,13 +439,10 @@ class ShareLeader:
 
     def _arm(self, core: SharePartition) -> None:
         deadline = core.next_deadline()
-        if deadline is not None and deadline < self._timer_at:
-            if self._timer is not None:
-                self._timer.cancel()
-            self._timer, self._timer_at = self._loop.call_at(deadline, self._on_timer), deadline
+        if deadline is not None:
+            self._alarm.set(deadline, self._on_timer)
 
     def _on_timer(self) -> None:
-        self._timer, self._timer_at = None, float("inf")
         if self.core is not None:
             self.core.limits = self._options().limits
             self.core.on_time(self._now())
