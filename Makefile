@@ -3,6 +3,8 @@ PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 LOCKED := dev/constraints.txt
+# Where the lock leaves a choice, an older wheel is better than sources that need a compiler.
+WHEELS := --prefer-binary --constraint $(LOCKED)
 INSTALLED := $(VENV)/.installed
 TESTABLE := $(VENV)/.testable
 STAMP := $(VENV)/.complete
@@ -24,20 +26,20 @@ QUICK_HINT = { code=$$?; test $$code != 5 || echo "No quick test matches. Slower
 $(INSTALLED): pyproject.toml
 	@$(PYTHON) -c 'import sys; sys.exit(0 if sys.version_info >= (3, 11) else "Pegel needs Python 3.11 or newer; run: make setup PYTHON=/path/to/python3.11")'
 	test -x $(BIN)/python || $(PYTHON) -m venv $(VENV)
-	PEGEL_COMPILE=0 $(BIN)/python -m pip install --quiet --disable-pip-version-check --constraint $(LOCKED) --editable .
+	PEGEL_COMPILE=0 $(BIN)/python -m pip install --quiet --disable-pip-version-check $(WHEELS) --editable .
 	$(BIN)/python -m compileall -q -j 0 client tools controller broker bench deploy
 	@touch $@
 
 # With what `make test` needs.
 $(TESTABLE): $(INSTALLED) $(LOCKED)
 	$(BIN)/python -m pip install --quiet --upgrade 'pip>=25.1'
-	$(BIN)/python -m pip install --quiet --constraint $(LOCKED) --group test
+	$(BIN)/python -m pip install --quiet $(WHEELS) --group test
 	$(BIN)/python -m compileall -q -j 0 dev tests
 	@touch $@
 
 # With all development tools. Python compiles the few of their modules that are ever imported.
 $(STAMP): $(TESTABLE)
-	$(BIN)/python -m pip install --quiet --no-compile --constraint $(LOCKED) --group dev
+	$(BIN)/python -m pip install --quiet --no-compile $(WHEELS) --group dev
 	@touch $@
 
 # A copy of Pegel with compiled modules, for measurements. The editable installation has none, and
@@ -46,7 +48,7 @@ COMPILED := $(VENV)/compiled
 WITH_COMPILED := PYTHONPATH="$(abspath $(COMPILED))"
 SOURCES := $(shell find client tools controller broker bench deploy -name '*.py')
 $(COMPILED): $(INSTALLED) hatch_build.py $(SOURCES)
-	@echo "compiling, which takes one or two minutes"; rm -rf $@ $@.new; touch $@.began
+	@echo "compiling, which takes minutes"; rm -rf $@ $@.new; touch $@.began
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --target $@.new .
 	@mv $@.new $@ && touch -r $@.began $@ && $(WITH_COMPILED) $(BIN)/python -m pegel --version
 

@@ -60,6 +60,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
 
 
+def pytest_itemcollected(item: pytest.Item) -> None:
+    if sys.platform != "linux" and (needs := item.get_closest_marker("linux")):
+        item.add_marker(pytest.mark.skip(reason=f"needs Linux: {needs.args[0]}"))
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """A test with a real program runs only where it is asked for, so it fails without it."""

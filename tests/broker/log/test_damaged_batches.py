@@ -8,7 +8,6 @@ from random import Random
 from uuid import UUID
 
 import kafka.codec
-import lz4.frame
 import pytest
 import zstandard
 from kio.records.readers import read_header as read_record_header
@@ -44,9 +43,10 @@ def _decompressed(codec, payload):
         return kafka.codec.snappy_decode(payload)
     if codec is Codec.NONE:
         return payload
-    is_lz4 = codec is Codec.LZ4
-    stream = lz4.frame.LZ4FrameDecompressor() if is_lz4 else zstandard.ZstdDecompressor()
-    stream = stream if is_lz4 else stream.decompressobj()
+    if codec is Codec.LZ4:
+        stream = pytest.importorskip("lz4.frame").LZ4FrameDecompressor()
+    else:
+        stream = zstandard.ZstdDecompressor().decompressobj()
     section = stream.decompress(payload)
     assert stream.eof
     assert not stream.unused_data
@@ -157,9 +157,10 @@ async def test_what_a_log_accepts_can_be_read(codec, seed):
 
 
 def test_lz4_with_linked_blocks_is_refused_because_java_cannot_read_it():
+    lz4 = pytest.importorskip("lz4.frame")
     batch = encode_batch([bytes(100_000)], timestamps=NOW)
     for linked in (False, True):
-        frame = lz4.frame.compress(batch[HEADER_SIZE:], block_linked=linked, block_checksum=True)
+        frame = lz4.compress(batch[HEADER_SIZE:], block_linked=linked, block_checksum=True)
         sent = with_payload(batch, frame, attributes=Codec.LZ4)
         if linked:
             with pytest.raises(LogError, match="linked"):

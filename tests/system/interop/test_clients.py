@@ -66,6 +66,8 @@ def test_every_client_reads_committed_transactions(
 def test_every_client_reads_every_codec(
     driver: Driver, clients: Clients, topic: str, codec: str
 ) -> None:
+    if codec == "lz4":
+        pytest.importorskip("lz4")  # for kafka-python
     driver.produce(topic, 0, RECORDS, compression=codec)
     for reader in DRIVERS:
         assert pairs(clients.driver(reader).consume(topic, 0, 0, 100)) == RECORDS, reader

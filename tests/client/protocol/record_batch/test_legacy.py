@@ -9,7 +9,6 @@ import zlib
 from contextlib import suppress
 
 import cramjam
-import lz4.frame
 import pytest
 from kafka.record.legacy_records import LegacyRecordBatchBuilder
 
@@ -23,7 +22,8 @@ _LOG_APPEND_TIME = 8
 
 
 def _lz4(data: bytes, magic: int) -> bytes:
-    frame = bytearray(lz4.frame.compress(data, store_size=len(data) % 2 == 0))
+    lz4 = pytest.importorskip("lz4.frame")
+    frame = bytearray(lz4.compress(data, store_size=len(data) % 2 == 0))
     if magic == 0:  # Kafka 0.8 and 0.9 computed it from other bytes
         frame[14 if frame[4] & 8 else 6] ^= 0x55
     return bytes(frame)

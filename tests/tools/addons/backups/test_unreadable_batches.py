@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import lz4.frame
 import pytest
 
 import pegel
@@ -23,7 +22,7 @@ TP = pegel.TopicPartition("t", 0)
 async def _write_and_back_up(codec, place):
     """Offsets 1 to 3 cannot be read; only some clients can read the linked blocks of offset 4."""
     plain = encode_batch([bytes(100_000)], timestamps=T0 + 2)
-    linked = lz4.frame.compress(plain[HEADER_SIZE:], block_linked=True)
+    linked = pytest.importorskip("lz4.frame").compress(plain[HEADER_SIZE:], block_linked=True)
     batches = (
         encode_batch([b"before"], timestamps=T0),
         unreadable_batch(codec, T0 + 1),
