@@ -27,9 +27,13 @@ def _java() -> str:
 
 
 def _prometheus() -> str:
-    if all(map(programs.find, ("prometheus", "promtool", "alertmanager"))):
-        return ""
-    return programs.fetch()
+    def missing() -> str:
+        names = ("prometheus", "promtool", "alertmanager")
+        return " and ".join(name for name in names if not programs.find(name))
+
+    if missing() and (problem := programs.fetch()):
+        return problem
+    return missing() and f"the system's packages lack {missing()}: put it on PATH"
 
 
 def _browser() -> str:

@@ -5,7 +5,7 @@ services:
     image: prom/prometheus:v2.55.1
     network_mode: host
     volumes:
-      - ./prometheus:/etc/prometheus:ro
+      - ./prometheus:/etc/prometheus:ro,z
     command:
       - --config.file=/etc/prometheus/prometheus.yml
       - --web.listen-address=127.0.0.1:9090
@@ -13,7 +13,7 @@ services:
     image: prom/alertmanager:v0.27.0
     network_mode: host
     volumes:
-      - ./prometheus/alertmanager.yml:/etc/alertmanager/alertmanager.yml:ro
+      - ./prometheus/alertmanager.yml:/etc/alertmanager/alertmanager.yml:ro,z
     command:
       - --config.file=/etc/alertmanager/alertmanager.yml
       - --web.listen-address=127.0.0.1:9393
@@ -32,5 +32,5 @@ services:
       PEGEL_PROMETHEUS_URL: "http://localhost:9090"
       PEGEL_DASHBOARDS: "/etc/pegel/dashboards"
     volumes:
-      - ./provisioning:/etc/grafana/provisioning:ro
-      - ./dashboards:/etc/pegel/dashboards:ro
+      - ./provisioning:/etc/grafana/provisioning:ro,z
+      - ./dashboards:/etc/pegel/dashboards:ro,z

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from pegel.runtime.failure_reasons import reasons_in
 from pegel_deploy.monitor import programs
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -28,7 +29,8 @@ def fetch() -> str:
     if shutil.which("apt-get") is None or shutil.which("dpkg-deb") is None:
         return "this system is not Debian: install Prometheus and put it on PATH"
     FETCHED.mkdir(parents=True, exist_ok=True)
-    for packages in ((*PACKAGES, *_for_pages()), PACKAGES):
+    needed = (*PACKAGES, *_for_promtool())
+    for packages in ((*needed, *_for_pages()), needed):
         done = subprocess.run(
             ["apt-get", "download", *packages],
             cwd=FETCHED,
@@ -39,13 +41,19 @@ def fetch() -> str:
         if done.returncode == 0:
             break
     if done.returncode:
-        said = (done.stderr.strip() or done.stdout.strip()).splitlines()
-        return f"apt-get download {' '.join(PACKAGES)}: {said[-1] if said else 'it failed'}"
+        return f"apt-get download {' '.join(needed)}: {reasons_in(done.stdout + done.stderr)}"
     for package in sorted(FETCHED.glob("*.deb")):
         subprocess.run(["dpkg-deb", "-x", str(package), str(FETCHED)], check=True)
         package.unlink()
     shutil.rmtree(FETCHED / _NOT_USED, ignore_errors=True)
     return ""
+
+
+def _for_promtool() -> list[str]:
+    """Debian 12 has promtool in Prometheus' package; Debian 13 has a package of its own."""
+    asked = ["apt-cache", "show", "promtool"]
+    done = subprocess.run(asked, capture_output=True, text=True, check=False)
+    return ["promtool"] if "Package: promtool" in done.stdout.splitlines() else []
 
 
 def _for_pages() -> list[str]:

@@ -20,6 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from pegel.errors import PegelError
+from pegel.runtime.failure_reasons import reasons_in
 from pegel.runtime.free_ports import Ports
 from pegel.runtime.tether import Tether
 from pegel.testing import ClusterError
@@ -217,8 +218,8 @@ class KafkaCluster:
         tool = [*self._java("128m"), "kafka.tools.StorageTool"]
         done = run_to_end([*tool, "format", "-t", cluster_id, "-c", str(properties)])
         if done.returncode:
-            said = (done.stderr or done.stdout).strip().splitlines() or ["nothing"]
-            raise ClusterError(f"Apache Kafka could not format its storage: {said[-1]}")
+            said = reasons_in(done.stderr or done.stdout)
+            raise ClusterError(f"Apache Kafka could not format its storage: {said}")
         return properties
 
     def _encryption(self) -> dict[str, str]:
@@ -263,9 +264,9 @@ class KafkaCluster:
         while True:
             for node in self.nodes.values():
                 if not node.alive:
-                    log = (self.data_dir / f"node-{node.node_id}.out").read_text().strip()
-                    said = log.splitlines()[-1:] or ["nothing"]
-                    raise ClusterError(f"Apache Kafka's node {node.node_id} ended: {said[0]}")
+                    log = (self.data_dir / f"node-{node.node_id}.out").read_text()
+                    said = reasons_in(log)
+                    raise ClusterError(f"Apache Kafka's node {node.node_id} ended: {said}")
             if all(self._knows_all(node) for node in self.nodes.values() if node.client):
                 return
             if time.monotonic() - started > within:

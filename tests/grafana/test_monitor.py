@@ -71,7 +71,25 @@ def test_docker_desktop_needs_no_host_network_and_publishes_only_on_loopback(tmp
         assert "network_mode" not in service
         assert [port.split(":")[0] for port in service["ports"]] == ["127.0.0.1"]
         assert all((tmp_path / "out" / v.split(":")[0]).exists() for v in service["volumes"])
+        assert all(volume.endswith(":ro,z") for volume in service["volumes"]), "for SELinux"
     assert len(list(tmp_path.glob("out/dashboards/*.json"))) == 9
+
+
+@pytest.mark.usefixtures("stopped_cluster")
+@pytest.mark.parametrize(
+    ("system", "kernel", "dockerd", "kind"),
+    [
+        ("linux", "6.1.0-37-amd64", None, "Engine"),
+        ("linux", "5.15.167.4-microsoft-standard-WSL2", None, "Desktop"),
+        ("linux", "5.15.167.4-microsoft-standard-WSL2", "/usr/bin/dockerd", "Engine"),
+        ("darwin", "24.1.0", None, "Desktop"),
+    ],
+)
+def test_the_kind_of_docker_is_guessed(monkeypatch, system, kernel, dockerd, kind):
+    monkeypatch.setattr(sys, "platform", system)
+    monkeypatch.setattr(command.platform, "release", lambda: kernel)
+    monkeypatch.setattr(shutil, "which", lambda _name: dockerd)
+    assert f"for Docker {kind} " in run("--compose", "out").output
 
 
 @pytest.mark.usefixtures("stopped_cluster")
@@ -173,6 +191,7 @@ def test_the_log_of_a_program_that_failed_is_still_there_after_ctrl_c(tmp_path, 
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     monkeypatch.setattr(signal, "signal", lambda *_: None)
     monkeypatch.setattr(programs, "find", {"grafana": shutil.which("false")}.get)
+    monkeypatch.setattr(stack.Stack, "_fit_rules_to_prometheus", lambda _: [])
     monkeypatch.setattr(stack.Stack, "_start_prometheus", lambda *_: ("", ""))
     monkeypatch.setattr(Processes, "watch", press_ctrl_c)
     targets = configuration.Targets([], login=("admin", "secret"))
@@ -191,6 +210,59 @@ def test_an_exporter_that_reaches_no_broker_is_reported(tmp_path, monkeypatch, h
     told = started.start(stack.Cluster(configuration.Targets([]), "typo:9092"))
     assert next(told)[0] == "exporter"
     assert ("check typo:9092" in next(told)[1]) == (health is None)
+
+
+def start_with_prometheus_that_says(version, folder, monkeypatch):
+    """Return what the user is told, and the alerts that Prometheus gets."""
+    program = folder / "old-prometheus"
+    program.write_text(f"#!/bin/sh\necho '{version}' >&2\n")
+    program.chmod(0o755)
+    monkeypatch.setattr(programs, "find", {"prometheus": str(program)}.get)
+    monkeypatch.setattr(stack.Stack, "_start_prometheus", lambda *_: ("", ""))
+    started = stack.Stack(Processes(folder, lambda: False), folder, {}, Ports())
+    told = started.start(stack.Cluster(configuration.Targets([]), None))
+    return " ".join(text for _, text in told), alerts_in(folder / "prometheus" / "rules")
+
+
+def alerts_in(folder):
+    groups = yaml.safe_load((folder / "alerts.yml").read_text())["groups"]
+    return [rule for group in groups for rule in group["rules"]]
+
+
+@pytest.mark.process
+@pytest.mark.parametrize("version", ["2.26.0", "2.34.0", "2.41.0"])
+def test_an_older_prometheus_gets_all_alerts_without_keep_firing(version, tmp_path, monkeypatch):
+    said = f"prometheus, version {version} (branch: HEAD)"
+    told, alerts = start_with_prometheus_that_says(said, tmp_path, monkeypatch)
+    assert "keep_firing_for is left out: it needs 2.42" in told
+    assert alerts == [
+        {key: value for key, value in alert.items() if key != "keep_firing_for"}
+        for alert in alerts_in(RULES)
+    ]
+
+
+@pytest.mark.process
+@pytest.mark.parametrize("version", ["2.42.0+ds", "3.1.0", "(revision: unknown)"])
+def test_any_other_prometheus_gets_the_alerts_as_they_are(version, tmp_path, monkeypatch):
+    said = f"prometheus, version {version}"
+    told, alerts = start_with_prometheus_that_says(said, tmp_path, monkeypatch)
+    assert "left out" not in told
+    assert alerts == alerts_in(RULES)
+
+
+@pytest.mark.process
+def test_a_prometheus_that_cannot_read_the_rules_is_refused(tmp_path, monkeypatch):
+    with pytest.raises(MonitorError, match=r"Prometheus 2\.14 is too old.* 2\.42 or newer"):
+        start_with_prometheus_that_says("prometheus, version 2.14.0", tmp_path, monkeypatch)
+
+
+@pytest.mark.process
+def test_a_program_that_fails_is_quoted_with_its_cause(tmp_path):
+    script = "echo 'level=error err=\"field x not found\"'; echo 'see the errors above'; exit 3"
+    with Ports() as free:
+        ready = f"http://127.0.0.1:{free.find(1)[0]}/"
+        with pytest.raises(MonitorError, match=r"(?s)status 3.*field x not found"):
+            Processes(tmp_path, lambda: False).start("Prometheus", ["sh", "-c", script], ready)
 
 
 def test_a_default_port_moves_only_if_it_is_in_use(monkeypatch):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import platform
 import shlex
 import shutil
 import signal
@@ -109,7 +110,8 @@ def _addresses(_context: click.Context, _option: click.Parameter, texts: Any) ->
 @click.option(
     "--docker",
     type=click.Choice(["desktop", "engine"]),
-    help="With --compose: the kind of Docker.  [default: engine on Linux, otherwise desktop]",
+    help="With --compose: the kind of Docker.  [default: engine on Linux, but desktop on macOS "
+    "and under WSL without dockerd]",
 )
 @_port_options
 def monitor(
@@ -144,7 +146,7 @@ def monitor(
     cluster = Cluster(Targets(nodes), bootstrap) if nodes else _local_cluster(Path(data_dir))
     cluster = replace(cluster, targets=replace(cluster.targets, apps=apps))
     if compose:
-        desktop = docker == "desktop" if docker else sys.platform != "linux"
+        desktop = docker == "desktop" if docker else _has_docker_desktop()
         _write_compose(compose, cluster.targets, desktop, ports)
         return
     prometheus_program()
@@ -172,6 +174,12 @@ def _local_cluster(directory: Path) -> Cluster:
     if (authority := directory.resolve() / layout.AUTHORITY_FILE).exists():
         access["PEGEL_TLS_CA"] = str(authority)
     return Cluster(Targets(nodes, login=login), found.bootstrap, access)
+
+
+def _has_docker_desktop() -> bool:
+    """A guess. Under WSL, containers run in Docker Desktop unless an engine is installed there."""
+    is_wsl = "microsoft" in platform.release().lower()
+    return sys.platform != "linux" or (is_wsl and not shutil.which("dockerd"))
 
 
 def _write_compose(folder: Path, targets: Targets, desktop: bool, ports: Mapping[str, int]) -> None:

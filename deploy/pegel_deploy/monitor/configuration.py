@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -15,6 +16,8 @@ BENCH = "localhost:9310"
 PORTS = {"prometheus": 9090, "grafana": 3000, "alertmanager": 9393, "exporter": 9308}
 PROMETHEUS_FILE = "prometheus/prometheus.yml"
 ALERTMANAGER_FILE = "prometheus/alertmanager.yml"
+# The first versions of Prometheus with `last_over_time`, and with `keep_firing_for`.
+OLDEST_PROMETHEUS, KEEPS_FIRING_SINCE = (2, 26), (2, 42)
 _PASSWORD_FILE = "password"  # Prometheus resolves it against the folder of its configuration
 # The name under which Docker Desktop's containers reach the host, including its loopback ports.
 _DESKTOP_HOST = "host.docker.internal"
@@ -107,13 +110,22 @@ def program_files(targets: Targets) -> dict[str, str]:
     return files
 
 
+def rules_without_keep_firing() -> dict[str, str]:
+    """The rule files for a Prometheus that does not know ``keep_firing_for``, by path."""
+    return {
+        f"prometheus/rules/{name}": re.sub(r"(?m)^ *keep_firing_for:.*\n", "", text)
+        for name, text in packaged("rules").items()
+    }
+
+
 def compose_files(
     targets: Targets, *, desktop: bool, ports: Mapping[str, int] = PORTS
 ) -> dict[str, str]:
     """``program_files`` as containers need them, and ``compose.yml``.
 
     Local nodes listen on loopback. With Docker Engine, only containers in the host's network reach
-    them there. Docker Desktop has no host network by default, but a name for the host.
+    them there. Docker Desktop has no host network by default, but a name for the host. The mounts
+    have the option ``z``, without which SELinux keeps containers from reading them.
     """
     if desktop:
         targets = Targets(
@@ -152,7 +164,7 @@ services:
     image: prom/prometheus:v2.55.1
     {network(prometheus)}
     volumes:
-      - ./prometheus:/etc/prometheus:ro
+      - ./prometheus:/etc/prometheus:ro,z
     command:
       - --config.file=/etc/{PROMETHEUS_FILE}
       - --web.listen-address={listen}:{prometheus}
@@ -160,7 +172,7 @@ services:
     image: prom/alertmanager:v0.27.0
     {network(alertmanager)}
     volumes:
-      - ./{ALERTMANAGER_FILE}:/etc/alertmanager/alertmanager.yml:ro
+      - ./{ALERTMANAGER_FILE}:/etc/alertmanager/alertmanager.yml:ro,z
     command:
       - --config.file=/etc/alertmanager/alertmanager.yml
       - --web.listen-address={listen}:{alertmanager}
@@ -171,8 +183,8 @@ services:
     environment:
 {environment}
     volumes:
-      - ./provisioning:/etc/grafana/provisioning:ro
-      - ./dashboards:/etc/pegel/dashboards:ro
+      - ./provisioning:/etc/grafana/provisioning:ro,z
+      - ./dashboards:/etc/pegel/dashboards:ro,z
 """
 
 

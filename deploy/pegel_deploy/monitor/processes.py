@@ -12,6 +12,7 @@ from pathlib import Path
 
 import click
 
+from pegel.runtime.failure_reasons import reasons_in
 from pegel.runtime.tether import Tether
 
 _READY_SECONDS = 60.0
@@ -70,8 +71,7 @@ class Processes:
             self._pause()
             if fetch(ready_url) is not None:
                 return
-        self._drop(name)
-        raise MonitorError(self._failure(name, "did not start"))
+        raise MonitorError(self._failure(name, "did not start", self._drop(name)))
 
     def wait_for_page(self, url: str, attempts: int) -> bool:
         """Return whether the page could be read in one of these attempts."""
@@ -86,16 +86,19 @@ class Processes:
         while True:
             self._pause()
             for name in [name for name, one in self._running.items() if one.poll() is not None]:
-                self._drop(name)
+                message = self._failure(name, "has ended", self._drop(name))
                 if name == needed:
-                    raise MonitorError(self._failure(name, "has ended"))
-                yield self._failure(name, "has ended")
+                    raise MonitorError(message)
+                yield message
 
-    def _drop(self, name: str) -> None:
+    def _drop(self, name: str) -> int | None:
+        """End a program. Return its exit status if it had ended by itself."""
         process = self._running.pop(name)
+        status = process.poll()
         process.kill()
         process.wait()
         self._tethers.pop(name).cut()
+        return status
 
     def stop(self) -> None:
         for process in self._running.values():
@@ -118,8 +121,12 @@ class Processes:
     def _log_of(self, name: str) -> Path:
         return self._logs / f"{name.lower()}.log"
 
-    def _failure(self, name: str, what: str) -> str:
+    def _failure(self, name: str, what: str, status: int | None) -> str:
+        """``status`` is the exit status of the program, or None if it was still running."""
         self.has_failures = True
-        lines = self._log_of(name).read_text(errors="replace").strip().splitlines()
-        said = lines[-1] if lines else "it printed nothing"
-        return f"{name} {what}: {said}; logs are in {self._logs}"
+        if status is None:
+            how = f"no response within {_READY_SECONDS:.0f} s"
+        else:
+            how = f"exit status {status}" if status >= 0 else f"signal {-status}"
+        said = reasons_in(self._log_of(name).read_text(errors="replace"))
+        return f"{name} {what} ({how}): {said}\nlogs are in {self._logs}"

@@ -34,6 +34,10 @@ def prometheus_program() -> str:
     )
 
 
+def _dotted(version: tuple[int, int]) -> str:
+    return ".".join(map(str, version))
+
+
 def port_problem(port: int) -> str:
     """Return why nothing can listen on this port, or an empty string."""
     try:
@@ -83,8 +87,11 @@ class Stack:
                 yield "", f"no broker has responded yet: check {cluster.bootstrap}"
         alertmanager, about = self._start_alertmanager()
         yield "Alertmanager", about
+        left_out = self._fit_rules_to_prometheus()
         prometheus, about = self._start_prometheus(replace(targets, alertmanager=alertmanager))
         yield "Prometheus", about
+        for line in left_out:
+            yield "", line
         yield "Grafana", self._start_grafana(prometheus)
 
     def _address(self, name: str) -> str:
@@ -116,6 +123,23 @@ class Stack:
         except MonitorError as error:
             return None, error.message
         return address, f"http://{address}/"
+
+    def _fit_rules_to_prometheus(self) -> list[str]:
+        """Rewrite the rules if Prometheus is too old for them; return lines that say how."""
+        version = programs.version_of(prometheus_program())
+        if version is None or version >= configuration.KEEPS_FIRING_SINCE:
+            return []
+        wanted = _dotted(configuration.KEEPS_FIRING_SINCE)
+        if version < configuration.OLDEST_PROMETHEUS:
+            raise MonitorError(
+                f"Prometheus {_dotted(version)} is too old for Pegel's rules: install {wanted} or "
+                "newer, or use containers: pegel monitor --compose pegel-monitoring"
+            )
+        configuration.write(self._folder, configuration.rules_without_keep_firing())
+        return [
+            f"keep_firing_for is left out: it needs {wanted}, and this is {_dotted(version)}.",
+            "So an alert may end during a restart or failover, and fire again.",
+        ]
 
     def _start_prometheus(self, targets: Targets) -> tuple[str, str]:
         file = self._folder / configuration.PROMETHEUS_FILE
