@@ -22,6 +22,7 @@ def is_optimized(build: Mapping[str, object] | None = None) -> bool:
         build = sysconfig.get_config_vars()
     if build.get("Py_DEBUG"):
         return False
-    options = str(build.get("CONFIG_ARGS")).replace("'", "").split()
+    # conda-forge's build has no spaces between its quoted options.
+    options = str(build.get("CONFIG_ARGS")).replace("'", " ").split()
     signs = ("--enable-optimizations", "--enable-optimizations=yes", "--prefix=/usr")
     return any(sign in options for sign in signs)

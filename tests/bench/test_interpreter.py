@@ -16,6 +16,7 @@ DEBIAN = "'--enable-shared' '--prefix=/usr' '--with-computed-gotos' 'LDFLAGS=  -
         pytest.param(DEBIAN, True, id="debian"),
         pytest.param("'--prefix=/install' '--enable-optimizations' '--with-lto'", True, id="uv"),
         pytest.param("'--prefix=/opt/pyenv/versions/3.11.7' '--enable-shared'", False, id="pyenv"),
+        pytest.param("'--prefix=/opt/conda''--enable-optimizations'", True, id="conda-forge"),
         pytest.param("'--prefix=/usr/local'", False, id="from-source"),
         pytest.param("'--enable-optimizations=no'", False, id="declined"),
     ],

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import gc
-import resource
 import signal
 import sys
 
 from pegel.errors import PegelError
+from pegel.runtime.file_limit import raise_limit
 from pegel_bench.load.control import Control
 from pegel_bench.load.spec import LoadResult, LoadSpec
 
@@ -63,8 +63,7 @@ def main() -> None:
     # The parent says when to stop, even if a service manager signals all processes.
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.SIG_IGN)
-    allowed = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (allowed, allowed))
+    raise_limit()
     control = Control()
     spec = LoadSpec(**control.read_spec())
     # A garbage collection takes milliseconds, which would count as the broker's.

@@ -2,21 +2,17 @@
 
 from __future__ import annotations
 
-import logging
 import resource
-import sys
 from dataclasses import dataclass
 
-_log = logging.getLogger("pegel.node")
+from pegel.runtime.file_limit import ANY_NUMBER
 
 # The node reserves half of the open-file limit for its own files, up to this maximum.
 OWN_FILES_MAX = 20_000
 # A quarter of the node's own files is set aside for files that are open only briefly, such as
 # indexes, checkpoints and connections to other nodes.
 PASSING_SHARE = 4
-ANY_NUMBER = 1 << 20
 ANY_SIZE = 1 << 62
-OPEN_MAX_OF_MACOS = 10_240
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,28 +47,6 @@ class OpenFiles:
 
 
 UNLIMITED_FILES = OpenFiles.within(ANY_NUMBER)
-
-
-def raise_limit() -> int:
-    """Raise the limit on open files as far as allowed, as a JVM does, and return the limit.
-
-    The default soft limit is low for the sake of programs that use ``select``, which Pegel does not
-    use.
-    """
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    wanted = hard
-    if sys.platform == "darwin" and hard == resource.RLIM_INFINITY:
-        # Older versions of macOS refuse an infinite soft limit, and newer versions apply
-        # kern.maxfilesperproc instead. The manual of setrlimit(2) advises asking for OPEN_MAX.
-        wanted = OPEN_MAX_OF_MACOS if soft == hard else max(soft, OPEN_MAX_OF_MACOS)
-    if soft != wanted:
-        try:
-            resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
-        except (OSError, ValueError) as error:
-            _log.debug("cannot raise the limit of %d open files: %s", soft, error)
-        else:
-            soft = wanted
-    return ANY_NUMBER if soft in (resource.RLIM_INFINITY, -1) else soft
 
 
 def largest_file() -> int:

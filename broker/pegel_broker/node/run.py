@@ -17,13 +17,14 @@ from pathlib import Path
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
 from pegel.runtime.disk import RealDisk, ThreadDiskQueue
+from pegel.runtime.file_limit import raise_limit
 from pegel.runtime.log_events import Event, logs_to_file
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.plurals import counted
 from pegel.runtime.version import current_version
 from pegel_broker.config.memory_limit import budgets_within, memory_limit
 from pegel_broker.config.node_config import NodeConfig
-from pegel_broker.log.open_files import OpenFiles, largest_file, raise_limit
+from pegel_broker.log.open_files import OpenFiles, largest_file
 from pegel_broker.monitoring.http.views import refusing_writes, why_not_in_sync, why_not_ready
 from pegel_broker.node import garbage
 from pegel_broker.node.errors import NodeError

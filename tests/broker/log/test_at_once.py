@@ -166,6 +166,10 @@ def test_a_write_to_a_real_file_is_all_or_nothing(tmp_path: Path) -> None:
     file.append([b"three"])
     assert file.read(0, 100) == b"onetwothree"
     file.close()
-    full = disk.open("/dev/full")
+
+
+@pytest.mark.linux("opens /dev/full")
+def test_a_write_to_a_full_device_says_that_it_failed() -> None:
+    full = RealDisk().open("/dev/full")
     assert not full.append_at_once([b"one"])
     full.close()

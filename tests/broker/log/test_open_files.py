@@ -6,7 +6,8 @@ import resource
 
 import pytest
 
-from pegel_broker.log.open_files import OpenFiles, advise_on_connections, raise_limit
+from pegel.runtime.file_limit import raise_limit
+from pegel_broker.log.open_files import OpenFiles, advise_on_connections
 
 
 @pytest.mark.parametrize("limit", [2, 64, 256, 1024, 4096, 65_536, 1 << 20])
@@ -29,6 +30,7 @@ def test_operators_are_warned_if_fewer_clients_fit_than_allowed() -> None:
     assert advise_on_connections(OpenFiles.within(1024), 100) is None
 
 
+@pytest.mark.linux("macOS has a lower limit than its hard one")
 def test_the_soft_limit_is_raised_to_the_hard_one() -> None:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(soft, 300), hard))

@@ -17,7 +17,7 @@ import pytest
 
 from pegel.runtime import network
 from pegel.runtime.disk import RealDisk, SyncError
-from pegel_broker.log.open_files import raise_limit
+from pegel.runtime.file_limit import raise_limit
 
 F_FULLFSYNC = 51
 IDLE = getattr(socket, "TCP_KEEPIDLE", None) or socket.TCP_KEEPALIVE
