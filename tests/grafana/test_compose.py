@@ -22,7 +22,7 @@ def _mounts(service: dict[str, Any]) -> dict[str, str]:
     found = {}
     for volume in service["volumes"]:
         source, target, mode = volume.split(":")
-        assert mode == "ro", volume
+        assert mode == "ro,z", volume
         found[target] = source
     return found
 
