@@ -191,7 +191,6 @@ def test_the_log_of_a_program_that_failed_is_still_there_after_ctrl_c(tmp_path, 
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     monkeypatch.setattr(signal, "signal", lambda *_: None)
     monkeypatch.setattr(programs, "find", {"grafana": shutil.which("false")}.get)
-    monkeypatch.setattr(stack.Stack, "_fit_rules_to_prometheus", lambda _: [])
     monkeypatch.setattr(stack.Stack, "_start_prometheus", lambda *_: ("", ""))
     monkeypatch.setattr(Processes, "watch", press_ctrl_c)
     targets = configuration.Targets([], login=("admin", "secret"))
@@ -212,16 +211,26 @@ def test_an_exporter_that_reaches_no_broker_is_reported(tmp_path, monkeypatch, h
     assert ("check typo:9092" in next(told)[1]) == (health is None)
 
 
-def start_with_prometheus_that_says(version, folder, monkeypatch):
-    """Return what the user is told, and the alerts that Prometheus gets."""
-    program = folder / "old-prometheus"
-    program.write_text(f"#!/bin/sh\necho '{version}' >&2\n")
+def start_with_prometheus_that_refuses(word, complaint, folder, monkeypatch):
+    """Return what the user is told, and the alerts that Prometheus has accepted."""
+    program, ready = folder / "old-prometheus", folder / "ready"
+    program.write_text(
+        f"#!/bin/sh\nif grep -rqE '^[^#]*{word}' {folder}/prometheus/rules; then\n"
+        f"echo 'level=error err=\"{complaint}\"'; echo 'errors occurred'; exit 1; fi\n"
+        f"touch {ready}; exec sleep 600\n"
+    )
     program.chmod(0o755)
     monkeypatch.setattr(programs, "find", {"prometheus": str(program)}.get)
-    monkeypatch.setattr(stack.Stack, "_start_prometheus", lambda *_: ("", ""))
-    started = stack.Stack(Processes(folder, lambda: False), folder, {}, Ports())
-    told = started.start(stack.Cluster(configuration.Targets([]), None))
-    return " ".join(text for _, text in told), alerts_in(folder / "prometheus" / "rules")
+    monkeypatch.setattr(stack, "fetch", lambda _url: None)
+    monkeypatch.setattr("pegel_deploy.monitor.processes.fetch", lambda _: ready.exists() or None)
+    processes = Processes(folder, lambda: False)
+    started = stack.Stack(processes, folder, {"prometheus": 1}, Ports())
+    try:
+        told = [text for _, text in started.start(stack.Cluster(configuration.Targets([]), None))]
+    finally:
+        processes.stop()
+    assert not processes.has_failures
+    return " ".join(told), alerts_in(folder / "prometheus" / "rules")
 
 
 def alerts_in(folder):
@@ -229,12 +238,14 @@ def alerts_in(folder):
     return [rule for group in groups for rule in group["rules"]]
 
 
+UNKNOWN_FIELD = "field keep_firing_for not found in type rulefmt.RuleNode"
+
+
 @pytest.mark.process
-@pytest.mark.parametrize("version", ["2.26.0", "2.34.0", "2.41.0"])
-def test_an_older_prometheus_gets_all_alerts_without_keep_firing(version, tmp_path, monkeypatch):
-    said = f"prometheus, version {version} (branch: HEAD)"
-    told, alerts = start_with_prometheus_that_says(said, tmp_path, monkeypatch)
-    assert "keep_firing_for is left out: it needs 2.42" in told
+def test_an_older_prometheus_gets_all_alerts_without_keep_firing(tmp_path, monkeypatch):
+    refusal = "keep_firing_for", UNKNOWN_FIELD
+    told, alerts = start_with_prometheus_that_refuses(*refusal, tmp_path, monkeypatch)
+    assert "older than 2.42, so keep_firing_for is left out" in told
     assert alerts == [
         {key: value for key, value in alert.items() if key != "keep_firing_for"}
         for alert in alerts_in(RULES)
@@ -242,18 +253,18 @@ def test_an_older_prometheus_gets_all_alerts_without_keep_firing(version, tmp_pa
 
 
 @pytest.mark.process
-@pytest.mark.parametrize("version", ["2.42.0+ds", "3.1.0", "(revision: unknown)"])
-def test_any_other_prometheus_gets_the_alerts_as_they_are(version, tmp_path, monkeypatch):
-    said = f"prometheus, version {version}"
-    told, alerts = start_with_prometheus_that_says(said, tmp_path, monkeypatch)
+def test_a_newer_prometheus_gets_the_alerts_as_they_are(tmp_path, monkeypatch):
+    told, alerts = start_with_prometheus_that_refuses("no_such_word", "", tmp_path, monkeypatch)
     assert "left out" not in told
     assert alerts == alerts_in(RULES)
 
 
 @pytest.mark.process
-def test_a_prometheus_that_cannot_read_the_rules_is_refused(tmp_path, monkeypatch):
-    with pytest.raises(MonitorError, match=r"Prometheus 2\.14 is too old.* 2\.42 or newer"):
-        start_with_prometheus_that_says("prometheus, version 2.14.0", tmp_path, monkeypatch)
+@pytest.mark.parametrize(("complaint", "is_old"), [(UNKNOWN_FIELD, True), ("disk full", False)])
+def test_only_an_old_prometheus_is_blamed_for_its_age(complaint, is_old, tmp_path, monkeypatch):
+    with pytest.raises(MonitorError, match=complaint) as raised:
+        start_with_prometheus_that_refuses("last_over_time", complaint, tmp_path, monkeypatch)
+    assert ("2.26 or newer" in raised.value.message) == is_old
 
 
 @pytest.mark.process

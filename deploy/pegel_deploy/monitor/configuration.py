@@ -16,8 +16,6 @@ BENCH = "localhost:9310"
 PORTS = {"prometheus": 9090, "grafana": 3000, "alertmanager": 9393, "exporter": 9308}
 PROMETHEUS_FILE = "prometheus/prometheus.yml"
 ALERTMANAGER_FILE = "prometheus/alertmanager.yml"
-# The first versions of Prometheus with `last_over_time`, and with `keep_firing_for`.
-OLDEST_PROMETHEUS, KEEPS_FIRING_SINCE = (2, 26), (2, 42)
 _PASSWORD_FILE = "password"  # Prometheus resolves it against the folder of its configuration
 # The name under which Docker Desktop's containers reach the host, including its loopback ports.
 _DESKTOP_HOST = "host.docker.internal"

@@ -43,7 +43,17 @@ class Processes:
         self._is_stopped = is_stopped
         self._running: dict[str, subprocess.Popen[bytes]] = {}
         self._tethers: dict[str, Tether] = {}
-        self.has_failures = False  # if so, a message has referred the user to the logs
+        self._failed: set[str] = set()
+
+    @property
+    def has_failures(self) -> bool:
+        """If so, a message has referred the user to the logs."""
+        return bool(self._failed)
+
+    def output_of(self, name: str) -> str:
+        """What a program has printed since its latest start."""
+        log = self._log_of(name)
+        return log.read_text(errors="replace") if log.exists() else ""
 
     def start(
         self,
@@ -53,6 +63,7 @@ class Processes:
         environment: Mapping[str, str] | None = None,
     ) -> None:
         """Start a program, and wait until it serves ``ready_url``. Raises MonitorError."""
+        self._failed.discard(name)
         try:
             with self._log_of(name).open("wb") as log:
                 process = self._running[name] = subprocess.Popen(
@@ -123,10 +134,10 @@ class Processes:
 
     def _failure(self, name: str, what: str, status: int | None) -> str:
         """``status`` is the exit status of the program, or None if it was still running."""
-        self.has_failures = True
+        self._failed.add(name)
         if status is None:
             how = f"no response within {_READY_SECONDS:.0f} s"
         else:
             how = f"exit status {status}" if status >= 0 else f"signal {-status}"
-        said = reasons_in(self._log_of(name).read_text(errors="replace"))
+        said = reasons_in(self.output_of(name))
         return f"{name} {what} ({how}): {said}\nlogs are in {self._logs}"

@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import os
-import re
 import shutil
 import subprocess
 from collections.abc import Sequence
 from pathlib import Path
 
-_VERSION_SECONDS = 30.0
 # Other names of the same program.
 _NAMES = {
     "alertmanager": ("alertmanager", "prometheus-alertmanager"),
@@ -27,18 +25,6 @@ def find(name: str, folders: Sequence[Path] = ()) -> str | None:
     path = os.pathsep.join(filter(None, places))
     found = (shutil.which(candidate, path=path) for candidate in _NAMES.get(name, (name,)))
     return next(filter(None, found), None)
-
-
-def version_of(program: str) -> tuple[int, int] | None:
-    """The major and minor version of Prometheus; None if the program does not tell."""
-    try:
-        done = subprocess.run(
-            [program, "--version"], capture_output=True, timeout=_VERSION_SECONDS, check=False
-        )
-    except (OSError, subprocess.TimeoutExpired):
-        return None
-    found = re.search(rb"version v?(\d+)\.(\d+)", done.stdout + done.stderr)
-    return (int(found[1]), int(found[2])) if found else None
 
 
 # Debian's programs read their pages and templates from here, and nowhere else.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import socket
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -13,6 +13,12 @@ from pegel.runtime.free_ports import HOST, Ports
 from pegel_deploy.monitor import configuration, grafana_settings, programs
 from pegel_deploy.monitor.configuration import Targets
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
+
+_WITHOUT_KEEP_FIRING = (
+    "older than 2.42, so keep_firing_for is left out of the alerts:",
+    "they may end during a restart or a failover, and fire again",
+)
+_TOO_OLD = "The rules need Prometheus 2.26 or newer, and 2.42 for all features; or use --compose"
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,10 +38,6 @@ def prometheus_program() -> str:
         "Prometheus is not installed. Get it with `apt install prometheus` or `brew install "
         "prometheus`, or use containers: pegel monitor --compose pegel-monitoring"
     )
-
-
-def _dotted(version: tuple[int, int]) -> str:
-    return ".".join(map(str, version))
 
 
 def port_problem(port: int) -> str:
@@ -87,11 +89,10 @@ class Stack:
                 yield "", f"no broker has responded yet: check {cluster.bootstrap}"
         alertmanager, about = self._start_alertmanager()
         yield "Alertmanager", about
-        left_out = self._fit_rules_to_prometheus()
-        prometheus, about = self._start_prometheus(replace(targets, alertmanager=alertmanager))
+        targets = replace(targets, alertmanager=alertmanager)
+        (prometheus, about), notes = self._start_prometheus_of_any_age(targets)
         yield "Prometheus", about
-        for line in left_out:
-            yield "", line
+        yield from (("", note) for note in notes)
         yield "Grafana", self._start_grafana(prometheus)
 
     def _address(self, name: str) -> str:
@@ -124,22 +125,23 @@ class Stack:
             return None, error.message
         return address, f"http://{address}/"
 
-    def _fit_rules_to_prometheus(self) -> list[str]:
-        """Rewrite the rules if Prometheus is too old for them; return lines that say how."""
-        version = programs.version_of(prometheus_program())
-        if version is None or version >= configuration.KEEPS_FIRING_SINCE:
-            return []
-        wanted = _dotted(configuration.KEEPS_FIRING_SINCE)
-        if version < configuration.OLDEST_PROMETHEUS:
-            raise MonitorError(
-                f"Prometheus {_dotted(version)} is too old for Pegel's rules: install {wanted} or "
-                "newer, or use containers: pegel monitor --compose pegel-monitoring"
-            )
+    def _start_prometheus_of_any_age(
+        self, targets: Targets
+    ) -> tuple[tuple[str, str], Sequence[str]]:
+        """Return what ``_start_prometheus`` does, and lines that say what the rules had to lose.
+
+        Prometheus' own complaint decides, because some builds do not know their version.
+        """
+        try:
+            return self._start_prometheus(targets), ()
+        except MonitorError:
+            if "field keep_firing_for not found" not in self._processes.output_of("Prometheus"):
+                raise
         configuration.write(self._folder, configuration.rules_without_keep_firing())
-        return [
-            f"keep_firing_for is left out: it needs {wanted}, and this is {_dotted(version)}.",
-            "So an alert may end during a restart or failover, and fire again.",
-        ]
+        try:
+            return self._start_prometheus(targets), _WITHOUT_KEEP_FIRING
+        except MonitorError as error:
+            raise MonitorError(f"{error.message}\n{_TOO_OLD}") from None
 
     def _start_prometheus(self, targets: Targets) -> tuple[str, str]:
         file = self._folder / configuration.PROMETHEUS_FILE

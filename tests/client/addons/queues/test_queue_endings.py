@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import inspect
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from contextlib import asynccontextmanager, closing, suppress
 from itertools import islice
@@ -248,7 +249,7 @@ async def test_ending(monkeypatch: pytest.MonkeyPatch, program: Program, outcome
             program(client)
 
     async with fake_queue(monkeypatch) as (bootstrap, shares):
-        if asyncio.iscoroutinefunction(program):
+        if inspect.iscoroutinefunction(program):
             with suppress(ZeroDivisionError):
                 async with pegel.AsyncClient(bootstrap) as client:
                     await program(client)
