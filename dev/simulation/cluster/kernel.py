@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import sys
 from asyncio import events
 from collections import deque
 from collections.abc import Callable, Coroutine, Iterable, Iterator
@@ -67,10 +68,17 @@ def running_loops_are_known() -> Iterator[None]:
     """Answer asyncio's queries for the running loop from here, without telling asyncio about it.
 
     Python 3.11 makes a system call whenever its own record is set or queried. C code that queries
-    it directly is told that no loop is running, and fails.
+    it directly is told that no loop is running, and fails. Later Pythons make no system call, and
+    their tasks insist on the record, so there this changes nothing.
     """
     global _asyncio_is_told  # noqa: PLW0603
     assert _running is None
+    if sys.version_info >= (3, 12):
+        try:
+            yield
+        finally:
+            _run_as(None)
+        return
     answers = {
         (asyncio, "get_running_loop"): _running_loop,
         (events, "get_running_loop"): _running_loop,
@@ -80,10 +88,9 @@ def running_loops_are_known() -> Iterator[None]:
         (asyncio, "current_task"): _current_task,
         (asyncio.tasks, "current_task"): _current_task,
     }
-    tasks: Any = asyncio.tasks
     # Each loop tracks its own tasks; asyncio's global set would call Python code whenever one
-    # starts or ends. Python 3.12 renamed it.
-    known = tasks._scheduled_tasks if hasattr(tasks, "_scheduled_tasks") else tasks._all_tasks
+    # starts or ends.
+    known = asyncio.tasks._all_tasks  # type: ignore[attr-defined]
     with ExitStack() as patched:
         patched.enter_context(mock.patch.object(known, "add", id))
         for (module, name), answer in answers.items():
