@@ -26,13 +26,12 @@ PARTITION_METADATA_FILE = "partition.metadata"
 # Only Pegel has this file. It marks a log that is or was compacted. Recovery needs this file
 # because the topic's cleanup policy is not known yet at startup.
 COMPACTED_FILE = "compaction"
-# Only Pegel has this file. It records, for each log, the offset below which the batches were
-# written by an earlier release. Earlier releases did not verify the headers of clients' batches.
-UNCHECKED_FILE = "unchecked-headers-checkpoint"
 LOG_SUFFIX = ".log"
 OFFSET_INDEX_SUFFIX = ".index"
 TIME_INDEX_SUFFIX = ".timeindex"
 TRANSACTION_INDEX_SUFFIX = ".txnindex"
+# Only Pegel has this file. It holds the checksum of the segment's transaction index.
+TRANSACTION_CHECKSUM_SUFFIX = ".txnchecksum"
 SNAPSHOT_SUFFIX = ".snapshot"
 DELETED_DIRECTORY_SUFFIX = "-delete"
 # The suffix of a folder whose records are kept but no longer used, for example because the metadata
@@ -40,6 +39,9 @@ DELETED_DIRECTORY_SUFFIX = "-delete"
 STRAY_DIRECTORY_SUFFIX = "-stray"
 
 _VERSION = "0"
+# A checkpoint's last entry has the checksum of the others. No topic can have this name, so Kafka
+# and earlier releases take it for the entry of a deleted log, and drop it when they write the file.
+_CHECKSUM_ENTRY = "#crc32c", 0
 _MAX_DIRECTORY_NAME = 255
 _DIRECTORY = re.compile(r"([a-zA-Z0-9._-]+)(?:-|\++)(\d+)\Z")
 _RENAMED_DIRECTORY = re.compile(r".+-\d+\.[0-9a-f]{32}(-[a-z]+)\Z")
@@ -58,15 +60,25 @@ def encode_offsets(offsets: Iterable[tuple[str, int, int]]) -> bytes:
     The file has the version, then the number of entries, and then one line for each entry.
     """
     lines = [f"{topic} {partition} {offset}" for topic, partition, offset in offsets]
+    lines.append("{} {} {}".format(*_CHECKSUM_ENTRY, _checksum_of(lines)))
     return "\n".join((_VERSION, str(len(lines)), *lines, "")).encode()
 
 
 def decode_offsets(data: bytes) -> dict[tuple[str, int], int]:
-    """Parse a checkpoint of offsets. Raises CheckpointError."""
-    offsets: dict[tuple[str, int], int] = {}
-    for row in _rows(data, 3):
-        offsets[row[0], _integer(row[1])] = _integer(row[2])
+    """Parse a checkpoint of offsets, and verify its checksum if it has one.
+
+    Raises CheckpointError.
+    """
+    rows = _rows(data, 3)
+    offsets = {(row[0], _integer(row[1])): _integer(row[2]) for row in rows}
+    checksum = offsets.pop(_CHECKSUM_ENTRY, None)
+    if checksum is not None and checksum != _checksum_of(map(" ".join, rows[:-1])):
+        raise CheckpointError("the checksum is wrong")
     return offsets
+
+
+def _checksum_of(lines: Iterable[str]) -> int:
+    return int(crc32c.crc32c("\n".join(lines).encode()))
 
 
 def encode_epochs(entries: Iterable[tuple[int, int]]) -> bytes:

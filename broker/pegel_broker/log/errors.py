@@ -64,6 +64,13 @@ class CorruptLogError(LogError):
         self.offsets = offsets
 
 
+class MissingSegmentError(CorruptLogError):
+    """A segment's file does not exist. That is damage unless the log has removed the segment."""
+
+    def __init__(self, path: str) -> None:
+        super().__init__(path, 0, "the file is missing")
+
+
 class LogDirectoryError(LogError):
     """A log directory cannot be used because it is locked, is foreign, or has failed.
 

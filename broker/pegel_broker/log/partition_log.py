@@ -390,7 +390,7 @@ class PartitionLog:
         if config.log_append_time:
             set_log_append_time(view, 0, now_ms)
             append_time = now_ms
-            header = header._replace(max_timestamp=now_ms)
+            header = read_header(view)  # Derive everything from the stored bytes, as followers do.
         self._append(header, view, base_offset, leader_epoch, now_ms)
         return AppendResult(
             base_offset,

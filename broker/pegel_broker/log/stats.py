@@ -95,6 +95,7 @@ class LogStats:
         "corrupt",
         "deleted",
         "flush",
+        "rebuilt_indexes",
         "recovery_seconds",
         "repairs",
         "rolled",
@@ -107,6 +108,7 @@ class LogStats:
         self.deleted = {"retention_time": 0, "retention_size": 0, "log_start": 0}
         self.corrupt = 0
         self.repairs = 0
+        self.rebuilt_indexes = 0
         self.checked_bytes = 0
         self.recovery_seconds = 0.0
 

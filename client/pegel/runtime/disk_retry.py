@@ -8,7 +8,8 @@ from __future__ import annotations
 import asyncio
 import errno
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from functools import partial
 from typing import Any, TypeVar
 
@@ -39,6 +40,16 @@ def is_temporary(error: BaseException | None) -> bool:
 
 def lacks_room(error: BaseException | None) -> bool:
     return isinstance(error, OSError) and error.errno in NO_ROOM
+
+
+@contextmanager
+def unless_full() -> Iterator[None]:
+    """Give up the block's writes if the disk has no room for them."""
+    try:
+        yield
+    except OSError as error:
+        if not lacks_room(error):
+            raise
 
 
 class _Job:

@@ -108,8 +108,7 @@ async def outcome(disk: MemoryDisk, content: bytes, touched: str, end: End) -> s
         await _stays_refused(harness, manager, log.offline)
         require(_records(disk) == records, f"{touched}: the log is refused, and was cut")
         return "log refused"
-    start = _first_offset(disk)
-    require(log.log_start_offset == start, f"{touched}: the log begins at {log.log_start_offset}")
+    require(log.log_start_offset == 0, f"{touched}: the log begins at {log.log_start_offset}")
     try:
         found = await read_all(log)
     except LogError:
@@ -120,10 +119,9 @@ async def outcome(disk: MemoryDisk, content: bytes, touched: str, end: End) -> s
     if not whole and not content.startswith(found):
         # A start reads nothing below the recovery point. Consumers and followers detect the
         # corruption.
-        gone = start > 0 and content.endswith(found)
-        require(gone or not _passes(found, start), f"{touched}: other records than were written")
+        require(not _passes(found), f"{touched}: other records than were written")
         harness.kill()
-        return "taken for deleted" if gone else "refused by who reads it"
+        return "refused by who reads it"
     ends = [header.last_offset + 1 for _at, header in iter_batches(found)]
     require(log.log_end_offset == (ends[-1] if ends else 0), f"{touched}: a wrong log end")
     require(log.log_end_offset >= COMMITTED, f"{touched}: committed records are gone")
@@ -146,14 +144,10 @@ def _records(disk: MemoryDisk) -> dict[str, bytes]:
     return {path: bytes(f.data) for path, f in disk.files.items() if path.endswith(".log")}
 
 
-def _first_offset(disk: MemoryDisk) -> int:
-    """Where the log should start: a missing first segment looks like a deleted one."""
-    return min(int(path.rpartition("/")[2][:20]) for path in _records(disk))
-
-
-def _passes(found: bytes, following: int) -> bool:
+def _passes(found: bytes) -> bool:
     """Whether a follower would accept all of it: its checksums are correct, and its offsets
     consecutive."""
+    following = 0
     try:
         for at, header in iter_batches(found):
             check_batch(found, at, header)
@@ -209,7 +203,7 @@ def damage_every_file(end: End, stride: int = 1) -> list[Tally]:
 
 
 def log_start_damaged() -> list[Tally]:
-    """A flipped bit in the log start offset deletes no record and no replica."""
+    """A flipped bit in a log start offset without a checksum deletes no record and no replica."""
 
     async def main(end: End) -> Tally:
         tally = Tally(f"{LOG_START_FILE}, each bit turned, {end}")

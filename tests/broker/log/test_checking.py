@@ -15,8 +15,8 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.check_replica import Verdict
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime.disk import RealDisk
-from pegel_broker.log import CorruptLogError, PartitionLog, ReadResult
-from pegel_broker.log.checking import log_check
+from pegel_broker.log import CorruptLogError, LogError, PartitionLog, ReadResult
+from pegel_broker.log.checking import segment_check
 from pegel_broker.log.checking.log_check import LogCheck
 from pegel_broker.log.compaction.cleaner import Cleaner
 from pegel_broker.log.read.file_slice import SliceLostError
@@ -79,18 +79,6 @@ async def test_a_check_that_a_shutdown_interrupts_has_no_verdict() -> None:
     assert checks.verdict(finished)[0] is Verdict.INTACT
 
 
-@pytest.mark.parametrize(
-    ("suffix", "wanted"), [(".index", lambda at: at % 8 >= 4), (".timeindex", lambda _: True)]
-)
-async def test_a_check_finds_wrong_index_entries(suffix: str, wanted) -> None:
-    h = Harness()
-    _, log = await _stored(h)
-    path = log.segments[0].path(suffix)
-    missed = [at for at in _each_flip(h, log, path, wanted) if await _is_intact(log)]
-    # The lowest bit of a time entry's offset leads to the other record of the same batch.
-    assert missed == ([11, 23] if suffix == ".timeindex" else [])
-
-
 @pytest.mark.parametrize("policy", ["delete", "compact"])
 @pytest.mark.parametrize("suffix", [".log", ".index"])
 @pytest.mark.parametrize("start", marked([0, 2, 6, 8], pytest.mark.ci, except_for=[2]))
@@ -101,7 +89,7 @@ async def test_a_read_neither_changes_nor_skips_records(
     _, log = await _stored(h, policy)
     original = await read_all(log, start)
     for at in _each_flip(h, log, log.segments[0].path(suffix)):
-        with suppress(CorruptLogError):
+        with suppress(CorruptLogError if suffix == ".log" else ()):
             assert await read_all(log, start) == original, at
 
 
@@ -160,12 +148,38 @@ async def test_an_unreadable_file_costs_only_its_replica(fault: str, monkeypatch
     assert manager.directories[0].offline is None
 
 
+@pytest.mark.parametrize("reader", ["fetch", "lookup by time", "compaction"])
+async def test_a_file_that_vanishes_does_not_pass_for_retention(reader: str) -> None:
+    h = Harness()
+    manager, log = await _stored(h, "compact")
+    h.disk.remove(path := log.segments[1].path())
+    if reader == "compaction":
+        await Cleaner(h.world, manager).clean(log)
+    else:
+        with pytest.raises(CorruptLogError) as raised:
+            await (read(log, 12) if reader == "fetch" else log.offset_for_timestamp(NOW + 6))
+        assert raised.value.code == ErrorCode.KAFKA_STORAGE_ERROR
+    assert log.finding == f"{path}: damaged at byte 0: the file is missing (offsets 10 to 19)"
+    assert manager.directories[0].offline is None
+
+
+async def test_a_file_that_retention_removes_during_a_read_is_no_damage() -> None:
+    h = Harness()
+    _, log = await _stored(h)
+    path, reading = log.segments[0].path(), log.read(2, 1_000, limit_offset=30)
+    log.delete_records_before(10)
+    h.disk.remove(path)
+    with pytest.raises(LogError) as raised:
+        await reading
+    assert (raised.value.code, log.finding) == (ErrorCode.OFFSET_OUT_OF_RANGE, None)
+
+
 @pytest.mark.parametrize("change", ["retention", "truncation", "restart", "compaction"])
 @pytest.mark.parametrize("after_steps", [1, 4, 9, 16])
 async def test_files_that_change_during_a_check_are_no_damage(
     change: str, after_steps: int, monkeypatch
 ) -> None:
-    monkeypatch.setattr(log_check, "STEP_BYTES", 70)
+    monkeypatch.setattr(segment_check, "STEP_BYTES", 70)
     h = Harness()
     manager, log = await _stored(h, "compact" if change == "compaction" else "delete")
     steps = []

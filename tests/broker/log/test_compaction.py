@@ -338,7 +338,7 @@ async def test_truncating_or_deleting_the_log_cancels_the_pass() -> None:
     content = await _content(log)
     assert content[-1][0] < 250
     assert {k for _, k, _ in content} == {b"key-%d" % n for n in range(5)}
-    assert not [n for n in h.disk.list_directory(f"{PATH}/t-0") if n.endswith(("ed", "swap"))]
+    assert not [n for n in h.disk.list_directory(f"{PATH}/t-0") if n.endswith(("cleaned", "swap"))]
     cleaning = asyncio.ensure_future(cleaner.clean_dirtiest())
     for _ in range(7):
         await asyncio.sleep(0)
@@ -392,7 +392,9 @@ async def test_a_crash_while_segments_are_replaced_loses_nothing() -> None:
         # Superseded records may remain if the replacement was undone or interrupted.
         assert set(after) <= set(content) <= set(before), step
         assert content == sorted(content)
-        leftovers = [n for n in h.disk.list_directory(f"{PATH}/t-0") if n.endswith(("ed", "swap"))]
+        leftovers = [
+            n for n in h.disk.list_directory(f"{PATH}/t-0") if n.endswith(("cleaned", "swap"))
+        ]
         assert not leftovers
         return crashed
 

@@ -139,7 +139,8 @@ def test_an_index_lookup_finds_the_same_as_a_linear_scan(seed: int) -> None:
 def test_checkpoint_files_have_kafkas_format() -> None:
     rows = [("a.b", 0, 5), ("t-1", 12, 2**40)]
     data = checkpoint_files.encode_offsets(rows)
-    assert data == b"0\n2\na.b 0 5\nt-1 12 1099511627776\n"
+    assert data == b"0\n3\na.b 0 5\nt-1 12 1099511627776\n#crc32c 0 160557413\n"
+    assert checkpoint_files.decode_offsets(b"0\n1\na.b 0 5\n") == {("a.b", 0): 5}
     assert checkpoint_files.decode_offsets(data) == {("a.b", 0): 5, ("t-1", 12): 2**40}
     assert checkpoint_files.encode_epochs([(3, 9)]) == b"0\n1\n3 9\n"
     topic_id = uuid.UUID("00112233-4455-6677-8899-aabbccddeeff")

@@ -16,6 +16,8 @@ from pegel_broker.log.checkpoint_files import (
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.loading.load import LoadedLog, LoadOptions, load_log
 from pegel_broker.log.progress import LoadProgress
+from pegel_broker.log.segments.segment import Segment, remove_segment_files
+from pegel_broker.log.segments.start_marker import mark_start, marker_name
 
 FOLDER = "/data/logs/t-0"
 
@@ -68,7 +70,8 @@ def damage(disk: MemoryDisk, **options) -> tuple[str, int]:
 def test_checkpoints_are_limited_to_the_log():
     disk = disk_with(WHOLE)
     for clean, recovery_point in (False, 1), (True, 6):
-        loaded = load(disk, clean=clean, log_start_offset=1, high_watermark=9, cleaned_offset=2)
+        offsets = {"log_start_offset": 1, "high_watermark": 9, "cleaned_offset": 2}
+        loaded = load(disk, clean=clean, page_cache_lost=True, **offsets)
         assert (loaded.log_start_offset, loaded.recovery_point) == (1, recovery_point)
         assert (loaded.high_watermark, loaded.cleaned_offset) == (6, 2)
         assert (list(loaded.epochs.entries()), loaded.epochs.dirty) == (
@@ -77,7 +80,7 @@ def test_checkpoints_are_limited_to_the_log():
         )
         times = [(one.first_timestamp, one.max_timestamp) for one in loaded.contents.segments]
         assert times == [(1000, 1001), (1002, 1003), (1004, 1005)]
-    assert damage(disk, recovery_point=7) == (path(4), 2 * SIZE)
+    assert damage(disk, recovery_point=7) == damage(disk, high_watermark=7) == (path(4), 2 * SIZE)
 
 
 @pytest.mark.parametrize(
@@ -100,23 +103,55 @@ def test_an_impossible_start_deletes_no_records(evidence):
 def test_a_log_that_ends_before_its_start_begins_anew(excuse):
     disk = disk_with(WHOLE)
     assert load(disk, log_start_offset=7, **excuse).contents.log_end_offset == 7
-    assert disk.list_directory(FOLDER) == [segment_name(7)]
+    assert disk.list_directory(FOLDER) == [segment_name(7), marker_name(7)]
 
 
 @pytest.mark.parametrize(("mark", "known_from"), [(b"", None), (b"3", 3)])
-def test_a_gap_is_from_compaction_from_a_power_failure_or_damage(mark, known_from):
-    disk = disk_with(WHOLE | {2: batches(2)})
-    assert damage(disk) == (path(2), SIZE)
+def test_only_compaction_leaves_a_gap_within_a_segment(mark, known_from):
+    disk = disk_with(WHOLE | {2: batches(3)})
+    assert damage(disk) == (path(2), 0)
     disk.write_file(f"{FOLDER}/{COMPACTED_FILE}", mark)
-    for options in {}, {"page_cache_lost": True, "recovery_point": 4}:
+    for options in {}, {"clean": True}, {"page_cache_lost": True, "recovery_point": 4}:
         loaded = load(disk, **options)
         assert (loaded.contents.log_end_offset, loaded.gaps, loaded.transactions_known_from) == (
             6,
             True,
             known_from,
         )
-    load(disk, page_cache_lost=True, recovery_point=3)
-    assert segments_on(disk) == {0: WHOLE[0], 2: batches(2)}
+
+
+@pytest.mark.parametrize("gaps", [False, True])
+@pytest.mark.parametrize("left", [batches(2), b"", None], ids=["cut", "empty", "removed"])
+def test_only_a_power_failure_leaves_a_gap_between_segments(gaps, left):
+    load(disk := disk_with(WHOLE))
+    disk.remove(path(2)) if left is None else disk.write_file(path(2), left)
+    end = (path(0), 2 * SIZE) if left is None else (path(2), len(left))
+    for options in {}, {"clean": True}, {"page_cache_lost": True, "recovery_point": 4}:
+        assert damage(disk, gaps=gaps, **options) == end
+    before = segments_on(disk)
+    load(disk, gaps=gaps, page_cache_lost=True, recovery_point=2)
+    assert segments_on(disk) == {base: data for base, data in before.items() if base < 4}
+
+
+def test_an_oldest_segment_that_has_vanished_is_damage_until_the_operator_agrees():
+    load(disk := disk_with(WHOLE))
+    remove_segment_files(disk, Segment(FOLDER, 0, 0))
+    for options in {}, {"clean": True}, {"page_cache_lost": True}:
+        assert damage(disk, **options) == (path(0), 0)
+    assert load(disk.copy(), log_start_offset=2).log_start_offset == 2  # Its records were deleted.
+    disk.remove(f"{FOLDER}/{marker_name(0)}")
+    assert load(disk).log_start_offset == 2
+    assert disk.exists(f"{FOLDER}/{marker_name(2)}")
+
+
+@pytest.mark.parametrize("left", [[0], [2], [0, 2], []])
+def test_an_interrupted_removal_is_finished_and_is_no_damage(left):
+    load(disk := disk_with(WHOLE))
+    mark_start(disk, FOLDER, 4)  # A power failure may bring the old marker back.
+    for base in {0, 2}.difference(left):
+        disk.remove(path(base))
+    assert load(disk, clean=True).log_start_offset == 4
+    assert [name for name in disk.list_directory(FOLDER) if "4" not in name] == []
 
 
 def test_a_torn_batch_is_cut_only_if_nothing_follows():
@@ -155,6 +190,9 @@ def test_a_swap_replaces_exactly_the_segments_that_it_covers():
         (".index", struct.pack(">ii", 1, 2 * SIZE)),
         (".timeindex", b"torn"),
         (".timeindex", b""),
+        (".index", struct.pack(">ii", 0, SIZE)),
+        (".timeindex", struct.pack(">qi", 1000, 0)),
+        (".timeindex", struct.pack(">qi", 1002, 1)),
     ],
 )
 def test_an_impossible_index_is_written_again(suffix, content):
@@ -165,7 +203,8 @@ def test_an_impossible_index_is_written_again(suffix, content):
     assert disk.read_file(path(0, suffix)) == good
 
 
-def test_unreadable_epochs_are_damage():
-    disk, file = disk_with(WHOLE), f"{FOLDER}/{LEADER_EPOCH_FILE}"
-    disk.write_file(file, b"nonsense")
-    assert damage(disk) == (file, 0)
+def test_unreadable_epochs_are_rebuilt():
+    load(disk := disk_with(WHOLE))
+    disk.write_file(f"{FOLDER}/{LEADER_EPOCH_FILE}", b"nonsense")
+    epochs = load(disk, clean=True).epochs
+    assert (epochs.entries(), epochs.dirty) == ([(0, 0), (1, 2), (2, 4)], True)

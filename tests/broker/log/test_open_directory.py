@@ -4,6 +4,7 @@ from uuid import UUID
 
 import pytest
 
+from dev.support.damage import damaged_versions
 from dev.support.memory_disk import MemoryDisk
 from pegel.protocol.record_batch import encode_batch
 from pegel.runtime.reserved_space import ReservedSpace
@@ -91,9 +92,25 @@ def test_logs_of_an_unknown_owner_are_not_adopted(disk):
     assert_refused_and_untouched(disk)
 
 
-def test_an_unreadable_checkpoint_is_not_taken_for_an_empty_one(disk):
-    disk.write_file(f"/logs/{files.HIGH_WATERMARK_FILE}", b"torn")
-    assert_refused_and_untouched(disk)
+def test_no_change_of_a_checkpoint_moves_an_offset_up(disk):
+    checkpoint(disk, files.HIGH_WATERMARK_FILE, t=4, u=4)
+    checkpoint(disk, files.LOG_START_FILE, t=1)
+    path = f"/logs/{files.LOG_START_FILE}"
+    for content in filter(None, damaged_versions(disk.read_file(path), bits=range(8))):
+        disk.write_file(path, content)
+        opened = start(disk)
+        starts = [log.loaded.log_start_offset for log in opened.logs]
+        assert starts == ([0, 0] if opened.ignored else [1, 0]), content
+
+
+def test_unreadable_recovery_points_are_not_taken_for_empty_ones(disk):
+    """After a power cut, an invalid batch would pass for a torn write."""
+    disk.write_file(f"/logs/{files.RECOVERY_POINT_FILE}", b"torn")
+    disk.files[segment("t", 0)].data[-1] ^= 1
+    before = contents(disk, ".log")
+    t, u = (log.loaded for log in start(disk, rebooted=True).logs)
+    assert isinstance(t, DamagedLog)
+    assert (u.contents.log_end_offset, contents(disk, ".log")) == (4, before)
 
 
 def test_only_folders_that_a_broker_renamed_are_removed_or_reported(disk):
@@ -163,16 +180,10 @@ def test_a_clean_shutdown_counts_once_and_not_for_logs_that_were_offline(disk):
     assert not start(disk).clean
 
 
-def test_only_segments_that_may_be_from_an_earlier_release_are_doubted(disk):
-    def doubted() -> list[list[bool]]:
-        return [[s.doubtful for s in log.loaded.contents.segments] for log in start(disk).logs]
-
-    checkpoint(disk, files.UNCHECKED_FILE, t=2, gone=1)
-    assert doubted() == [[True, False], [False, False]]
-    assert checkpointed(disk, files.UNCHECKED_FILE) == {"t": 2}
-    disk.write_file(f"/logs/{files.UNCHECKED_FILE}", b"torn")
-    assert doubted() == [[True, True], [True, True]]
-    assert checkpointed(disk, files.UNCHECKED_FILE) == {"t": 4, "u": 4}
+def test_a_folder_has_vanished_if_it_had_committed_records_and_the_power_has_not_failed(disk):
+    checkpoint(disk, files.HIGH_WATERMARK_FILE, t=4, gone=3, empty=0)
+    assert start(disk).vanished == {("gone", 0): {files.HIGH_WATERMARK_FILE: 3}}
+    assert not start(disk, rebooted=True).vanished
 
 
 def test_the_reserved_space_is_given_up_only_on_a_full_disk(disk):

@@ -238,7 +238,8 @@ async def test_recovery_reads_only_what_follows_the_recovery_point() -> None:
     disk.fault = watch
     _manager, log = await reopen(disk)
     assert (log.offline, log.log_end_offset) == (None, 400)
-    assert len([p for p in opened if p != log.segments[-1].path()]) <= 2 * len(sealed)
+    # These are the first header, the end of the segment, and what its last index entries name.
+    assert len([p for p in opened if p != log.segments[-1].path()]) <= 4 * len(sealed)
 
 
 async def test_a_missing_or_torn_segment_before_others_is_corruption() -> None:

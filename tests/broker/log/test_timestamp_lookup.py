@@ -20,8 +20,8 @@ from pegel.protocol.record_batch import encode_batch, read_header
 from pegel.protocol.record_batch.batch import write_header
 from pegel.runtime.steps import at_once
 from pegel_broker.log import LogManager, PartitionLog
-from pegel_broker.log.checkpoint_files import UNCHECKED_FILE
 from pegel_broker.log.compaction.cleaner import Cleaner
+from pegel_broker.log.segments.start_marker import marker_name
 
 HOUR = 3_600_000
 
@@ -144,7 +144,6 @@ async def test_timestamps_of_an_earlier_release_are_verified_before_deletion() -
             segment.index.max_timestamp = segment.max_timestamp = NOW - HOUR
     await settle(log)
     await manager.close()
-    harness.disk.remove(f"{PATH}/{UNCHECKED_FILE}")
     for _ in range(2):  # even if there was no time to check
         manager = await harness.manager(settings)
         log = manager.get("t", 0)  # type: ignore[assignment]
@@ -195,10 +194,11 @@ async def test_a_directory_of_an_earlier_release_can_be_opened_on_a_full_disk() 
     manager = await harness.manager()
     manager.create("t", 0, TOPIC_ID).append_as_leader(batch(3), 0, NOW)
     await manager.close()
-    harness.disk.remove(f"{PATH}/{UNCHECKED_FILE}")
+    marker = f"{PATH}/t-0/{marker_name(0)}"
+    harness.disk.remove(marker)
 
-    def fault(call: str, path: str) -> None:
-        if path.endswith(UNCHECKED_FILE) and call == "write_file":
+    def fault(_call: str, path: str) -> None:
+        if path == marker:
             raise OSError(errno.ENOSPC, "No space left on device", path)
 
     harness.disk.fault = fault

@@ -141,13 +141,18 @@ async def test_indexes_are_truncated_with_their_segment() -> None:
     await settle(log)
     log.high_watermark = 100
     path = log.segments[0].path(".index")
+
+    def saved_bytes() -> int:
+        index = log.segments[-1].index
+        return index.unloaded_offsets + index.saved_offsets
+
     await log.truncate_to(200)
     assert log.log_end_offset == 200
     assert log.segments[-1].max_timestamp == NOW + 199
-    assert log.segments[-1].index.saved_offsets == len(harness.disk.files[path].data) > 0
+    assert saved_bytes() == len(harness.disk.files[path].data) > 0
     await log.truncate_to(150)
     assert log.segments[-1].max_timestamp == NOW + 149
-    assert log.segments[-1].index.saved_offsets == len(harness.disk.files[path].data) > 0
+    assert saved_bytes() == len(harness.disk.files[path].data) > 0
     found = await log.max_timestamp()
     assert found is not None
     assert found.offset == 149

@@ -131,24 +131,3 @@ def test_the_only_replica_is_corrupt(trial: Trial, stage: Scene) -> None:
     trial.clears()
     trial.sees("pegel consume only --from-beginning --exit-at-end | wc -l", "^100$")
     _fill(stage, "only")
-
-
-@tries(
-    "PegelLogCorruption", do={"rm /var/lib/pegel/log/TOPIC-PARTITION/leader-epoch-checkpoint": ""}
-)
-def test_only_the_leader_epoch_checkpoint_is_corrupt(trial: Trial, stage: Scene) -> None:
-    trial.on(stage)
-    stage.ask(lambda client: client.create_topic("epochs", partitions=1, replication=1))
-    leader = stage.cluster.leader_of("epochs", 0)
-    _fill(stage, "epochs")
-    stage.cluster.terminate(leader)
-    checkpoint = stage.cluster.nodes[leader].data_dir / "log/epochs-0/leader-epoch-checkpoint"
-    checkpoint.write_text("0\n1\nnonsense\n")
-    stage.cluster.restart(leader)
-    trial.fires()
-    trial.names(leader, TOPIC="epochs", PARTITION=0)
-    trial.sees("pegel explain TOPIC PARTITION", "leader-epoch-checkpoint")
-    stage.cluster.terminate(leader)
-    trial.do("rm")
-    stage.cluster.restart(leader)
-    trial.clears()

@@ -1,57 +1,70 @@
-"""Compares a segment's indexes with its batches. Pure."""
+"""Derives a segment's indexes from its batches, and compares the stored ones with them. Pure."""
 
 from __future__ import annotations
 
 from pegel.protocol.record_batch.batch import BatchHeader
-from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
-from pegel_broker.log.errors import CorruptLogError
-from pegel_broker.log.segments.index import OFFSET_ENTRY, TIME_ENTRY
-from pegel_broker.log.segments.segment import Segment
+from pegel_broker.log.segments.index import (
+    OFFSET_ENTRY,
+    TIME_ENTRY,
+    SegmentIndex,
+    last_time_entry,
+)
+
+# An offset index that lacks more than this many entries at its end makes lookups too slow.
+MISSING_ENTRIES_MAX = 256
 
 
 class IndexCheck:
-    """Finds index entries that could mislead a lookup. Each method raises CorruptLogError.
+    """Finds out whether the stored indexes ``offsets`` and ``times`` have to be rebuilt.
 
-    Indexes have no checksum, and which batches they list depends on settings and restarts. So the
-    check only demands that what an entry says is true.
+    Which batches an index lists depends on settings and restarts. So the check only demands that
+    what an entry says is true, and that the indexes reach the end of the segment.
+
+    Attributes:
+        derived: the indexes of the batches so far, with an entry every ``interval_bytes``.
     """
 
-    def __init__(self, segment: Segment, offsets: bytes, times: bytes) -> None:
-        self._segment = segment
+    def __init__(self, base_offset: int, offsets: bytes, times: bytes, interval_bytes: int) -> None:
+        self.derived = SegmentIndex()
+        self._base_offset = base_offset
         self._offsets = offsets
         self._times = times
+        self._interval_bytes = interval_bytes
         self._offsets_at = self._times_at = 0  # the positions of the next entries
-        # Bounds for the largest timestamp so far. They differ if a header lacks that timestamp.
-        self._newest_min = self._newest_max = -1
+        self._covered = 0  # the size of the derived offset index at the latest stored entry
+        self._has_wrong_entry = False
 
     def on_batch(self, position: int, header: BatchHeader) -> None:
-        """Check the entries up to this intact batch."""
-        relative = header.last_offset - self._segment.base_offset
-        self._newest_min = max(self._newest_min, header.max_timestamp)
-        self._newest_max = max(self._newest_max, header.newest_ms)
-        while self._offsets_at + OFFSET_ENTRY.size <= len(self._offsets):
-            offset, indexed = OFFSET_ENTRY.unpack_from(self._offsets, self._offsets_at)
-            if indexed >= position + header.size:
-                break
-            # An offset that is too high only makes a search start earlier.
-            if indexed != position or offset < relative:
-                raise self._damage(OFFSET_INDEX_SUFFIX, self._offsets_at)
-            self._offsets_at += OFFSET_ENTRY.size
-        while self._times_at + TIME_ENTRY.size <= len(self._times):
-            timestamp, offset = TIME_ENTRY.unpack_from(self._times, self._times_at)
-            if offset > relative:
-                break
-            if not self._newest_min <= timestamp <= self._newest_max:
-                raise self._damage(TIME_INDEX_SUFFIX, self._times_at)
-            self._times_at += TIME_ENTRY.size
+        """Compare the entries up to this intact batch."""
+        derived, size = self.derived, header.size
+        relative = header.last_offset - self._base_offset
+        derived.add(relative, position, size, header.newest_ms, self._interval_bytes)
+        if self._offsets_at + OFFSET_ENTRY.size <= len(self._offsets):
+            entry = OFFSET_ENTRY.unpack_from(self._offsets, self._offsets_at)
+            if entry[0] <= relative or entry[1] < position + size:
+                self._has_wrong_entry |= entry != (relative, position)
+                self._offsets_at += OFFSET_ENTRY.size
+                self._covered = len(derived.offsets)
+        if self._times_at + TIME_ENTRY.size <= len(self._times):
+            entry = TIME_ENTRY.unpack_from(self._times, self._times_at)
+            if entry[1] <= relative:
+                newest = derived.max_timestamp, derived.max_timestamp_offset
+                self._has_wrong_entry |= entry != newest
+                self._times_at += TIME_ENTRY.size
 
-    def on_end(self) -> None:
-        """Check that no entry points beyond the segment's last batch."""
-        if self._offsets_at < len(self._offsets):
-            raise self._damage(OFFSET_INDEX_SUFFIX, self._offsets_at)
-        if self._times_at < len(self._times):
-            raise self._damage(TIME_INDEX_SUFFIX, self._times_at)
+    def is_wrong(self, max_timestamp: int, *, is_whole: bool) -> bool:
+        """Judge the indexes after the last batch.
 
-    def _damage(self, suffix: str, position: int) -> CorruptLogError:
-        problem = "the index entry does not match the batches"
-        return CorruptLogError(self._segment.path(suffix), position, problem)
+        Args:
+            max_timestamp: the largest timestamp of the segment, as the broker has assumed so far.
+            is_whole: false if the segment has further batches, which are not written yet.
+        """
+        derived = self.derived
+        if self._has_wrong_entry or max_timestamp < derived.max_timestamp:
+            return True
+        return is_whole and (
+            (self._offsets_at, self._times_at) != (len(self._offsets), len(self._times))
+            or max_timestamp != derived.max_timestamp
+            or last_time_entry(self._times)[0] != derived.max_timestamp
+            or len(derived.offsets) - self._covered > MISSING_ENTRIES_MAX * OFFSET_ENTRY.size
+        )

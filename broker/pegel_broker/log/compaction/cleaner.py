@@ -21,6 +21,7 @@ from typing import TypeVar
 from pegel.runtime import World
 from pegel.runtime.disk import DiskQueue
 from pegel.runtime.disk_retry import is_temporary
+from pegel_broker.log.checking.segment_check import SegmentCheck
 from pegel_broker.log.compaction import decisions
 from pegel_broker.log.compaction.compaction_pass import CompactionPass, GivenUpError, Step
 from pegel_broker.log.errors import CorruptLogError
@@ -238,7 +239,9 @@ class Cleaner:
         Returns False if there is not enough disk space for the new segments, which are written next
         to the old ones, or if the process lacks memory or file descriptors.
         """
-        spans = _cleanable(log, self._expiry_ms(), self._jumps())
+        spans = await self._old_enough(log)
+        if spans is None:
+            return False
         if not spans or not _may_compact(log):
             return True
         before = log.size_bytes
@@ -283,6 +286,26 @@ class Cleaner:
             before,
         )
         return True
+
+    async def _old_enough(self, log: PartitionLog) -> Sequence[decisions.SegmentSpan] | None:
+        """Return the segments that may be compacted, or None if their age cannot be confirmed now.
+
+        For ``min.compaction.lag.ms``, the age of a segment has to come from its batches.
+        """
+        while True:
+            spans = _cleanable(log, self._expiry_ms(), self._jumps())
+            doubtful = (
+                segment
+                for segment, span in zip(log.segments, spans, strict=False)
+                if segment.doubtful and span.next_base > log.cleaned_offset
+            )
+            segment = next(doubtful, None) if log.config.min_compaction_lag_ms > 0 else None
+            if segment is None:
+                return spans
+            directory = log.checkpoints.directory
+            await SegmentCheck(log.state, directory, segment, log.roll).confirm_age()
+            if segment.doubtful:
+                return None
 
     def _rules(self, log: PartitionLog) -> decisions.Rules:
         return decisions.Rules(

@@ -26,6 +26,7 @@ from pegel_broker.log.checkpoint_files import (
     encode_offsets,
     encode_partition_metadata,
 )
+from pegel_broker.log.directory.check_turns import CheckTurns
 from pegel_broker.log.directory.flush_timer import FlushTimer
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.directory.save_turns import SaveTurns
@@ -67,6 +68,7 @@ class DirectoryCheckpoints:
         self.directory = directory
         self.syncs = FlushTimer(directory.clock.monotonic)
         self.saves = SaveTurns(directory)
+        self.checks = CheckTurns()
         self.set_aside = SetAsideFolders(directory)
         self._random = random
         self.logs: dict[tuple[str, int], LogState] = {}
@@ -103,6 +105,10 @@ class DirectoryCheckpoints:
         self._dirty_files[file_name] = None
         if self._timer is None:
             self._timer = self._loop.call_later(CHECKPOINT_INTERVAL, self.write_checkpoints)
+
+    def mark_all(self) -> None:
+        for name in _CONTENT:
+            self.mark(name)
 
     def write_checkpoints(self, done: Callable[[None], None] | None = None) -> None:
         """Write the changed checkpoint files now."""
@@ -170,8 +176,7 @@ class DirectoryCheckpoints:
             make()
             return
         del self._named[key]
-        for name in _CONTENT:
-            self.mark(name)
+        self.mark_all()
         self.when_written(make)
 
     def _rows(self, file_name: str) -> list[tuple[str, int, int]]:
@@ -322,8 +327,7 @@ class DirectoryCheckpoints:
         self.refused.pop(key, None)
         self._dirty_epochs.pop(log, None)
         self._dirty_ids.pop(log, None)
-        for name in _CONTENT:  # The log's name stays in memory until all are written together.
-            self.mark(name)
+        self.mark_all()  # The log's name stays in memory until all are written together.
         self.on_gone([key])
 
     def next_unique(self) -> int:
@@ -338,6 +342,7 @@ class DirectoryCheckpoints:
         """Cancel the timers."""
         self.syncs.stop()
         self.saves.stop()
+        self.checks.stop()
         for timer in (self._timer, self._files_handle, self._awaited_handle):
             if timer is not None:
                 timer.cancel()

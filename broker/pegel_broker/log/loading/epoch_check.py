@@ -67,14 +67,14 @@ def epochs_are_of_log(
         # If the offset to check (``at``) is not below the start of the next epoch, all records of
         # this epoch were deleted, and there is nothing to compare.
         found = epoch_at(at) if at < following else None
-        if found is not None:
+        if found is not None and not (gaps and found[1] >= following):
             # The log start may be in the middle of a batch.
-            begins = found[1] == start or start <= log_start_offset
-            if found[0] < epoch or (not gaps and not (begins and found[0] == epoch)):
+            begins = found[1] == start or start <= log_start_offset or (gaps and found[1] > start)
+            if not begins or found[0] != epoch:
                 return False
-        if start > log_start_offset and not gaps:
+        if start > log_start_offset:
             found = epoch_at(start - 1)
-            if found is not None and found[0] != before:
+            if found is not None and found[1] < start and found[0] != before:
                 return False
         before = epoch
     found = epoch_at(log_end_offset - 1)

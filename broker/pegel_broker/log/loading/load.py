@@ -20,10 +20,9 @@ from pegel_broker.log.checkpoint_files import (
     LEADER_EPOCH_FILE,
     LOG_START_FILE,
     LOG_SUFFIX,
-    OFFSET_INDEX_SUFFIX,
     PARTITION_METADATA_FILE,
     SNAPSHOT_SUFFIX,
-    TIME_INDEX_SUFFIX,
+    TRANSACTION_CHECKSUM_SUFFIX,
     TRANSACTION_INDEX_SUFFIX,
     CheckpointError,
     decode_epochs,
@@ -33,40 +32,33 @@ from pegel_broker.log.checkpoint_files import (
 )
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.leader_epochs import NO_EPOCH, LeaderEpochs
+from pegel_broker.log.loading.closed_segments import load_from_indexes
 from pegel_broker.log.loading.epoch_check import check_epoch_order, epochs_are_of_log, epochs_of_log
-from pegel_broker.log.producers.aborted_transactions import (
-    entries_below,
-    entries_between,
-    intact_entries,
-)
+from pegel_broker.log.loading.transaction_indexes import load_aborted
 from pegel_broker.log.producers.producer_state import ProducerTable
 from pegel_broker.log.producers.replay import ProducerReplay
 from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments import recovery
-from pegel_broker.log.segments.index import (
-    OFFSET_ENTRY,
-    OFFSET_ENTRY_SIZE,
-    TIME_ENTRY_SIZE,
-    SegmentIndex,
-    last_time_entry,
-)
+from pegel_broker.log.segments.index import SegmentIndex
 from pegel_broker.log.segments.indexing import index_rest, resume, saved_index
 from pegel_broker.log.segments.segment import (
     CLEANED_SUFFIX,
+    INDEX_SUFFIXES,
     SWAP_SUFFIX,
     Segment,
     read_if_there,
     remove_segment_files,
     save_unsaved,
     take_unsaved,
-    write_tail,
 )
+from pegel_broker.log.segments.start_marker import mark_start, marked_offset, marker_name
 
-_INDEXES = (TRANSACTION_INDEX_SUFFIX, OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX)
 # The files are renamed in this order. So once the ``.log`` file is in place, its indexes are in
 # place too.
-_SWAPPED = (*_INDEXES, LOG_SUFFIX)
+_SWAPPED = (*INDEX_SUFFIXES, LOG_SUFFIX)
 _LEFTOVERS = (".tmp", ".deleted", CLEANED_SUFFIX)
+# The key of the start markers in the result of ``_tidy_directory``.
+_MARKERS = "markers"
 
 
 class LoadOptions(NamedTuple):
@@ -159,8 +151,9 @@ def start_empty(disk: Disk, segments: Sequence[Segment], offset: int, now_ms: in
     """
     folder = segments[0].folder
     for name in disk.list_directory(folder):
-        if name.endswith(SNAPSHOT_SUFFIX):
+        if name.endswith(SNAPSHOT_SUFFIX) or marked_offset(name) is not None:
             disk.remove(f"{folder}/{name}")
+    disk.sync_directory(folder)  # The old start marker must not outlive the first segment.
     for segment in reversed(segments):
         remove_segment_files(disk, segment)
     fresh = Segment(folder, offset, now_ms)
@@ -168,6 +161,7 @@ def start_empty(disk: Disk, segments: Sequence[Segment], offset: int, now_ms: in
     # starts.
     disk.open(fresh.path(), create=True).close()
     disk.sync_directory(folder)
+    mark_start(disk, folder, offset)
     return Contents([fresh], offset)
 
 
@@ -233,7 +227,8 @@ class _Loader:
         bases = files[LOG_SUFFIX] or [options.log_start_offset]
         self._segments = [Segment(folder, base, options.now_ms) for base in bases]
         self._snapshots = files[SNAPSHOT_SUFFIX]
-        self._has_aborted = set(files[TRANSACTION_INDEX_SUFFIX])
+        self._markers = files[_MARKERS]
+        self._has_aborted = {*files[TRANSACTION_INDEX_SUFFIX], *files[TRANSACTION_CHECKSUM_SUFFIX]}
         self._log_start_offset = max(options.log_start_offset, bases[0])
         self._log_end_offset = 0
         # How many bytes of the last segment were indexed during loading, because its index files
@@ -246,6 +241,7 @@ class _Loader:
         options, start = self._options, self._log_start_offset
         stored_epochs = self._epochs.entries()
         first = self._segments[0].base_offset
+        self._check_first_segment()
         self._load_segments()
         end = self._log_end_offset
         # An empty log ends at its start offset. That offset is above the segment's base offset if
@@ -254,13 +250,9 @@ class _Loader:
         if end == first:
             end = start
         if end < options.recovery_point:
-            last = self._segments[-1]
-            raise CorruptLogError(
-                last.path(),
-                last.size,
-                f"the log ends at offset {self._log_end_offset}, but was synced up to "
-                f"{options.recovery_point}",
-            )
+            raise self._ends_early(f"was synced up to {options.recovery_point}")
+        if end < options.high_watermark and not options.page_cache_lost:
+            raise self._ends_early(f"was committed up to {options.high_watermark}")
         if options.log_start_offset > first:
             self._check_start()
         if self._log_end_offset < start:
@@ -271,6 +263,8 @@ class _Loader:
         else:
             self._check_epochs()
             contents = self._contents()
+            if self._markers != [first]:
+                mark_start(self._disk, self._folder, first, replaces=self._markers)
         end = contents.log_end_offset
         self._epochs.dirty = self._epochs.entries() != stored_epochs
         return LoadedLog(
@@ -283,6 +277,11 @@ class _Loader:
             epochs=self._epochs,
         )
 
+    def _ends_early(self, evidence: str) -> CorruptLogError:
+        last = self._segments[-1]
+        problem = f"the log ends at offset {self._log_end_offset}, but {evidence}"
+        return CorruptLogError(last.path(), last.size, problem)
+
     # --- the directory ---
 
     def _tidy_directory(self) -> defaultdict[str, list[int]]:
@@ -293,21 +292,39 @@ class _Loader:
         files = defaultdict[str, list[int]](list)
         finish_swaps(self._disk, self._folder)
         for name in self._disk.list_directory(self._folder):
-            if name.endswith(_LEFTOVERS):
+            if (marked := marked_offset(name)) is not None:
+                files[_MARKERS].append(marked)
+            elif name.endswith(_LEFTOVERS):
                 self._disk.remove(f"{self._folder}/{name}")
             elif parsed := parse_segment_name(name):
                 offset, suffix = parsed
                 files[suffix].append(offset)
-        # An interrupted removal leaves indexes without a segment. Remove them, or a later segment
-        # with the same base offset would use them.
-        indexed = {offset for suffix in _INDEXES for offset in files[suffix]}
-        for offset in sorted(indexed.difference(files[LOG_SUFFIX])):
+        # Finish an interrupted removal. It may have left any of the segments before the marker, and
+        # indexes without a segment, which a later segment with the same base offset would use.
+        bases, first = files[LOG_SUFFIX], max(files[_MARKERS], default=-1)
+        found = {offset for suffix in _SWAPPED for offset in files[suffix]}
+        if first in bases:
+            del bases[: bases.index(first)]
+        for offset in sorted(found.difference(bases)):
             remove_segment_files(self._disk, Segment(self._folder, offset, 0))
         return files
 
+    def _check_first_segment(self) -> None:
+        """Raise CorruptLogError if the segment that the start marker names has vanished."""
+        first = self._segments[0].base_offset
+        marked = max(self._markers, default=first)
+        if first > max(marked, self._options.log_start_offset):
+            raise CorruptLogError(
+                Segment(self._folder, marked, 0).path(),
+                0,
+                f"the file is missing; if you have removed it on purpose, also remove "
+                f"{marker_name(marked)} while the broker is stopped",
+                (marked, first - 1),
+            )
+
     # --- producers and transactions ---
 
-    def _replay_from(self, *, at_most: int) -> ProducerReplay:
+    def _replay_from(self, at_most: int) -> ProducerReplay:
         return ProducerReplay(
             self._disk,
             self._segments,
@@ -329,54 +346,21 @@ class _Loader:
             log_end_offset=end,
             snapshots=replay.snapshots,
             producers=producers,
-            aborted=self._load_aborted(replay),
+            aborted=load_aborted(
+                self._disk, self._segments, end, self._has_aborted, replay, self._replay_from
+            ),
             tail_cost=max(replay.cost, self._indexed_bytes),
         )
-
-    def _load_aborted(self, replay: ProducerReplay) -> bytes:
-        """Return the log's aborted transactions, and correct the ``.txnindex`` files if needed.
-
-        The files can be trusted up to the last producer snapshot, because they were written before
-        that snapshot. Later entries come from ``replay``, which has just read the log.
-
-        Raises:
-            CorruptLogError: a ``.txnindex`` file from before the snapshot is damaged.
-        """
-        pieces: list[bytes] = []
-        segments = self._segments
-        ends = [segment.base_offset for segment in segments[1:]] + [self._log_end_offset]
-        for segment, end in zip(segments, ends, strict=True):
-            path, base = segment.path(TRANSACTION_INDEX_SUFFIX), segment.base_offset
-            data = kept = b""
-            if base in self._has_aborted:
-                data = read_if_there(self._disk, path) or b""
-                intact = intact_entries(data, base)
-                # If the producer snapshot covers the whole segment, this file was synced. So an
-                # invalid entry in the file is damage, and not a torn write.
-                if intact != data and end <= replay.start:
-                    problem = "an aborted transaction is invalid; its records would be visible"
-                    raise CorruptLogError(path, len(intact), problem)
-                kept = entries_below(intact, min(replay.start, end))
-            again = entries_between(replay.aborted, base, end)
-            # Write the entries that were found by replaying the log (``again``) even if the file
-            # already has them, because the file might not be synced.
-            if again or kept != data:
-                write_tail(self._disk, path, len(kept), again, sync=True)
-            pieces += kept, again
-        return b"".join(pieces)
 
     # --- leader epochs ---
 
     def _read_epochs(self) -> tuple[LeaderEpochs, bool]:
         """Read the leader epoch file; return the epochs, and whether a checksum confirms them."""
-        path = f"{self._folder}/{LEADER_EPOCH_FILE}"
-        data = read_if_there(self._disk, path)
-        if data is None:
-            return LeaderEpochs(), False
+        data = read_if_there(self._disk, f"{self._folder}/{LEADER_EPOCH_FILE}") or b""
         try:
             epochs = LeaderEpochs(decode_epochs(data))
-        except CheckpointError as error:
-            raise CorruptLogError(path, 0, str(error)) from error
+        except CheckpointError:
+            return LeaderEpochs(), False  # ``_check_epochs`` rebuilds them from the batches.
         checksum = read_if_there(self._disk, f"{self._folder}/{LEADER_EPOCH_CHECKSUM_FILE}")
         return epochs, checksum == encode_checksum(data)
 
@@ -400,7 +384,7 @@ class _Loader:
     # --- the segments ---
 
     def _check_start(self) -> None:
-        """Reject an impossible log start offset, because the checkpoint file has no checksum.
+        """Reject an impossible log start offset, because an older checkpoint has no checksum.
 
         After a clean shutdown, the log start cannot be above the high watermark: only committed
         records are deleted, and all checkpoints are from the same moment. If the process was killed
@@ -436,63 +420,39 @@ class _Loader:
                 return
             try:
                 segment.size = segment.written = file.size()
-                trusted = following is not None and (
-                    options.clean or following.base_offset <= saved
-                )
-                if trusted and self._trust_sealed(segment, file):
+                segment.doubtful = segment.size > 0
+                if following is None or not (options.clean or following.base_offset <= saved):
+                    index = saved_index(self._disk, segment)
+                elif load_from_indexes(self._disk, segment, file, following.base_offset):
                     continue
-                if not self._scan_segment(number, segment, following, file):
+                else:
+                    index = SegmentIndex()
+                if not self._scan_segment(number, segment, following, file, index):
                     return
             finally:
                 file.close()
                 if segment.size and segment.max_timestamp < 0:
                     segment.changed_ms = self._disk.modified_ms(segment.path())
 
-    def _trust_sealed(self, segment: Segment, file: File) -> bool:
-        """Check only the last index entries of a closed, synced segment, instead of scanning it.
-
-        Returns False if the segment has to be scanned after all.
-        """
-        if segment.size >= HEADER_SIZE:
-            segment.first_timestamp = read_header(file.read(0, HEADER_SIZE)).newest_ms
-        offsets = self._last_entry(segment.path(OFFSET_INDEX_SUFFIX), OFFSET_ENTRY_SIZE)
-        times = self._last_entry(segment.path(TIME_INDEX_SUFFIX), TIME_ENTRY_SIZE)
-        if offsets is None or times is None:
-            return False
-        if offsets:
-            offset, position = OFFSET_ENTRY.unpack(offsets)
-            if offset < 0 or not 0 <= position < segment.size:
-                return False
-        segment.max_timestamp = last_time_entry(times)[0]
-        return segment.max_timestamp >= 0 or segment.size == 0
-
-    def _last_entry(self, path: str, entry_size: int) -> bytes | None:
-        """Return the last entry of an index file.
-
-        Returns ``b""`` if the file is empty, and None if the file is missing or torn.
-        """
-        try:
-            file = self._disk.open(path)
-        except FileNotFoundError:
-            return None
-        try:
-            size = file.size()
-            return None if size % entry_size else file.read(max(0, size - entry_size), entry_size)
-        finally:
-            file.close()
-
     def _scan_segment(
-        self, number: int, segment: Segment, following: Segment | None, file: File
+        self,
+        number: int,
+        segment: Segment,
+        following: Segment | None,
+        file: File,
+        index: SegmentIndex,
     ) -> bool:
-        """Scan the segment from the recovery point on. Return whether to load the next segment."""
+        """Scan the segment from the recovery point on, or from the end of ``index`` if earlier.
+
+        Returns whether to load the next segment.
+        """
         options, replay, epochs = self._options, self._replay, self._epochs
         read = self._progress.counting(file.read)
-        index = saved_index(self._disk, segment)
         keep_below = 2**31 - 1
         if not options.clean:
             keep_below = max(0, options.recovery_point - segment.base_offset)
         index.truncate(keep_below)
-        resumed = resume(segment, index, read)
+        resumed = resume(self._disk, segment, index, read)
         if segment.size >= HEADER_SIZE:
             segment.first_timestamp = read_header(read(0, HEADER_SIZE)).newest_ms
         replay.catch_up(resumed.offset)
@@ -554,12 +514,8 @@ class _Loader:
         if problem is None:
             if following is None or end.next_offset == following.base_offset:
                 return False
-            # Offsets may be missing between segments for two reasons. Compaction leaves gaps in
-            # synced segments. Beyond the recovery point, the page cache may have lost the end of
-            # one segment but not the start of the next.
-            may_be_torn = options.page_cache_lost and end.next_offset >= options.recovery_point
-            if options.gaps and end.next_offset < following.base_offset and not may_be_torn:
-                return False
+            # Even compaction keeps the last batch of a segment. But beyond the recovery point, the
+            # page cache may have lost the end of one segment and not the start of the next.
             problem = (
                 f"the segment ends at offset {end.next_offset}, the next one begins at "
                 f"{following.base_offset}"

@@ -31,6 +31,7 @@ async def close_directory(
     If the disk has no space for that file, the next start has to read a larger part of each log.
     """
     checkpoints.saves.stop()
+    checkpoints.checks.stop()
     await checkpoints.directory.stop_retrying()
     logs = [log for log in logs if log.offline is None]
     waiting = [log.truncation.done for log in logs if log.truncation is not None]

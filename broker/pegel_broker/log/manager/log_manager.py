@@ -20,7 +20,7 @@ from pegel_broker.log.checkpoint_files import (
 from pegel_broker.log.config import LogConfig
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.directory.log_directory import LogDirectory
-from pegel_broker.log.errors import LogDirectoryError, LogError
+from pegel_broker.log.errors import CorruptLogError, LogDirectoryError, LogError
 from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_broker.log.loading.load import Contents, LoadedLog
 from pegel_broker.log.manager import open_directory
@@ -31,6 +31,7 @@ from pegel_broker.log.open_files import UNLIMITED_FILES, OpenFiles
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments.segment import Segment
+from pegel_broker.log.segments.start_marker import mark_start
 
 _NO_ID = uuid.UUID(int=0)
 # At startup, the manager yields to other tasks each time it has registered this many logs.
@@ -143,6 +144,8 @@ class LogManager:
             checkpoints.on_gone(
                 opened.checkpointed - checkpoints.logs.keys() - checkpoints.refused.keys()
             )
+            for name in opened.ignored:
+                checkpoints.mark(name)
             checkpoints.on_loaded()
             for path in opened.set_aside:
                 checkpoints.set_aside.add(path)
@@ -251,6 +254,23 @@ class LogManager:
     def _logs_of(self, checkpoints: DirectoryCheckpoints) -> list[PartitionLog]:
         return [log for log in self.logs() if log.checkpoints is checkpoints]
 
+    def take_vanished(self, topic: str, partition: int, *, is_damage: bool) -> PartitionLog | None:
+        """Forget that the start has found no folder for a log that had committed records.
+
+        If that ``is_damage``, return an offline log that stands for the missing one.
+        """
+        key = topic, partition
+        for checkpoints, opened in zip(self._checkpoints, self._opened, strict=True):
+            offsets = opened.vanished.pop(key, None)
+            if offsets is not None and is_damage and key not in self._logs:
+                folder = self._folders[checkpoints].choose(topic, partition)
+                problem = CorruptLogError(folder, 0, "the folder is missing")
+                damaged = open_directory.DamagedLog(problem, _NO_ID, offsets)
+                self._adopt(checkpoints, open_directory.FoundLog(*key, folder, damaged))
+                checkpoints.mark_all()
+                return self._logs[key]
+        return None
+
     def create(
         self, topic: str, partition: int, topic_id: uuid.UUID, config: LogConfig | None = None
     ) -> PartitionLog:
@@ -311,6 +331,7 @@ class LogManager:
                 return
             disk.make_directories(log.folder)
             disk.open(path, create=True).close()
+            mark_start(disk, log.folder, 0)
             if not disk.exists(metadata):
                 # The file is synced later, by ``mark_id``. Until then, it survives a crash of the
                 # process, but might not survive a crash of the host.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import contextlib
+import logging
 import uuid
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from pegel.runtime.disk import Disk, Lock, LockedError
 from pegel.runtime.disk_retry import lacks_room
+from pegel.runtime.log_events import Event
 from pegel.runtime.reserved_space import ReservedSpace
 from pegel_broker.log.checkpoint_files import (
     CLEAN_SHUTDOWN_FILE,
@@ -21,7 +22,6 @@ from pegel_broker.log.checkpoint_files import (
     META_PROPERTIES_FILE,
     RECOVERY_POINT_FILE,
     STRAY_DIRECTORY_SUFFIX,
-    UNCHECKED_FILE,
     CheckpointError,
     decode_clean_shutdown,
     decode_offsets,
@@ -42,6 +42,8 @@ from pegel_broker.log.loading.load import (
 )
 from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments.segment import read_if_there
+
+_log = logging.getLogger("pegel.broker")
 
 
 class Identity(NamedTuple):
@@ -104,6 +106,10 @@ class OpenedDirectory:
     set_aside: list[str] = field(default_factory=list)
     # The logs that are listed in the checkpoint files.
     checkpointed: set[tuple[str, int]] = field(default_factory=set)
+    # The names of the checkpoint files that were damaged, and have to be written again.
+    ignored: list[str] = field(default_factory=list)
+    # The logs that had committed records but have no folder, with their offsets in the checkpoints.
+    vanished: dict[tuple[str, int], Mapping[str, int]] = field(default_factory=dict)
 
 
 def open_directory(disk: Disk, path: str, options: OpenOptions) -> OpenedDirectory:
@@ -151,10 +157,20 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
     if mark is not None:
         opened.broker_epoch, were_offline = decode_clean_shutdown(mark)
     checkpoints = {
-        name: _read_offsets(disk, path, name)
+        name: _read_offsets(disk, opened, name)
         for name in (RECOVERY_POINT_FILE, HIGH_WATERMARK_FILE, LOG_START_FILE, CLEANER_FILE)
     }
     opened.checkpointed.update(*checkpoints.values())
+    # After a clean shutdown, the cluster assumes that this broker has lost no records. So missing
+    # records count as damage, even if the host has restarted since. They also do if the recovery
+    # points are unknown, because the records may have been synced.
+    page_cache_lost = (
+        options.page_cache_lost and not opened.clean and RECOVERY_POINT_FILE not in opened.ignored
+    )
+
+    def offsets_of(key: tuple[str, int]) -> dict[str, int]:
+        return {file: rows[key] for file, rows in checkpoints.items() if key in rows}
+
     names, progress = disk.list_directory(path), options.progress
     progress.logs = sum(parse_directory_name(name) is not None for name in names)
     for name in names:
@@ -167,16 +183,14 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
         parsed = parse_directory_name(name)
         if parsed is None:
             continue
-        named = {file: rows[parsed] for file, rows in checkpoints.items() if parsed in rows}
+        named = offsets_of(parsed)
         load_options = LoadOptions(
             clean=opened.clean and parsed not in were_offline,
             log_start_offset=named.get(LOG_START_FILE, 0),
             recovery_point=named.get(RECOVERY_POINT_FILE, 0),
             high_watermark=named.get(HIGH_WATERMARK_FILE, 0),
             cleaned_offset=named.get(CLEANER_FILE, 0),
-            # After a clean shutdown, the cluster assumes that this broker has lost no records. So
-            # missing records count as damage, even if the host has restarted since.
-            page_cache_lost=options.page_cache_lost and not opened.clean,
+            page_cache_lost=page_cache_lost,
             gaps=options.gaps,
             index_interval_bytes=options.index_interval,
             now_ms=options.now_ms,
@@ -188,8 +202,11 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
             loaded = DamagedLog(error, read_topic_id(disk, folder), named)
         opened.logs.append(FoundLog(*parsed, folder, loaded))
         progress.logs_loaded = len(opened.logs)
+    if not page_cache_lost:
+        committed = {key for key, offset in checkpoints[HIGH_WATERMARK_FILE].items() if offset}
+        gone = committed.difference((log.topic, log.partition) for log in opened.logs)
+        opened.vanished = {key: offsets_of(key) for key in sorted(gone)}
     _lower_high_watermarks(disk, path, checkpoints[HIGH_WATERMARK_FILE], opened.logs)
-    _doubt_old_segments(disk, path, opened.logs)
     if mark is not None:
         # Remove the clean-shutdown file before the logs change, and sync the removal. Otherwise the
         # file could reappear after a crash of the host, and the next start would skip recovery.
@@ -235,14 +252,20 @@ def _check_identity(disk: Disk, path: str, options: OpenOptions) -> uuid.UUID:
     return directory_id
 
 
-def _read_offsets(disk: Disk, path: str, name: str) -> dict[tuple[str, int], int]:
-    data = read_if_there(disk, f"{path}/{name}")
-    if data is None:
-        return {}
+def _read_offsets(disk: Disk, opened: OpenedDirectory, name: str) -> dict[tuple[str, int], int]:
+    """Read a checkpoint. A damaged one is ignored, as in Kafka, because no record depends on it.
+
+    Without a checkpoint, a broker reads and compacts more, and waits for its followers to learn
+    what is committed. A follower learns the log start offset from its leader.
+    """
+    path = f"{opened.path}/{name}"
+    data = read_if_there(disk, path)
     try:
-        return decode_offsets(data)
+        return {} if data is None else decode_offsets(data)
     except CheckpointError as error:
-        raise LogDirectoryError(path, f"{name}: {error}") from error
+        _log.error(Event("checkpoint_ignored", file=path, reason=str(error)))
+        opened.ignored.append(name)
+        return {}
 
 
 def _lower_high_watermarks(
@@ -262,40 +285,3 @@ def _lower_high_watermarks(
     if rows != checkpointed:
         content = encode_offsets([(*key, at) for key, at in sorted(rows.items())])
         disk.write_file(f"{path}/{HIGH_WATERMARK_FILE}", content)
-
-
-def _doubt_old_segments(disk: Disk, path: str, logs: list[FoundLog]) -> None:
-    """Set ``Segment.doubtful`` on the segments that were written by an earlier release.
-
-    When this release first starts, it writes a file that records how far those segments extend. New
-    directories get that file too. So a directory without the file is from an earlier release.
-    """
-    data = read_if_there(disk, f"{path}/{UNCHECKED_FILE}")
-    found = {
-        (log.topic, log.partition): log.loaded.contents
-        for log in logs
-        if isinstance(log.loaded, LoadedLog)
-    }
-    ends = {key: contents.log_end_offset for key, contents in found.items()}
-    rows = None
-    if data is not None:
-        # If the file is torn, all segments are marked as doubtful.
-        with contextlib.suppress(CheckpointError):
-            rows = decode_offsets(data)
-    unchecked = {}
-    for key, contents in found.items():
-        end = (ends if rows is None else rows).get(key, 0)
-        if contents.segments[0].base_offset < end:
-            unchecked[key] = end
-            for segment in contents.segments:
-                segment.doubtful = segment.base_offset < end
-    if unchecked != rows:
-        content = encode_offsets([(*key, end) for key, end in sorted(unchecked.items())])
-        try:
-            disk.write_file(f"{path}/{UNCHECKED_FILE}", content)
-        except OSError as error:
-            if not lacks_room(error):
-                # The only error that is tolerated is a full disk. In that case, the file is written
-                # at the next start. That later file will mark more segments as doubtful than
-                # necessary, but nothing is lost.
-                raise

@@ -19,6 +19,7 @@ from pegel_broker.log.segments.index_lookup import (
 )
 from pegel_broker.log.segments.segment import (
     Segment,
+    open_segment,
     read_if_there,
     remove_snapshots,
     snapshot_path,
@@ -192,7 +193,7 @@ class ProducerReplay:
         """Call ``take`` for each batch from byte ``position`` up to ``end_offset``."""
         if segment.size - position < HEADER_SIZE:
             return recovery.ScanEnd(position, segment.base_offset, None)
-        file = self._disk.open(segment.path())
+        file = open_segment(self._disk, segment)
         read = self._progress.counting(file.read)
         try:
             first = read_header(read(position, HEADER_SIZE))

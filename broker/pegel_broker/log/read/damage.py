@@ -8,9 +8,18 @@ from pegel.runtime.log_events import Event
 from pegel_broker.log.checkpoint_files import parse_segment_name
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.segments.segment import Segment
 from pegel_broker.log.state import Damage, LogState
 
 _log = logging.getLogger("pegel.broker")
+
+
+def segment_of(state: LogState, error: CorruptLogError) -> Segment | None:
+    """Return the segment with the damaged file; None if retention or compaction has removed it."""
+    name = parse_segment_name(error.path.rpartition("/")[2])
+    assert name is not None, "only the files of segments are read while a log is in use"
+    segment = state.segments.all[state.segments.number_of(name[0])]
+    return segment if segment.base_offset == name[0] else None
 
 
 def note_damage(state: LogState, directory: LogDirectory, error: CorruptLogError) -> None:
@@ -18,13 +27,11 @@ def note_damage(state: LogState, directory: LogDirectory, error: CorruptLogError
     known = state.damage
     if state.deleted or (known is not None and state.still_has(known)):
         return
-    name = parse_segment_name(error.path.rpartition("/")[2])
-    assert name is not None, "only the files of segments are read while a log is in use"
-    number = state.segments.number_of(name[0])
-    segment = state.segments.all[number]
-    if segment.base_offset != name[0]:
-        return  # Retention or compaction has removed the file since it was read.
-    offsets = error.offsets or (segment.base_offset, state.end_offset_of(number) - 1)
+    segment = segment_of(state, error)
+    if segment is None:
+        return
+    end_offset = state.end_offset_of(state.segments.number_of(segment.base_offset))
+    offsets = error.offsets or (segment.base_offset, end_offset - 1)
     finding = str(CorruptLogError(error.path, error.position, error.problem, offsets))
     state.damage = Damage(segment, offsets[1], finding)
     directory.stats.corrupt += 1

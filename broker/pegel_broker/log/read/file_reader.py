@@ -25,7 +25,7 @@ from pegel_broker.log.segments.reading import (
     find_batches,
     read_batches,
 )
-from pegel_broker.log.segments.segment import Segment
+from pegel_broker.log.segments.segment import Segment, open_segment
 from pegel_broker.log.state import LogState
 
 _UNKNOWN = -1
@@ -132,7 +132,7 @@ class FileReader:
         def read() -> tuple[FileRead, File | None]:
             at, file, opened = position, segment.reader, None
             if file is None:
-                file = opened = disk.open(segment.path())
+                file = opened = open_segment(disk, segment)
             try:
                 if at == _UNKNOWN:
                     at = indexed_position(disk, segment, wanted.offset)

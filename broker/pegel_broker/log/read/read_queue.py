@@ -10,8 +10,8 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime.disk import DiskResult
 from pegel.runtime.disk_retry import is_temporary
 from pegel_broker.log.directory.log_directory import LogDirectory
-from pegel_broker.log.errors import CorruptLogError, LogError
-from pegel_broker.log.read.damage import note_damage
+from pegel_broker.log.errors import CorruptLogError, LogError, MissingSegmentError
+from pegel_broker.log.read.damage import note_damage, segment_of
 from pegel_broker.log.state import LogState
 
 T = TypeVar("T")
@@ -30,9 +30,9 @@ class ReadQueue:
     def run(self, call: Callable[[], T], finish: Callable[[T], R]) -> asyncio.Future[R]:
         """Run ``call`` in the read queue, then pass its result to ``finish`` on the event loop.
 
-        On failure, the future raises LogError. The code is OFFSET_OUT_OF_RANGE if the file was
-        removed. For any other failure, including a truncation of the log during the read, the code
-        is KAFKA_STORAGE_ERROR.
+        On failure, the future raises LogError. The code is OFFSET_OUT_OF_RANGE if retention has
+        removed the segment. For any other failure, including a truncation of the log during the
+        read, the code is KAFKA_STORAGE_ERROR.
         """
         done: asyncio.Future[R] = asyncio.get_running_loop().create_future()
         state, cuts = self._state, self._state.cuts
@@ -44,9 +44,7 @@ class ReadQueue:
                 result = finish(outcome.result())
                 if is_cut:
                     error = state.refusal()
-            elif (is_cut or state.deleted) and isinstance(
-                outcome.error, FileNotFoundError | CorruptLogError
-            ):
+            elif (is_cut or state.deleted) and isinstance(outcome.error, CorruptLogError):
                 error = state.refusal()
             else:
                 error = self._judge(outcome.error)
@@ -88,7 +86,7 @@ class ReadQueue:
         return error
 
     def _judge(self, error: BaseException) -> LogError:
-        if isinstance(error, FileNotFoundError):  # Retention has removed the file.
+        if isinstance(error, MissingSegmentError) and not segment_of(self._state, error):
             return LogError(ErrorCode.OFFSET_OUT_OF_RANGE, "the segment was removed")
         if isinstance(error, CorruptLogError):
             return self.damaged(error)

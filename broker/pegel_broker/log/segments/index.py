@@ -209,14 +209,6 @@ class SegmentIndex:
         if self.max_timestamp > last_time_entry(self.times)[0]:
             self.times += TIME_ENTRY.pack(self.max_timestamp, self.max_timestamp_offset)
 
-    def raise_time(self, timestamp: int, relative_offset: int) -> None:
-        """Raise ``max_timestamp`` to ``timestamp``, if that is larger.
-
-        The batch with that timestamp must be at or before ``relative_offset``.
-        """
-        if timestamp > self.max_timestamp:
-            self.max_timestamp, self.max_timestamp_offset = timestamp, relative_offset
-
     def truncate(self, relative_offset: int) -> None:
         """Remove the entries for offsets at or above ``relative_offset``.
 
@@ -231,17 +223,20 @@ class SegmentIndex:
         self.max_timestamp, self.max_timestamp_offset = last_time_entry(self.times)
         self.bytes_since_entry = 0
 
-    def unload(self, offsets_end: int, times_end: int) -> None:
+    def unload(self, offsets_end: int, times_end: int, kept: int | None = None) -> None:
         """Free old entries, because the files are written up to these positions.
+
+        ``kept`` of the entries before each position stay in memory, by default ``KEPT_ENTRIES``.
 
         Another thread may be searching the entries, so they are replaced instead of changed.
         """
-        size = offsets_end - self.unloaded_offsets - KEPT_ENTRIES * OFFSET_ENTRY_SIZE
+        kept = KEPT_ENTRIES if kept is None else kept
+        size = offsets_end - self.unloaded_offsets - kept * OFFSET_ENTRY_SIZE
         if size > 0:
             self.unloaded_offsets += size
             self.saved_offsets -= size
             self.offsets = self.offsets[size:]
-        size = times_end - self.unloaded_times - KEPT_ENTRIES * TIME_ENTRY_SIZE
+        size = times_end - self.unloaded_times - kept * TIME_ENTRY_SIZE
         if size > 0:
             self.unloaded_times += size
             self.saved_times -= size

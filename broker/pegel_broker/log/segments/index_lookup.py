@@ -1,13 +1,19 @@
 """Searches a segment's indexes: first the entries in memory, then those in the files.
 
-The functions that take a disk block. A missing file counts as empty, so the segment is then read
-from its beginning.
+The entries in memory come from the batches. The files have no checksum, so an entry from a file is
+used only if the batch that it names agrees with it. Otherwise the search begins earlier in the
+segment, so a wrong or missing index file only makes lookups slower.
+
+The functions that take a disk block.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import closing
+from functools import partial
 
+from pegel.protocol.record_batch.batch import HEADER_SIZE, MAGIC, BatchHeader, read_header
 from pegel.runtime.disk import Disk
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
 from pegel_broker.log.segments.index import (
@@ -18,7 +24,8 @@ from pegel_broker.log.segments.index import (
     find_time,
     last_at_most,
 )
-from pegel_broker.log.segments.segment import Segment
+from pegel_broker.log.segments.reading import MisreadError, Reader, find_batch_end
+from pegel_broker.log.segments.segment import Segment, open_batches
 
 
 def position_in_memory(segment: Segment, offset: int) -> int | None:
@@ -55,8 +62,41 @@ def indexed_time(disk: Disk, segment: Segment, timestamp: int) -> int:
     return segment.base_offset + relative
 
 
+def indexed_batch(
+    segment: Segment, read: Reader, relative_offset: int, position: int
+) -> BatchHeader | None:
+    """Return the batch that an entry of the offset index names, or None if the entry is wrong."""
+    data = read(position, HEADER_SIZE) if 0 <= position < segment.size else b""
+    if len(data) < HEADER_SIZE:
+        return None
+    header = read_header(data)
+    is_named = header.magic == MAGIC and header.last_offset == segment.base_offset + relative_offset
+    return header if is_named else None
+
+
+def has_time(
+    disk: Disk, segment: Segment, read: Reader, timestamp: int, relative_offset: int
+) -> bool:
+    """Whether the batch that an entry of the time index names has that entry's timestamp."""
+    offset = segment.base_offset + relative_offset
+    try:
+        at, _ = find_batch_end(read, indexed_position(disk, segment, offset), segment.size, offset)
+    except MisreadError:
+        return False
+    header = indexed_batch(segment, read, relative_offset, at)
+    if header is None:
+        return False
+    # With LogAppendTime, leaders before 0.5.0 indexed the producer's time if that was later. Such
+    # an entry hides no record, so replacing it can wait for a check of the segment.
+    is_producers = header.uses_log_append_time and timestamp == header.base_timestamp
+    return timestamp == header.newest_ms or (is_producers and timestamp > header.newest_ms)
+
+
 def _in_file(disk: Disk, segment: Segment, suffix: str, field: int, target: int) -> int:
-    """Find the last entry whose ``field`` is at most ``target``. Return its second field, or 0."""
+    """Find a late, true entry whose ``field`` is at most ``target``; return its second field.
+
+    Returns 0 if there is no such entry.
+    """
     is_time, index = suffix == TIME_INDEX_SUFFIX, segment.index
     layout = TIME_ENTRY if is_time else OFFSET_ENTRY
     try:
@@ -65,12 +105,26 @@ def _in_file(disk: Disk, segment: Segment, suffix: str, field: int, target: int)
         return 0
 
     def entry(number: int) -> tuple[int, ...]:
-        return layout.unpack(file.read(number * layout.size, layout.size))
+        data = file.read(number * layout.size, layout.size)
+        return layout.unpack(data.ljust(layout.size, b"\xff"))  # The file may have been cut since.
 
     with closing(file):
         size = file.size()
         if index is not None:  # The rest of the file may be torn, or about to be replaced.
             size = min(size, index.unloaded_times if is_time else index.unloaded_offsets)
-        found = last_at_most(size // layout.size, lambda number: entry(number)[field], target)
-        # A damaged entry may be negative. A read there would fail as if the disk had failed.
-        return max(entry(found)[1], 0) if found >= 0 else 0
+        number = last_at_most(size // layout.size, lambda number: entry(number)[field], target)
+        if number < 0:
+            return 0
+        with open_batches(disk, segment) as batches:
+            is_true: Callable[[int, int], object] = (
+                partial(has_time, disk, segment, batches.read)
+                if is_time
+                else partial(indexed_batch, segment, batches.read)
+            )
+            step = 1  # It doubles, so that a file of wrong entries costs only a few reads.
+            while number >= 0:
+                found = entry(number)
+                if found[field] <= target and is_true(*found):
+                    return found[1]
+                number, step = number - step, 2 * step
+    return 0

@@ -16,17 +16,21 @@ from pegel_broker.log.checkpoint_files import (
     LOG_SUFFIX,
     OFFSET_INDEX_SUFFIX,
     TIME_INDEX_SUFFIX,
+    TRANSACTION_CHECKSUM_SUFFIX,
     TRANSACTION_INDEX_SUFFIX,
 )
 from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.producers.aborted_transactions import checksum_of
 from pegel_broker.log.segments.index import SegmentIndex
 from pegel_broker.log.segments.index_lookup import (
     indexed_position,
 )
 from pegel_broker.log.segments.segment import (
     CLEANED_SUFFIX,
+    INDEX_SUFFIXES,
     SWAP_SUFFIX,
     Segment,
+    open_segment,
     remove_if_there,
     remove_segment_files,
     remove_snapshots,
@@ -77,7 +81,7 @@ class SegmentReader:
         if self._file is None:
             if self._from_offset > self._segment.base_offset:
                 self._position = indexed_position(self._disk, self._segment, self._from_offset)
-            self._file = self._disk.open(self.path)
+            self._file = open_segment(self._disk, self._segment)
         if self.is_at_end:
             return None
         wanted = CHUNK_BYTES
@@ -190,12 +194,13 @@ class SegmentWriter:
         }
         if aborted is not None:
             files[TRANSACTION_INDEX_SUFFIX] = aborted
-            self._suffixes.insert(0, TRANSACTION_INDEX_SUFFIX)
+            files[TRANSACTION_CHECKSUM_SUFFIX] = checksum_of(aborted)
+            self._suffixes = [*INDEX_SUFFIXES, LOG_SUFFIX]
         for suffix, data in files.items():
             write_tail(self._disk, self.segment.path(suffix + CLEANED_SUFFIX), 0, data, sync=True)
         for replaced in self._replaced:
             if replaced.size >= BURST_BYTES:
-                self._held.append(self._disk.open(replaced.path()))
+                self._held.append(open_segment(self._disk, replaced))
 
     def close(self) -> None:
         if self._file is not None:
@@ -207,7 +212,7 @@ class SegmentWriter:
     def discard(self) -> None:
         """Remove what was written."""
         self.close()
-        for suffix in (*self._suffixes, TRANSACTION_INDEX_SUFFIX):
+        for suffix in (*INDEX_SUFFIXES, LOG_SUFFIX):
             remove_if_there(self._disk, self.segment.path(suffix + CLEANED_SUFFIX))
 
     def swap(self, stale_snapshots: Sequence[int], is_deleted: Callable[[], bool]) -> None:

@@ -13,10 +13,12 @@ from pegel_broker.log.checkpoint_files import (
     OFFSET_INDEX_SUFFIX,
     SNAPSHOT_SUFFIX,
     TIME_INDEX_SUFFIX,
+    TRANSACTION_CHECKSUM_SUFFIX,
     TRANSACTION_INDEX_SUFFIX,
     segment_name,
 )
-from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.errors import CorruptLogError, MissingSegmentError
+from pegel_broker.log.producers.aborted_transactions import checksum_of
 from pegel_broker.log.segments.index import (
     SegmentIndex,
 )
@@ -26,6 +28,13 @@ from pegel_broker.log.segments.reading import MisreadError
 # replace others, it gets the suffix ``.swap``.
 CLEANED_SUFFIX = ".cleaned"
 SWAP_SUFFIX = ".swap"
+# The files that describe a segment's batches, and can be rebuilt from them.
+INDEX_SUFFIXES = (
+    TRANSACTION_CHECKSUM_SUFFIX,
+    TRANSACTION_INDEX_SUFFIX,
+    OFFSET_INDEX_SUFFIX,
+    TIME_INDEX_SUFFIX,
+)
 _NOT_CUT = 2**63 - 1
 
 
@@ -56,7 +65,6 @@ class Segment:
         "folder",
         "index",
         "jitter_ms",
-        "looked_at",
         "max_timestamp",
         "reader",
         "size",
@@ -69,12 +77,9 @@ class Segment:
         self.base_offset = base_offset
         self.created_ms = created_ms
         self.changed_ms = created_ms  # when the segment was last written to
-        # Whether some records may be newer than ``max_timestamp``. That is possible if an earlier
-        # release wrote the segment, because such releases accepted batch headers that lacked the
-        # largest timestamp.
+        # Whether ``max_timestamp`` comes from the time index file, which has no checksum. Nothing
+        # is deleted for its age until a check has confirmed that age from the batches.
         self.doubtful = False
-        # Whether a scan has begun to find the true largest timestamp of this ``doubtful`` segment.
-        self.looked_at = False
         self.size = 0
         self.written = 0
         self.cut_at = _NOT_CUT
@@ -95,7 +100,6 @@ class Segment:
         """Return a copy of this segment without open files, for use after a truncation."""
         other = copy.copy(self)
         other.cut_at = _NOT_CUT
-        other.looked_at = False
         other.writer = other.reader = None
         if self.index is not None:
             other.index = self.index.copy()
@@ -143,15 +147,12 @@ def sync_path(disk: Disk, path: str) -> None:
 def write_tail(disk: Disk, path: str, saved: int, data: bytes, *, sync: bool) -> None:
     """Keep the start of the file, and replace the rest with ``data``.
 
-    ``saved`` is the number of bytes to keep.
+    ``saved`` is the number of bytes to keep. If something else has cut the file, zeros take the
+    place of the missing bytes. Only indexes can lose bytes in this way, and a check rebuilds them.
     """
     file = disk.open(path, create=True)
     try:
-        size = file.size()
-        if size < saved:
-            # This should never happen, because the bytes that are to be kept were synced.
-            raise OSError(f"{path} has {size} bytes where {saved} were written")
-        if size > saved:
+        if file.size() != saved:
             file.truncate(saved)
         if data:
             file.write_at(saved, data)
@@ -175,15 +176,23 @@ def cut_file(disk: Disk, path: str, size: int) -> None:
         file.close()
 
 
+def open_segment(disk: Disk, segment: Segment) -> File:
+    """Open the file with the segment's batches. Raises MissingSegmentError."""
+    try:
+        return disk.open(segment.path())
+    except FileNotFoundError:
+        raise MissingSegmentError(segment.path()) from None
+
+
 @contextlib.contextmanager
 def open_batches(disk: Disk, segment: Segment) -> Iterator[File]:
     """Open the file of the segment to read batches from it.
 
     Raises:
-        FileNotFoundError: the file no longer exists.
+        MissingSegmentError: the file does not exist.
         CorruptLogError: the caller found invalid data.
     """
-    file = disk.open(segment.path())
+    file = open_segment(disk, segment)
     try:
         yield file
     except MisreadError as error:
@@ -235,9 +244,24 @@ def save_aborted(disk: Disk, segment: Segment, entries: bytes) -> None:
         file.sync()
     finally:
         file.close()
+    save_aborted_checksum(disk, segment, entries)
     # Sync the file's directory entry now, because a producer snapshot that is written later relies
     # on the file.
     disk.sync_directory(segment.folder)
+
+
+def save_aborted_checksum(disk: Disk, segment: Segment, entries: bytes) -> None:
+    """Write the checksum of the segment's ``.txnindex`` file, which has these ``entries``."""
+    path = segment.path(TRANSACTION_CHECKSUM_SUFFIX)
+    if not entries:
+        remove_if_there(disk, path)
+        return
+    checksum = checksum_of(entries)
+    with contextlib.closing(disk.open(path, create=True)) as file:
+        # The file is overwritten in place, so a crash leaves the old checksum or the new one.
+        file.write_at(0, checksum)
+        file.truncate(len(checksum))
+        file.sync()
 
 
 def remove_segment_files(disk: Disk, segment: Segment) -> None:
@@ -245,7 +269,7 @@ def remove_segment_files(disk: Disk, segment: Segment) -> None:
 
     The ``.log`` file is removed first, because the other files mean nothing without it.
     """
-    for suffix in (LOG_SUFFIX, OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX):
+    for suffix in (LOG_SUFFIX, *INDEX_SUFFIXES):
         remove_if_there(disk, segment.path(suffix))
 
 

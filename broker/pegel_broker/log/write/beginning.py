@@ -5,6 +5,7 @@ from __future__ import annotations
 from pegel_broker.log.checkpoint_files import LOG_START_FILE
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.segments.segment import Segment, remove_segment_files, remove_snapshots
+from pegel_broker.log.segments.start_marker import mark_start
 from pegel_broker.log.state import LogState
 from pegel_broker.log.write.writing import LogWriter
 
@@ -47,6 +48,7 @@ def begin_at(
         remove_segment_files(disk, replaced)
         disk.open(fresh.path(), create=True).close()
         disk.sync_directory(state.folder)
+        mark_start(disk, state.folder, base_offset, replaces=[replaced.base_offset])
 
     def exchanged(_result: None) -> None:
         if not state.deleted:

@@ -14,6 +14,7 @@ from pegel.runtime.disk import Disk
 from pegel_broker.log.checkpoint_files import (
     OFFSET_INDEX_SUFFIX,
     TIME_INDEX_SUFFIX,
+    TRANSACTION_CHECKSUM_SUFFIX,
     TRANSACTION_INDEX_SUFFIX,
 )
 from pegel_broker.log.errors import CorruptLogError
@@ -27,6 +28,7 @@ from pegel_broker.log.segments.segment import (
     Segment,
     cut_file,
     open_batches,
+    remove_if_there,
     remove_segment_files,
     remove_snapshots,
 )
@@ -86,17 +88,19 @@ class Cut:
         """Truncate ``segment`` and make it the active one. Return the new log end offset."""
         index = segment.index
         if index is None or not index.is_whole:
-            index = saved_index(disk, segment)
+            index, segment.doubtful = saved_index(disk, segment), True
         index.truncate(self.offset - segment.base_offset)
         segment.index = index
-        # The segment has no file, because nothing has been written to it.
-        if not disk.exists(segment.path()):
+        if not segment.size and not disk.exists(segment.path()):  # Nothing has been written yet.
             return segment.base_offset
         with open_batches(disk, segment) as file:
-            resumed = resume(segment, index, file.read)
+            resumed = resume(disk, segment, index, file.read)
             size, _ = find_batch_end(file.read, resumed.position, file.size(), self.offset)
             cut_file(disk, segment.path(OFFSET_INDEX_SUFFIX), index.saved_offsets)
             cut_file(disk, segment.path(TIME_INDEX_SUFFIX), index.saved_times)
+            if aborted_bytes < len(entries_from(self.aborted, segment.base_offset)):
+                # The next save or start writes the checksum again.
+                remove_if_there(disk, segment.path(TRANSACTION_CHECKSUM_SUFFIX))
             cut_file(disk, segment.path(TRANSACTION_INDEX_SUFFIX), aborted_bytes)
             file.truncate(size)
             file.sync()

@@ -12,16 +12,15 @@ from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
 from pegel.runtime.callbacks import ignore
 from pegel.runtime.disk import Disk
 from pegel.runtime.log_events import Event
+from pegel_broker.log.checking.segment_check import SegmentCheck
 from pegel_broker.log.checkpoint_files import LOG_START_FILE
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
-from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.errors import MissingSegmentError
 from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_broker.log.producers.aborted_transactions import replaced_between
-from pegel_broker.log.read.damage import note_damage
 from pegel_broker.log.segments.index_lookup import (
     indexed_position,
 )
-from pegel_broker.log.segments.reading import newest_in_file
 from pegel_broker.log.segments.retention import SegmentFacts, expired_segments, removal_reason
 from pegel_broker.log.segments.segment import (
     Segment,
@@ -29,14 +28,11 @@ from pegel_broker.log.segments.segment import (
     remove_segment_files,
     remove_snapshots,
 )
+from pegel_broker.log.segments.start_marker import mark_start
 from pegel_broker.log.state import LogState
 from pegel_broker.log.write.writing import LogWriter
 
 _log = logging.getLogger("pegel.broker")
-
-# This many batch headers are read at a time. Other work in the same disk queue has to wait
-# meanwhile.
-_LOOKED_AT_ONCE = 10_000
 
 
 class LogStart:
@@ -110,8 +106,8 @@ class LogStart:
             retention_bytes=config.retention_bytes if by_size else -1,
         )
         count = min(count, self._removable())
-        if by_time and count < len(segments) and segments[count].doubtful:
-            self._look_for_newer(segments[count], now_ms, jumps)
+        if retention_ms >= 0 and count < len(segments) and segments[count].doubtful:
+            self._confirm_age(segments[count], now_ms, jumps)
         if count == 0:
             return 0
         oldest_ms = now_ms - retention_ms if retention_ms >= 0 else None
@@ -187,49 +183,21 @@ class LogStart:
             return 0
         return self._writer.whole_segments()
 
-    def _look_for_newer(self, segment: Segment, now_ms: int, jumps: Jumps) -> None:
-        """Scan the batch headers of a segment that is about to expire, to find its true age.
-
-        Retention is then applied again with that age.
-        """
-        state, directory = self._state, self._directory
-        retention_ms = state.config.retention_ms
-        age_ms = now_ms - jumps.undo(segment.largest_timestamp)
-        if retention_ms < 0 or age_ms <= retention_ms or segment.looked_at:
+    def _confirm_age(self, segment: Segment, now_ms: int, jumps: Jumps) -> None:
+        """Read a segment that may have expired, and apply retention again with its true age."""
+        state, newest_ms = self._state, segment.largest_timestamp
+        if state.config.log_append_time:  # Leaders before 0.5.0 indexed the producer's time.
+            newest_ms = min(newest_ms, segment.first_timestamp)
+        if now_ms - jumps.undo(newest_ms) <= state.config.retention_ms:
             return
-        segment.looked_at = True
-        disk, end = directory.disk, segment.written
 
-        def look(position: int) -> tuple[int, int] | CorruptLogError:
-            try:
-                with open_batches(disk, segment) as file:
-                    return newest_in_file(
-                        file.read, position, end, segment.base_offset, _LOOKED_AT_ONCE
-                    )
-            except FileNotFoundError:
-                return -1, end
-            except CorruptLogError as error:
-                return error
+        async def confirm() -> None:
+            if segment.doubtful:
+                await SegmentCheck(state, self._directory, segment, self._writer.roll).confirm_age()
+            if not segment.doubtful:
+                self.apply_retention(now_ms, jumps, by_time=True, by_size=True)
 
-        def looked(found: tuple[int, int] | CorruptLogError) -> None:
-            if state.truncation is not None or segment not in state.segments.all:
-                return  # The file was truncated, or now belongs to another segment.
-            if isinstance(found, CorruptLogError):
-                note_damage(state, directory, found)
-                return
-            newest, position = found
-            if newest > segment.max_timestamp:
-                segment.max_timestamp = newest
-                if segment.index is not None:
-                    last = state.log_end_offset - 1 - segment.base_offset
-                    segment.index.raise_time(newest, last)
-            if end - position >= HEADER_SIZE:
-                directory.run("background", lambda: look(position), looked, self._writer)
-                return
-            segment.doubtful = False
-            self.apply_retention(now_ms, jumps, by_time=True, by_size=True)
-
-        directory.run("background", lambda: look(0), looked, self._writer)
+        self._checkpoints.checks.request(self, confirm)
 
     def _remove_oldest(self, count: int) -> None:
         """Remove the ``count`` oldest segments from the log.
@@ -258,12 +226,15 @@ class LogStart:
         def release() -> None:
             for segment in gone:
                 segment.close_writer()
-            if not state.deleted and state.segments.first_offset == kept.base_offset:
+            if state.deleted:
+                return
+            if not kept.written and state.segments.first_offset == kept.base_offset:
                 # The name of the first segment records where the log starts. So that segment's file
                 # must exist before the older files are removed, even if nothing has been written to
                 # it yet.
                 disk.open(kept.path(), create=True).close()
-                disk.sync_directory(kept.folder)
+            mark_start(disk, kept.folder, kept.base_offset, replaces=[gone[0].base_offset])
+            disk.sync_directory(kept.folder)
 
         def removed(_result: None) -> None:
             state.removals -= 1
@@ -288,7 +259,7 @@ def _offset_before(disk: Disk, segment: Segment, offsets: range, position_max: i
         offset = offsets.start + bisect_right(offsets, position_max, key=position_of) - 1
         with open_batches(disk, segment) as file:
             data = file.read(position_of(offset), HEADER_SIZE)
-    except FileNotFoundError:
+    except MissingSegmentError:
         return -1
     # The index limits the result, because no checksum covers a base offset.
     return min(read_header(data).base_offset, offset) if len(data) == HEADER_SIZE else -1

@@ -71,11 +71,14 @@ def open_log(
     truncating their logs to match epochs that never existed.
     """
     topic, number = key
-    found = logs.get(topic, number)
+    is_counted_on = node_id in state.isr + state.elr + state.last_known_elr
+    # An empty log in the place of a vanished one could lead, and the others would truncate theirs.
+    endangers_others = is_counted_on and len(state.replicas) > 1
+    found = logs.take_vanished(topic, number, is_damage=endangers_others) or logs.get(topic, number)
     if found is None or (found.offline is not None and found.topic_id in {topic_id, _TORN}):
         return logs.create(topic, number, topic_id, config)
     if found.topic_id not in {topic_id, _TORN}:
-        if node_id in state.isr + state.elr + state.last_known_elr:
+        if is_counted_on:
             found.fail(
                 f"{found.folder} is damaged: it has topic id {found.topic_id}, but the cluster has "
                 f"{topic_id}, of which this replica may have held acknowledged records"

@@ -7,6 +7,7 @@ import asyncio
 from pegel.protocol.messages.check_replica import Verdict
 from pegel.runtime.timeouts import end_tasks
 from pegel_broker.log.checking.log_check import LogCheck
+from pegel_broker.log.checking.segment_check import at_full_speed
 from pegel_broker.log.partition_log import PartitionLog
 
 CHECKS_AT_ONCE = 4
@@ -22,7 +23,7 @@ class RequestedChecks:
     def start(self, log: PartitionLog) -> asyncio.Task[bool]:
         """Begin a check, unless one is running. Returns the task of that check."""
         if log not in self._latest or self._latest[log][1].done():
-            check = LogCheck(log, lambda _size, _batches: asyncio.sleep(0))
+            check = LogCheck(log, at_full_speed)
             self._latest[log] = check, asyncio.create_task(self._run(log, check), name="log-check")
         return self._latest[log][1]
 

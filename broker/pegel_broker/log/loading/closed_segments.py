@@ -1,0 +1,102 @@
+"""Loads a closed, synced segment from the ends of its files, without reading all its batches.
+
+Everything here blocks.
+"""
+
+from __future__ import annotations
+
+from contextlib import closing
+
+from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
+from pegel.runtime.disk import Disk, File
+from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
+from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.segments import recovery
+from pegel_broker.log.segments.index import (
+    OFFSET_ENTRY,
+    OFFSET_ENTRY_SIZE,
+    TIME_ENTRY_SIZE,
+    last_time_entry,
+)
+from pegel_broker.log.segments.index_lookup import has_time, indexed_batch, indexed_position
+from pegel_broker.log.segments.segment import Segment
+
+
+def load_from_indexes(disk: Disk, segment: Segment, file: File, needed_end: int) -> bool:
+    """Take the segment's timestamps from its indexes. Returns False if those have to be rebuilt.
+
+    The last entry of each index is compared with the batches. If the batches are damaged, the log
+    is loaded all the same, because it may be the last copy. Reads and checks report that damage.
+
+    Raises:
+        CorruptLogError: the batches are intact, but end below the offset ``needed_end``. Compaction
+            keeps the last batch of a segment, so the file was cut or the next segment has vanished.
+    """
+    offsets = _last_entry(disk, segment.path(OFFSET_INDEX_SUFFIX), OFFSET_ENTRY_SIZE)
+    times = _last_entry(disk, segment.path(TIME_INDEX_SUFFIX), TIME_ENTRY_SIZE)
+    if offsets is None or times is None:
+        return False
+    relative, position = OFFSET_ENTRY.unpack(offsets) if offsets else (0, 0)
+    if offsets and position >= segment.size:
+        return False
+    is_indexed = not offsets or indexed_batch(segment, file.read, relative, position) is not None
+    if not is_indexed:
+        position = indexed_position(disk, segment, needed_end - 1)
+    if segment.size >= HEADER_SIZE:
+        segment.first_timestamp = read_header(file.read(0, HEADER_SIZE)).newest_ms
+    segment.max_timestamp, newest_at = last_time_entry(times)
+    end, newest_ms = _scan_end(segment, file, position, checksums=False)
+    if end.problem is None and end.next_offset < needed_end:
+        end, _ = _scan_end(segment, file, position, checksums=True)
+        if end.problem is None:
+            raise CorruptLogError(
+                segment.path(),
+                end.position,
+                f"the segment ends at offset {end.next_offset}, the next one begins at "
+                f"{needed_end}: a file is missing or was cut",
+            )
+    if segment.max_timestamp < max(newest_ms, 0):
+        return False
+    return end.problem is not None or (
+        is_indexed
+        and (
+            segment.max_timestamp == newest_ms
+            or has_time(disk, segment, file.read, segment.max_timestamp, newest_at)
+        )
+    )
+
+
+def _scan_end(
+    segment: Segment, file: File, position: int, *, checksums: bool
+) -> tuple[recovery.ScanEnd, int]:
+    """Scan the batches from ``position`` on; return where they end, and their largest timestamp."""
+    newest_ms = -1
+
+    def on_batch(_at: int, header: BatchHeader) -> None:
+        nonlocal newest_ms
+        newest_ms = max(newest_ms, header.newest_ms)
+
+    end = recovery.scan_batches(
+        file.read,
+        segment.size,
+        position,
+        segment.base_offset,
+        on_batch,
+        gaps=True,
+        checksums=checksums,
+    )
+    return end, newest_ms
+
+
+def _last_entry(disk: Disk, path: str, entry_size: int) -> bytes | None:
+    """Return the last entry of an index file.
+
+    Returns ``b""`` if the file is empty, and None if the file is missing or torn.
+    """
+    try:
+        file = disk.open(path)
+    except FileNotFoundError:
+        return None
+    with closing(file):
+        size = file.size()
+        return None if size % entry_size else file.read(max(0, size - entry_size), entry_size)

@@ -1,0 +1,41 @@
+"""An empty file whose name says with which segment a log begins.
+
+Without this marker, an oldest segment that has vanished would look like one that retention has
+removed. The log would begin later, and once it leads, its followers would delete their copies.
+
+The marker is moved before segments are removed, which needs no disk space. Its name ends in
+``.deleted``, so a release that does not move the marker removes it at the start, as a leftover. A
+log without a marker is believed to begin with its oldest segment. Everything here blocks.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+from pegel.runtime.disk import Disk
+from pegel.runtime.disk_retry import unless_full
+from pegel_broker.log.segments.segment import remove_if_there
+
+_NAME = re.compile(r"before-(\d{20})\.deleted\Z")
+
+
+def marker_name(base_offset: int) -> str:
+    return f"before-{base_offset:020d}.deleted"
+
+
+def marked_offset(name: str) -> int | None:
+    """Return the offset in a marker's name, or None for any other name."""
+    match = _NAME.match(name)
+    return int(match.group(1)) if match else None
+
+
+def mark_start(disk: Disk, folder: str, base_offset: int, *, replaces: Iterable[int] = ()) -> None:
+    """Note that the log begins with the segment at ``base_offset``. The folder is not synced.
+
+    ``replaces`` has the offsets of the earlier markers.
+    """
+    for offset in replaces:
+        remove_if_there(disk, f"{folder}/{marker_name(offset)}")
+    with unless_full():
+        disk.open(f"{folder}/{marker_name(base_offset)}", create=True).close()
