@@ -6,19 +6,14 @@ has caused. Some seeds are run a second time, with damage.
 
 from __future__ import annotations
 
-import asyncio
 from collections import Counter
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from random import Random
 
-import pegel
 from dev.simulation.cluster.cluster import Cluster, Shape
 from dev.simulation.cluster.faults import later
 from dev.simulation.cluster.plan import FAULTS_FOR
-from dev.simulation.cluster.workload import DELIVERY_TIMEOUT, EXPIRING, common_config
 from dev.support.memory_disk import MemoryNode
-from pegel.errors import PegelError
 from pegel.protocol.record_batch.batch import HEADER_SIZE, iter_batches
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.log.segments.segment import Segment
@@ -52,7 +47,7 @@ def with_checks(shape: Shape, *, small_segments: bool) -> Shape:
 
 
 def check_no_false_findings(cluster: Cluster) -> None:
-    """No broker finds damage, and so none starts a repair, unless a fault has changed its files."""
+    """No broker starts a repair or rebuilds an index, unless a fault has changed its files."""
     for n, node in cluster.running():
         if node.replicas is None or cluster.nodes[n].disk.may_be_damaged:
             continue
@@ -65,22 +60,8 @@ def check_no_false_findings(cluster: Cluster) -> None:
         # The counter also shows findings whose repair has ended since the last look.
         if not rotten and node.replicas.logs.directories[0].stats.corrupt:
             cluster.fail(f"a healthy replica is offline, or was: at node {n}")
-
-
-async def create_expiring(cluster: Cluster, client: pegel.AsyncClient) -> None:
-    config = {"retention.ms": 2_000, "segment.ms": 500, "min.insync.replicas": 2}
-    await client.create_topic(
-        EXPIRING, partitions=1, replication=3, config={**config, **common_config(cluster)}
-    )
-
-
-async def write_expiring(cluster: Cluster, client: pegel.AsyncClient, r: Random) -> None:
-    """Write to a topic whose segments retention keeps removing, until the faults have ended."""
-    async with client.producer(delivery_timeout=DELIVERY_TIMEOUT) as producer:
-        while not cluster.healed:
-            with suppress(PegelError, TimeoutError):
-                await producer.send(EXPIRING, b"soon gone")
-            await asyncio.sleep(0.8 * r.random())
+        if not rotten and node.replicas.logs.directories[0].stats.rebuilt_indexes:
+            cluster.fail(f"an index does not match its batches: at node {n}")
 
 
 @dataclass(frozen=True, slots=True)

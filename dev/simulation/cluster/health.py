@@ -154,17 +154,20 @@ def compare_files(cluster: Cluster) -> None:
 
     Each replica is compacted at its own times, so those only have to mean the same.
     """
+    # Retention closes a leader's active segment early, so the segments of its replicas differ.
+    expiring = f"{EXPIRING}-0"
     compacted = {
         f"{replica.log.topic}-{replica.log.partition}"
         for _, replica in cluster.replica()
         if replica.log.config.compact_policy
-    }
-    # Retention closes a leader's active segment early, so the segments of its replicas differ.
-    expiring = f"{EXPIRING}-0"
+    } - {expiring}
+    # So does a rebuild of the active segment's index. Such logs are compared as one file.
+    rotten = {path.rpartition("/")[2] for paths in cluster.rotten.values() for path in paths}
     logs: dict[tuple[str, str], dict[int, bytes]] = {}
-    for n, folder, name in _segments(cluster):
+    for n, folder, name in sorted(_segments(cluster)):
         data = cluster.nodes[n].disk.files[f"{LOGS}/{folder}/{name}"].data
-        logs.setdefault((folder, name), {})[n] = bytes(data)
+        by_node = logs.setdefault((folder, "*.log" if folder in rotten else name), {})
+        by_node[n] = by_node.get(n, b"") + data
     for (folder, name), by_node in sorted(logs.items()):
         if folder not in {*compacted, expiring} and len(set(by_node.values())) > 1:
             sizes = {n: len(data) for n, data in by_node.items()}

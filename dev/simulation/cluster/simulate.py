@@ -24,6 +24,7 @@ from dev.simulation.cluster.controller_faults import ChangeVoters, keep_voters
 from dev.simulation.cluster.device_faults import LostDisk, RestoredDisk
 from dev.simulation.cluster.disasters import disaster_of, run_disaster
 from dev.simulation.cluster.epochs import Group, has_epochs
+from dev.simulation.cluster.expiring_topic import create_expiring, write_expiring
 from dev.simulation.cluster.faults import Fault
 from dev.simulation.cluster.health import (
     compare_files,
@@ -189,8 +190,8 @@ class _Run:
             cluster.complete(loop, self.table.prepare(client), READY_WITHIN)
             tasks += self.table.start()
         loop, client, r = cluster.client("work-2")
-        cluster.complete(loop, bit_rot.create_expiring(cluster, client), READY_WITHIN)
-        tasks.append(loop.start(bit_rot.write_expiring(cluster, client, r)))
+        cluster.complete(loop, create_expiring(cluster, client), READY_WITHIN)
+        tasks.append(loop.start(write_expiring(cluster, client, r)))
         if self.rot is not None:
             self.rot.schedule()
         schedule(cluster, self.chosen)
