@@ -49,7 +49,7 @@ class Nodes:
     def bootstrap(self) -> str:
         return ",".join(f"127.0.0.1:{port}" for port in self.clients.values())
 
-    def start(self, n: int, sources: Path) -> None:
+    def start(self, n: int, sources: Path, *options: str) -> None:
         paths = os.pathsep.join(str(sources / package) for package in PACKAGES)
         command = [
             sys.executable,
@@ -68,6 +68,7 @@ class Nodes:
             "--until-eof",
             "--log-file",
             str(self.folder / f"{n}.log"),
+            *options,
         ]
         self.running[n] = subprocess.Popen(
             command,
