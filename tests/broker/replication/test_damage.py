@@ -9,11 +9,12 @@ import pytest
 from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.log.checkpoint_files import (
-    LEADER_EPOCH_FILE,
     PARTITION_METADATA_FILE,
     encode_partition_metadata,
 )
 from pegel_controller.metadata import records as r
+
+SEGMENT = f"/data/{TOPIC}-0/{0:020d}.log"
 
 
 async def test_a_leader_whose_log_has_failed_does_not_respond() -> None:
@@ -24,9 +25,8 @@ async def test_a_leader_whose_log_has_failed_does_not_respond() -> None:
         assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
         one, two = replicas.members[1], replicas.members[2]
         await replicas.kill(2)
-        checkpoint = f"/data/{TOPIC}-0/{LEADER_EPOCH_FILE}"
-        damaged = b"\0\0\0"
-        two.disk.files[checkpoint].data[:] = damaged
+        two.disk.files[SEGMENT].data[-1] ^= 1
+        damaged = two.disk.read_file(SEGMENT)
         await replicas.restart(2)
         replicas.elect(2, (2,))
         replicas.tell()
@@ -38,7 +38,7 @@ async def test_a_leader_whose_log_has_failed_does_not_respond() -> None:
             assert answer.error is ErrorCode.KAFKA_STORAGE_ERROR
         ends = two.manager.end_offset_for_epoch(TOPIC, 0, 1, 0)
         assert ends.error is ErrorCode.KAFKA_STORAGE_ERROR
-        assert two.disk.files[checkpoint].data == damaged, "the evidence is overwritten"
+        assert two.disk.files[SEGMENT].data == damaged, "the evidence is overwritten"
 
 
 async def _restart_with(replicas: Replicas, damage: str) -> None:
@@ -49,7 +49,7 @@ async def _restart_with(replicas: Replicas, damage: str) -> None:
         path = f"/data/{TOPIC}-0/{PARTITION_METADATA_FILE}"
         two.disk.write_file(path, encode_partition_metadata(UUID(int=77)))
     else:
-        path = f"/data/{TOPIC}-0/{0:020d}.log"
+        path = SEGMENT
         two.disk.files[path].data[12:16] = (1 << 23).to_bytes(4, "big")
     await replicas.restart(2)
 
@@ -108,7 +108,7 @@ async def test_the_corrupt_replica_of_a_deleted_topic_is_deleted() -> None:
         assert (await replicas.produce(1, b"before")).error is ErrorCode.NONE
         two = replicas.members[2]
         await replicas.kill(2)
-        two.disk.files[f"/data/{TOPIC}-0/{LEADER_EPOCH_FILE}"].data[:] = b"\0\0\0"
+        two.disk.files[SEGMENT].data[-1] ^= 1
         await replicas.restart(2)
         replicas.tell()
         assert two.log.offline is not None
@@ -128,9 +128,9 @@ async def test_a_corrupt_in_sync_replica_keeps_its_files_whatever_their_topic_id
         replicas.tell()
         assert (await replicas.produce(1, b"a")).error is ErrorCode.NONE
         two = replicas.members[2]
-        two.disk.files[f"/data/{TOPIC}-0/{LEADER_EPOCH_FILE}"].data[:] = b"\0\0\0"
+        two.disk.files[SEGMENT].data[-1] ^= 1
         await _restart_with(replicas, "topic id")
         replicas.tell()
         assert two.log.offline is not None
         await turns()
-        assert two.disk.files[f"/data/{TOPIC}-0/{0:020d}.log"].data
+        assert two.disk.files[SEGMENT].data

@@ -225,7 +225,7 @@ def test_a_corrupt_replica_is_not_elected_and_truncates_no_other() -> None:
         told.pass_time(1.0)
         nodes[damaged].stop()  # it moves to the ELR: only it could replace the leader
         told.pass_time(1.0)
-        disk.files["/data/log/t-0/leader-epoch-checkpoint"].data[:] = b"\0"
+        del disk.files[f"/data/log/t-0/{0:020d}.log"].data[-1:]
         disk.may_be_damaged = True
         link = nodes[damaged].name, nodes[leader].name, CLIENT_PORT
         told.cluster.network.cut(*link)  # so that the replica is not repaired yet
