@@ -5,7 +5,7 @@ one sync covers them all, and they reach the disk in the order in which they wer
 segment starts with the hard state at that time, so that older segments can be deleted.
 
 A separate file contains the directory's id. The file is ignored if there is no log, so a directory
-that loses its log also loses its id.
+that loses its log also loses its id. Another file says how far the log is synced (``synced_end``).
 
 All methods block; the runner calls them on its disk queues.
 """
@@ -26,6 +26,7 @@ from pegel.runtime.disk_retry import lacks_room
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.ready import HardState, Snapshot
+from pegel_controller.raft.synced_end import Position, SyncedEnd
 from pegel_controller.raft.voters import NO_DIRECTORY
 from pegel_controller.raft.wal_format import frame, scan
 
@@ -37,6 +38,11 @@ _FORMAT_VERSION = 1
 # term.
 _SNAPSHOT_HEADER = struct.Struct(">4sIQQ")
 _SNAPSHOT_MAGIC = b"PGS1"
+_MISSING_FILE = f"a {_SNAPSHOT_SUFFIX} or {_SEGMENT_SUFFIX} file is missing or incomplete"
+
+
+class _LostEndError(RaftError):
+    """The log ends before the position up to which it was synced."""
 
 
 class RecordKind(IntEnum):
@@ -72,6 +78,7 @@ class WriteAheadLog:
         self._size = 0
         self._number = 0
         self._hard_state = HardState()
+        self._synced_end = SyncedEnd(disk, directory)
         # This maps each segment's number to its highest entry index, which determines when the
         # segment can be deleted.
         self._last_indexes: dict[int, int] = {}
@@ -82,8 +89,27 @@ class WriteAheadLog:
         If a crash has left an incomplete write at the end of the log (a torn tail), it is cut off.
 
         Raises:
-            RaftError: there is damage other than a torn tail. The message gives its location.
+            RaftError: there is damage other than a torn tail. The message gives its location, and
+                says what to do.
         """
+        try:
+            return self._recover()
+        except RaftError as error:
+            self.close()
+            raise RaftError(f"{error}. {self._advice(error)}") from None
+
+    def _advice(self, error: RaftError) -> str:
+        advice = (
+            f"While the other controllers run, move {self._directory} away and start this node "
+            "again: it copies the metadata from them, and gets its vote back. Restore this node's "
+            "`raft` directory from a backup only if no other controller has the metadata, and "
+            "then run `pegel cluster quorum recover --restored --apply` before you start it"
+        )
+        if isinstance(error, _LostEndError):
+            advice += f". Without a backup, delete {self._synced_end.path} to accept the loss"
+        return advice
+
+    def _recover(self) -> Recovered:
         self._disk.make_directories(self._directory)
         names = self._disk.list_directory(self._directory)
         found = Recovered(snapshot=self._newest_snapshot(names))
@@ -91,10 +117,19 @@ class WriteAheadLog:
             int(n.removesuffix(_SEGMENT_SUFFIX)) for n in names if n.endswith(_SEGMENT_SUFFIX)
         )
         if numbers and numbers != list(range(numbers[0], numbers[-1] + 1)):
-            raise RaftError(f"{self._directory} lacks a segment: it has {numbers}")
+            missing = min(set(range(numbers[0], numbers[-1])).difference(numbers))
+            raise RaftError(f"the metadata log lacks a segment: {self._segment_path(missing)}")
+        if numbers or found.snapshot is not None:
+            synced = self._synced_end.read()
+            if synced.segment > max(numbers, default=0):
+                path = self._segment_path(synced.segment)
+                raise _LostEndError(f"the metadata log has lost its end: {path} is missing")
+        else:
+            synced = Position(0, 0)
+            self._synced_end.remove()
         entries: list[Entry] = []
         for number in numbers:
-            self._recover_segment(number, number == numbers[-1], entries, found)
+            self._recover_segment(number, number == numbers[-1], entries, found, synced)
         found.entries = _behind_snapshot(entries, found.snapshot, self._directory)
         dropped = bool(entries) and not found.entries
         last = found.entries[-1].index if found.entries else 0
@@ -102,7 +137,7 @@ class WriteAheadLog:
         if found.hard_state.commit_index > last:
             raise RaftError(
                 f"{self._directory}: entries up to {found.hard_state.commit_index} were committed, "
-                f"but the log ends at {last}"
+                f"but the log ends at {last}; {_MISSING_FILE}"
             )
         if numbers:
             found.hard_state = replace(found.hard_state, directory=self._read_directory())
@@ -169,6 +204,7 @@ class WriteAheadLog:
             self._last_indexes[self._number] = max(known, entries[-1].index)
         if sync:
             self._file.sync()
+            self._synced_end.write(Position(self._number, self._size))
 
     def save_snapshot(self, snapshot: Snapshot) -> None:
         """Make ``snapshot`` durable, then drop older ones.
@@ -199,6 +235,7 @@ class WriteAheadLog:
             del self._last_indexes[number]
 
     def close(self) -> None:
+        self._synced_end.close()
         if self._file is not None:
             self._file.sync()
             self._file.close()
@@ -248,11 +285,18 @@ class WriteAheadLog:
         self._last_indexes[number] = 0
 
     def _recover_segment(
-        self, number: int, last: bool, entries: list[Entry], found: Recovered
+        self, number: int, last: bool, entries: list[Entry], found: Recovered, synced: Position
     ) -> None:
         path = self._segment_path(number)
         data = self._disk.read_file(path)
         payloads, size = scan(data, path, last_segment=last)
+        if number == synced.segment and size < synced.size:
+            raise _LostEndError(
+                f"the metadata log has lost its end: {path} is damaged at offset {size}, but "
+                f"{synced.size} bytes were synced"
+            )
+        if not payloads and not last:
+            raise RaftError(f"the metadata log's {path} is empty")
         self._last_indexes[number] = 0
         for payload in payloads:
             try:
@@ -367,7 +411,7 @@ def _behind_snapshot(
         return []
     first, start = entries[0].index, (snapshot.index if snapshot else 0) + 1
     if first > start:
-        raise RaftError(f"{directory}: entries {start} to {first - 1} are missing")
+        raise RaftError(f"{directory}: entries {start} to {first - 1} are missing; {_MISSING_FILE}")
     if snapshot is not None:
         if entries[-1].index < snapshot.index:
             return []

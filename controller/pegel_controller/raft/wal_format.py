@@ -14,10 +14,6 @@ from pegel_controller.raft.errors import RaftError
 _HEADER = struct.Struct(">II")
 HEADER_SIZE = _HEADER.size
 RECORD_BYTES_MAX = 64 << 20
-_HELP = (
-    "Restore this node's `raft` directory from a backup. Or, while a majority of the controllers "
-    "is running, remove it (`pegel cluster quorum remove`) and let it join again with an empty one"
-)
 
 
 def frame(payload: bytes) -> bytes:
@@ -41,6 +37,12 @@ def _record_end(data: bytes, offset: int) -> int | None:
         return None
     payload = memoryview(data)[offset + HEADER_SIZE : end]
     return end if crc32c(payload, crc32c(data[offset : offset + 4])) == crc else None
+
+
+def first_payload(data: bytes) -> bytes | None:
+    """Return the payload of the first record, or None if that record is incomplete or damaged."""
+    end = _record_end(data, 0)
+    return None if end is None else data[HEADER_SIZE:end]
 
 
 def scan(data: bytes, name: str, *, last_segment: bool) -> tuple[list[bytes], int]:
@@ -68,6 +70,6 @@ def scan(data: bytes, name: str, *, last_segment: bool) -> tuple[list[bytes], in
         if later or not last_segment:
             raise RaftError(
                 f"the metadata log's {name} is damaged at offset {offset}, in bytes: refusing to "
-                f"truncate what follows. {_HELP}"
+                "truncate what follows"
             )
     return payloads, offset

@@ -277,7 +277,7 @@ def test_exactly_the_covered_segments_are_removed(restarts: bool) -> None:
         log, _ = _reopened(disk)
     for index, left in (0, 3), (2, 3), (3, 2), (5, 2), (9, 1):
         log.compact(index)
-        assert len(disk.list_directory("/wal")) == left
+        assert sum(name.endswith(".wal") for name in disk.list_directory("/wal")) == left
     with pytest.raises(RaftError):  # there is no snapshot in their place
         _reopened(disk)
 
