@@ -1,11 +1,16 @@
 """Stores which controllers joined or left since this node was configured.
 
 Without this file, a node that was away for a long time might not find any of the current voters.
+
+These addresses overrule the configured ones, so a wrong bit could cut the node off for good. Each
+address is therefore followed by a checksum of the whole list. Earlier releases ignore that item,
+and write none.
 """
 
 from __future__ import annotations
 
 import json
+import zlib
 from collections.abc import Mapping
 
 from pegel.runtime.disk import Disk
@@ -26,12 +31,18 @@ def read_controllers(
         return {}
     try:
         saved = json.loads(disk.read_file(path))
-        return {
+        found = {
             int(i): None if address is None else (str(address[0]), int(address[1]))
             for i, address in saved.items()
         }
-    except (ValueError, TypeError, AttributeError, IndexError):
+        checksums = [item for address in saved.values() if address for item in address[2:3]]
+    except (ValueError, TypeError, AttributeError, LookupError):
         return {}
+    return found if all(item == _checksum(found) for item in checksums) else {}
+
+
+def _checksum(controllers: Mapping[int, tuple[str, int] | None]) -> str:
+    return f"{zlib.crc32(json.dumps(sorted(controllers.items())).encode()):08x}"
 
 
 def with_own_address(disk: Disk, values: Mapping[str, str]) -> dict[str, str]:
@@ -56,5 +67,8 @@ def write_controllers(
     disk: Disk, data_dir: str, controllers: Mapping[int, tuple[str, int] | None], file: str = FILE
 ) -> None:
     """Replace the file. Raises OSError."""
-    document = json.dumps({str(i): address for i, address in controllers.items()})
+    checksum = _checksum(controllers)
+    document = json.dumps(
+        {str(i): address and (*address, checksum) for i, address in controllers.items()}
+    )
     disk.write_file(f"{data_dir}/{file}", document.encode())

@@ -33,5 +33,8 @@ def has_joined(disk: Disk, log_dir: str) -> bool:
     ``meta.properties`` does not prove it: with a configured cluster id, a broker writes that file
     while it still waits for the cluster to be formed.
     """
-    names = disk.list_directory(log_dir) if disk.exists(log_dir) else []
-    return any(name == FILE or parse_directory_name(name) for name in names)
+    return disk.exists(f"{log_dir}/{FILE}") or has_replicas(disk, log_dir)
+
+
+def has_replicas(disk: Disk, log_dir: str) -> bool:
+    return disk.exists(log_dir) and any(map(parse_directory_name, disk.list_directory(log_dir)))

@@ -3,6 +3,10 @@
 A directory that was restored from an old copy lacks records that its broker had acknowledged. The
 controller knows which process registered last. If the directory has never heard of that one, it is
 such a copy, and the broker must not lead before it has copied what it lacks.
+
+Each id is stored twice. Otherwise a single wrong bit would make an intact directory look like such
+a copy, and a replica with fewer records could be elected instead. Earlier releases can read this
+list, but could not read a checksum.
 """
 
 from __future__ import annotations
@@ -50,10 +54,11 @@ def _read(disk: Disk, log_dir: str) -> tuple[UUID, ...]:
     try:
         if not disk.exists(path):
             return ()
-        return tuple(UUID(incarnation) for incarnation in json.loads(disk.read_file(path)))
+        return tuple(dict.fromkeys(map(UUID, json.loads(disk.read_file(path)))))
     except (OSError, ValueError, TypeError, AttributeError):
         return ()
 
 
 def _write(disk: Disk, log_dir: str, incarnations: Sequence[UUID]) -> None:
-    disk.write_file(f"{log_dir}/{FILE}", json.dumps([str(i) for i in incarnations]).encode())
+    ids = [str(incarnation) for incarnation in incarnations for _ in range(2)]
+    disk.write_file(f"{log_dir}/{FILE}", json.dumps(ids).encode())

@@ -12,6 +12,7 @@ from pegel_broker.log.checkpoint_files import (
     META_PROPERTIES_FILE,
     CheckpointError,
     decode_properties,
+    decode_uuid,
     encode_uuid,
 )
 from pegel_broker.membership.known_controllers import (
@@ -19,7 +20,7 @@ from pegel_broker.membership.known_controllers import (
     read_controllers,
     write_controllers,
 )
-from pegel_broker.membership.log_id_file import has_joined, read_log_id, write_log_id
+from pegel_broker.membership.log_id_file import has_joined, has_replicas, read_log_id, write_log_id
 from pegel_broker.membership.removed_brokers_file import (
     read_departures,
     updated_departures,
@@ -53,6 +54,18 @@ def _or_undo_recovery(reason: str, path: str) -> str:
     )
 
 
+def _identity(data: bytes) -> tuple[str, str]:
+    """Return the cluster id and the node id in ``meta.properties``. Raises CheckpointError."""
+    meta = decode_properties(data)
+    for key in ("version", "cluster.id", "node.id", "directory.id"):
+        if key not in meta:
+            raise CheckpointError(f"{key} is missing")
+    if meta["version"] != "1":
+        raise CheckpointError(f"version {meta['version']!r} is not 1")
+    decode_uuid(meta["directory.id"])
+    return meta["cluster.id"], meta["node.id"]
+
+
 class DataDirectory:
     """A node's data directory, locked from the construction of this object until ``close``.
 
@@ -73,6 +86,7 @@ class DataDirectory:
         self.path = config.data_dir
         self.log_path = f"{self.path}/log"
         self.raft_path = f"{self.path}/raft"
+        self._identity_path = f"{self.log_path}/{META_PROPERTIES_FILE}"
         disk = world.disk
         disk.make_directories(self.path)
         try:
@@ -129,23 +143,36 @@ class DataDirectory:
             _log.error("cannot save why this node must not serve: %s", advise(error))
 
     def _read_cluster_id(self) -> str:
-        config, disk = self._config, self._world.disk
-        path = f"{self.log_path}/{META_PROPERTIES_FILE}"
+        config, disk, path = self._config, self._world.disk, self._identity_path
         if not disk.exists(path):
+            if has_replicas(disk, self.log_path):
+                raise NodeError(f"{path} is missing; {self._how_to_restore_identity()}")
             return config.cluster_id
         try:
-            meta = decode_properties(disk.read_file(path))
+            found, node_id = _identity(disk.read_file(path))
         except CheckpointError as error:
             raise NodeError(f"{path}: {error}; {self._how_to_restore_identity()}") from error
-        found, node_id = meta.get("cluster.id", ""), meta.get("node.id", "")
         if config.cluster_id and found != config.cluster_id:
             raise NodeError(
-                f"{self.path} belongs to cluster {found}, not to {config.cluster_id}: "
-                "use another data directory"
+                self.or_restore_identity(
+                    f"{self.path} belongs to cluster {found}, not to {config.cluster_id}: "
+                    "use another data directory"
+                )
             )
         if node_id != str(config.node_id):
-            raise NodeError(f"{self.path} belongs to node {node_id}, not {config.node_id}")
+            raise NodeError(
+                self.or_restore_identity(
+                    f"{self.path} belongs to node {node_id}, not {config.node_id}"
+                )
+            )
         return found
+
+    def or_restore_identity(self, reason: str) -> str:
+        """Extend the ``reason`` for a refusal: the ids have no checksum, and may be damaged."""
+        return (
+            f"{reason}. If you are sure that the directory is this node's own, "
+            f"{self._identity_path} is damaged: {self._how_to_restore_identity()}"
+        )
 
     def _how_to_restore_identity(self) -> str:
         config = self._config

@@ -260,7 +260,9 @@ class Node:
 
     def _on_refused(self, error: RpcRefusedError) -> None:
         if error.code == ErrorCode.INCONSISTENT_CLUSTER_ID:
-            self.context.fail(f"{self.config.data_dir}: {error.message}")
+            directory = self.part(DataDirectory)
+            assert directory is not None
+            self.context.fail(directory.or_restore_identity(f"{directory.path}: {error.message}"))
         else:
             _log.warning("a controller rejected this node: %s", error.message)
 

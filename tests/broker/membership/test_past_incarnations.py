@@ -44,3 +44,15 @@ def test_a_damaged_file_says_nothing() -> None:
     disk = _directory()
     disk.write_file(f"/logs/{FILE}", b'["no uuid"]')
     assert on_start(disk, "/logs", ONE) == ()
+
+
+def test_no_wrong_bit_makes_the_directory_look_like_an_old_copy() -> None:
+    disk = _directory()
+    on_registered(disk, "/logs", ONE)
+    whole = disk.read_file(f"/logs/{FILE}")
+    for bit in range(8 * len(whole)):
+        damaged = bytearray(whole)
+        damaged[bit // 8] ^= 1 << bit % 8
+        disk.write_file(f"/logs/{FILE}", bytes(damaged))
+        known = on_start(disk, "/logs", OTHER)
+        assert not known or ONE in known
