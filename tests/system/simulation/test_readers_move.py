@@ -1,0 +1,65 @@
+"""Readers find the leader when the broker that they read from can no longer serve them."""
+
+from __future__ import annotations
+
+import pytest
+
+from dev.conformance.connection import Connections
+from dev.simulation.cluster.cluster import CLIENT_PORT, Shape
+from dev.simulation.cluster.story import story
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages import share_acknowledge, share_fetch
+
+
+def test_a_consumer_leaves_the_follower_in_its_rack_when_that_disk_is_full():
+    with story(shape=Shape(racks=("rack-1", "rack-2", "rack-3"))) as told:
+        follower = told.leader % 3 + 1
+        machine, values = told.cluster.nodes[follower], []
+
+        async def consume():
+            options = {"offset_reset": "earliest", "rack": f"rack-{follower}"}
+            async with told.client.consumer("t", **options) as consumer:
+                async for record in consumer:
+                    values.append(record.value)
+                    if len(values) == 2:
+                        break
+
+        told.write(b"before")
+        consuming = told.loop.start(consume())
+        told.pass_time(2.0)
+        assert told.cluster.nodes[told.leader].node.replicas.replica("t", 0).is_read_elsewhere()
+        for path in [path for path in machine.disk.files if path.endswith("held-room")]:
+            machine.disk.remove(path)
+        machine.disk.fill(0)
+        told.write(b"after")
+        assert told.cluster.reaches(consuming.done, lambda: told.pass_time(0.1), 30.0)
+        assert values == [b"before", b"after"]
+        assert machine.node.replicas.replica("t", 0).core.high_watermark == 1
+
+
+def share_requests(topic_id, member):
+    session = {"group_id": "g", "member_id": member}
+    wanted = share_fetch.FetchTopic(topic_id=topic_id, partitions=[share_fetch.FetchPartition()])
+    yield share_fetch.ShareFetchRequest(**session, max_records=1, topics=[wanted])
+    batch = share_fetch.AcknowledgementBatch(acknowledge_types=[1])
+    partition = share_acknowledge.AcknowledgePartition(acknowledgement_batches=[batch])
+    done = share_acknowledge.AcknowledgeTopic(topic_id=topic_id, partitions=[partition])
+    yield share_acknowledge.ShareAcknowledgeRequest(**session, share_session_epoch=1, topics=[done])
+
+
+@pytest.mark.parametrize("version", [1, 2])
+def test_every_version_of_the_share_apis_names_the_leader_with_its_address(version):
+    with story() as told:
+        told.write(b"record")
+        told.until_healthy()
+        topic, leader = told.cluster.image().topics_by_name["t"], told.leader
+        connections = Connections(told.cluster.network.for_process(told.loop, "client"))
+        connection = told.run(connections.take((f"n{leader % 3 + 1}", CLIENT_PORT)))
+        for request in share_requests(topic.topic_id, "member"):
+            response = told.run(connection.ask(request, version))
+            partition = response.responses[0].partitions[0]
+            assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+            assert partition.current_leader.leader_id == leader
+            assert [(n.node_id, n.host) for n in response.node_endpoints] == [
+                (leader, f"n{leader}")
+            ]
