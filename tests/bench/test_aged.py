@@ -83,7 +83,7 @@ def test_a_segment_that_compaction_renames_is_counted_once(tmp_path: Path) -> No
 
 @pytest.mark.nightly
 @pytest.mark.process
-@pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
+@pytest.mark.linux("reads /proc")
 def test_a_small_aged_cluster_loses_nothing_and_reads_little() -> None:
     settings = PATIENT | {"log.cleaner.backoff.ms": "1000"}
     command = [sys.executable, "-m", "pegel_bench.aged", "--scale", "0.03"]

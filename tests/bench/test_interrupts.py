@@ -10,6 +10,7 @@ import time
 from pathlib import Path
 from threading import Thread
 
+import psutil
 import pytest
 
 from dev.support.fake_broker import FakeCluster
@@ -83,7 +84,7 @@ def test_an_interrupt_while_waiting_for_a_program_leaves_no_process(tmp_path: Pa
         Thread(target=strike_once_it_runs).start()
         with pytest.raises(KeyboardInterrupt), interrupt.at_once():
             run_to_end(["sh", "-c", f"echo $$ > {started}; exec sleep 50"])
-        assert not Path(f"/proc/{int(started.read_text())}").exists()
+        assert not psutil.pid_exists(int(started.read_text()))
 
 
 @pytest.mark.process
@@ -130,7 +131,7 @@ async def test_ctrl_c_while_kafka_starts_leaves_nothing_behind(tmp_path: Path, h
         code, _, err = await finished(process)
         assert (code, err) == (130, "pegel: interrupted: nothing was measured\n")
         for pid in map(int, started.read_text().split()):
-            assert not Path(f"/proc/{pid}").exists()
+            assert not psutil.pid_exists(pid)
         assert not list(scratch.iterdir())
         assert not cluster.topics
 

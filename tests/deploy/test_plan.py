@@ -274,7 +274,7 @@ def _start(settings: Path, data: Path) -> subprocess.Popen[str]:
 
 @pytest.mark.long
 @pytest.mark.process
-@pytest.mark.skipif(sys.platform != "linux", reason="elsewhere there is only one loopback address")
+@pytest.mark.linux("elsewhere there is only one loopback address")
 def test_the_replicas_of_a_partition_are_on_different_hosts(tmp_path: Path) -> None:
     hosts, output = _addresses(), tmp_path / "plan"
     assert _plan(output, *hosts, "--brokers=2") == ""
@@ -305,7 +305,7 @@ def test_the_replicas_of_a_partition_are_on_different_hosts(tmp_path: Path) -> N
 
 @pytest.mark.ci
 @pytest.mark.process
-@pytest.mark.skipif(sys.platform != "linux", reason="elsewhere there is only one loopback address")
+@pytest.mark.linux("elsewhere there is only one loopback address")
 def test_three_hosts_start_from_their_files_and_restart(tmp_path: Path) -> None:
     hosts, output = _addresses(), tmp_path / "plan"
     assert _plan(output, *hosts) == ""

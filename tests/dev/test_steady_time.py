@@ -1,7 +1,6 @@
 """The tests' clock skips idle waits, but never overtakes a thread."""
 
 import asyncio
-import sys
 import threading
 
 import pytest
@@ -11,7 +10,7 @@ from pegel.runtime.clock import RealClock
 
 __all__ = ["steady_time"]
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the clock skips only on Linux")
+pytestmark = pytest.mark.linux("the clock skips only on Linux")
 
 
 async def skipped_in(seconds: float) -> float:

@@ -67,7 +67,7 @@ def test_the_process_inherits_directory_umask_and_session(tmp_path: Path) -> Non
     assert up.returncode == -signal.SIGKILL
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="all start as for users")
+@pytest.mark.linux("all start as for users")
 def test_environment_variables_of_the_interpreter_apply() -> None:
     said = subprocess.run(
         [*COMMAND, "--version"],

@@ -86,7 +86,7 @@ def test_the_clock_of_macos_is_the_one_that_counts_sleep(monkeypatch):
 
 
 @pytest.mark.process
-@pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
+@pytest.mark.linux("uses a time namespace")
 def test_the_clock_of_linux_counts_sleep():
     """In this time namespace, the machine has been suspended for a day."""
     slept = ["unshare", "--user", "--map-root-user", "--time", "--boottime", "86400", "--fork"]

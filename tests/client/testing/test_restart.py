@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from pathlib import Path
 
 import pytest
@@ -12,7 +11,7 @@ from pegel.runtime.free_ports import Ports
 from pegel.testing import LocalCluster, NodeProcess
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="nothing is held elsewhere")
+@pytest.mark.linux("nothing is held elsewhere")
 def test_ports_stay_reserved_if_the_directory_remains(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:

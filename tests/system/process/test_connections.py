@@ -6,7 +6,6 @@ from __future__ import annotations
 import resource
 import socket
 import struct
-import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -56,7 +55,7 @@ def _is_answered(connection: socket.socket) -> bool:
     return len(connection.recv(size, socket.MSG_WAITALL)) == size
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+@pytest.mark.linux("reads /proc")
 @pytest.mark.usefixtures("files")
 def test_idle_connections_use_little_memory_and_bursts_leave_nothing_behind() -> None:
     with LocalCluster(brokers=1) as cluster:

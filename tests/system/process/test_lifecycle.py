@@ -180,7 +180,7 @@ def test_killing_the_whole_cluster_at_once_loses_nothing(tmp_path: Path) -> None
         writer.assert_nothing_lost(cluster.bootstrap)
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="nothing is held elsewhere")
+@pytest.mark.linux("nothing is held elsewhere")
 @pytest.mark.nightly
 @pytest.mark.parametrize("kind", [LocalCluster, ProxiedCluster])
 def test_the_ports_of_a_stopped_node_stay_reserved(
@@ -561,7 +561,7 @@ def test_errors_that_prevent_a_start_say_what_to_do(tmp_path: Path) -> None:
 
 
 @pytest.mark.ci
-@pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
+@pytest.mark.linux("reads /proc")
 def test_a_data_directory_that_cannot_be_created_is_explained() -> None:
     nowhere = ("--node-id", "1", "--data-dir", "/proc/nope", "--controllers", "1@127.0.0.1:1")
     said = _refusal(_pegel("server", *nowhere))

@@ -6,7 +6,6 @@ import asyncio
 import ctypes
 import socket
 import struct
-import sys
 
 import pytest
 
@@ -18,7 +17,7 @@ from pegel_broker.node.isolation import IS_POSSIBLE
 
 pytestmark = [
     pytest.mark.real_time,
-    pytest.mark.skipif(sys.platform != "linux", reason="asks Linux about its packets"),
+    pytest.mark.linux("asks Linux about its packets"),
 ]
 
 # No request may be rescued by its time-out.

@@ -29,7 +29,7 @@ except (PegelError, ValueError) as error:
 """
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="other systems do not hold to the limits")
+@pytest.mark.linux("other systems do not hold to the limits")
 @pytest.mark.parametrize(
     ("call", "why"),
     [

@@ -10,6 +10,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+import psutil
 import pytest
 
 import pegel
@@ -126,10 +127,9 @@ async def test_no_command_goes_on_without_its_lock(cluster: LocalCluster, tmp_pa
 
     def is_dead() -> bool:
         try:
-            stat = Path(f"/proc/{int(alive.read_text())}/stat").read_text()
-        except (FileNotFoundError, ProcessLookupError):
+            return psutil.Process(int(alive.read_text())).status() == psutil.STATUS_ZOMBIE
+        except psutil.NoSuchProcess:
             return True
-        return stat.rpartition(")")[2].split()[0] == "Z"
 
     for how in ("session", "kill"):
         running = await harness.start(cluster, "locks", "run", "c", "--", "sh", "-c", script)
@@ -149,7 +149,7 @@ async def test_no_command_goes_on_without_its_lock(cluster: LocalCluster, tmp_pa
 
 
 @pytest.mark.ci
-@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+@pytest.mark.linux("reads /proc")
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM], ids=["killed", "ended"])
 async def test_no_step_escapes_in_a_group_or_session_of_its_own(
     cluster: LocalCluster, number: signal.Signals
