@@ -1,4 +1,4 @@
-"""Memory and CPU time of processes, from ``/proc``; and starting them safely despite signals."""
+"""Memory and CPU time of processes, and starting them safely despite signals."""
 
 from __future__ import annotations
 
@@ -19,7 +19,9 @@ _OTHER_ENDINGS = (
 
 def resident_mb(pid: int) -> float:
     """Resident memory; nan if the system does not provide it."""
-    with contextlib.suppress(OSError):
+    with contextlib.suppress(OSError, ValueError):
+        if sys.platform != "linux":
+            return int(run_to_end(["ps", "-o", "rss=", "-p", str(pid)]).stdout) / 1024
         for line in Path(f"/proc/{pid}/status").read_text().splitlines():
             if line.startswith("VmRSS:"):
                 return int(line.split()[1]) / 1024

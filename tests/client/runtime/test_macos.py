@@ -13,11 +13,13 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
 
+import psutil
 import pytest
 
 from pegel.runtime import network
 from pegel.runtime.disk import RealDisk, SyncError
 from pegel.runtime.file_limit import raise_limit
+from pegel_bench.processes import resident_mb
 
 F_FULLFSYNC = 51
 IDLE = getattr(socket, "TCP_KEEPIDLE", None) or socket.TCP_KEEPALIVE
@@ -109,3 +111,10 @@ def test_no_limit_of_open_files_is_not_taken_literally(
     monkeypatch.setattr(resource, "getrlimit", lambda _: (soft, resource.RLIM_INFINITY))
     monkeypatch.setattr(resource, "setrlimit", Mock())
     assert raise_limit() == expected
+
+
+@pytest.mark.process
+def test_the_demo_knows_the_memory_of_a_process(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "platform", "darwin")
+    expected = psutil.Process().memory_info().rss / (1 << 20)
+    assert resident_mb(os.getpid()) == pytest.approx(expected, rel=0.2)
