@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 
 from dev.campaigns.crash_points.tally import POINTS, Tally, require
 from dev.support.memory_disk import MemoryDisk
+from pegel_controller.raft import synced_end
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.ready import HardState, Membership, Snapshot
@@ -22,6 +23,7 @@ from pegel_controller.raft.wal_format import HEADER_SIZE, scan
 DIRECTORY = "/raft"
 SEGMENT_BYTES = 400
 _NOTHING = HardState(is_new=True)
+_NOTE = f"{DIRECTORY}/{synced_end.FILE}"
 MEMBERS = Membership((1, 2, 3), (4,))
 
 
@@ -218,6 +220,8 @@ def torn_at_every_byte() -> Tally:
                 continue
             torn = disk.copy()
             del torn.files[path].data[cut:]
+            # A write can be torn only before its sync, so the note of that sync does not exist.
+            torn.write_file(_NOTE, before.read_file(_NOTE) if before.exists(_NOTE) else b"")
             found = _state_of(_recover(torn)[1])
             require(found in possible, f"{path} cut at {cut}: {found} of {possible}")
             tally.take("prefix")
