@@ -144,14 +144,16 @@ def test_an_oldest_segment_that_has_vanished_is_damage_until_the_operator_agrees
     assert disk.exists(f"{FOLDER}/{marker_name(2)}")
 
 
-@pytest.mark.parametrize("left", [[0], [2], [0, 2], []])
-def test_an_interrupted_removal_is_finished_and_is_no_damage(left):
+@pytest.mark.parametrize("first", [0, 2, 4])
+def test_segments_before_the_start_marker_are_no_damage_and_stay(first):
+    """Their removal was interrupted, or an operator has put them back."""
     load(disk := disk_with(WHOLE))
     mark_start(disk, FOLDER, 4)  # A power failure may bring the old marker back.
-    for base in {0, 2}.difference(left):
+    for base in range(0, first, 2):
         disk.remove(path(base))
-    assert load(disk, clean=True).log_start_offset == 4
-    assert [name for name in disk.list_directory(FOLDER) if "4" not in name] == []
+    assert load(disk, clean=True).log_start_offset == first
+    markers = [name for name in disk.list_directory(FOLDER) if name.startswith("before")]
+    assert markers == [marker_name(first)]
 
 
 def test_a_torn_batch_is_cut_only_if_nothing_follows():

@@ -299,13 +299,10 @@ class _Loader:
             elif parsed := parse_segment_name(name):
                 offset, suffix = parsed
                 files[suffix].append(offset)
-        # Finish an interrupted removal. It may have left any of the segments before the marker, and
-        # indexes without a segment, which a later segment with the same base offset would use.
-        bases, first = files[LOG_SUFFIX], max(files[_MARKERS], default=-1)
-        found = {offset for suffix in _SWAPPED for offset in files[suffix]}
-        if first in bases:
-            del bases[: bases.index(first)]
-        for offset in sorted(found.difference(bases)):
+        # An interrupted removal leaves indexes without a segment. Remove them, or a later segment
+        # with the same base offset would use them.
+        indexed = {offset for suffix in INDEX_SUFFIXES for offset in files[suffix]}
+        for offset in sorted(indexed.difference(files[LOG_SUFFIX])):
             remove_segment_files(self._disk, Segment(self._folder, offset, 0))
         return files
 
