@@ -14,6 +14,7 @@ from unittest.mock import patch
 
 import pytest
 
+from dev.simulation.cluster.bit_rot import check_no_false_findings
 from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.health import unhealthy
 from dev.simulation.cluster.machine import LOGS
@@ -266,3 +267,21 @@ def test_one_damaged_file_costs_no_record(kind: str, way: str, moment: str) -> N
         for n in VICTIM, 2:
             site.let_lead(n)
             site.check_contents()
+
+
+def test_the_folder_of_a_deleted_topic_has_not_vanished() -> None:
+    """The brokers are killed while their checkpoints still list the topic, which then returns."""
+    with story() as told:
+        told.write(b"old")
+        told.pass_time(checkpointing.CHECKPOINT_INTERVAL + 1.0)
+        told.run(told.client.delete_topic("t"))
+        told.pass_time(0.5)
+        for machine in told.cluster.nodes.values():
+            machine.kill()
+            assert not machine.disk.exists(f"{LOGS}/t-0")
+            assert b"t 0 1" in machine.disk.read_file(f"{LOGS}/replication-offset-checkpoint")
+        told.cluster.start()
+        told.until_healthy()
+        told.run(told.client.create_topic("t", partitions=1, replication=3))
+        told.write(b"new")
+        check_no_false_findings(told.cluster)

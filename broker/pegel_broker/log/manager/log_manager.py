@@ -271,6 +271,11 @@ class LogManager:
                 return self._logs[key]
         return None
 
+    def forget_vanished(self) -> None:
+        """Note that all replicas are open, so the logs that are still missing were deleted."""
+        for opened in self._opened:
+            opened.vanished.clear()
+
     def create(
         self, topic: str, partition: int, topic_id: uuid.UUID, config: LogConfig | None = None
     ) -> PartitionLog:

@@ -284,6 +284,7 @@ class MetadataApplier:
         This runs only once after startup, as soon as all replicas in the metadata have been opened.
         """
         if self._strays is None:
+            self._logs.forget_vanished()
             hosts = self._partitions.get
             strays = [log for log in self._logs.logs() if hosts(log.topic, log.partition) is None]
             for topic, count in Counter(log.topic for log in strays).items():
