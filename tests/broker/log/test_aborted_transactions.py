@@ -91,19 +91,18 @@ def _in_transaction(offset: int, producer: int) -> bytearray:
     )
 
 
-@pytest.mark.parametrize("base", [0, 8, 16])
 @pytest.mark.parametrize("suffix", [".txnindex", ".txnchecksum"])
-async def test_a_wrong_index_is_rebuilt_from_the_batches(base: int, suffix: str) -> None:
+async def test_a_wrong_index_is_rebuilt_from_the_batches(suffix: str) -> None:
     harness, aborted = await _with_aborts()
-    path = f"{PATH}/t-0/{base:020d}{suffix}"
-    original = harness.disk.read_file(path)
-    for content in damaged_versions(original, stride=5, entry_size=34):
-        disk = harness.disk.copy()
-        disk.remove(path) if content is None else disk.write_file(path, content)
-        manager, log = await reopen(disk)
-        assert (log.finding, log.aborted_from(0)(24)) == (None, aborted), content
-        assert disk.read_file(path) == original
-        await manager.close()
+    for path in [f"{PATH}/t-0/{base:020d}{suffix}" for base in (0, 8, 16)]:
+        original = harness.disk.read_file(path)
+        for content in damaged_versions(original, stride=5, entry_size=34):
+            disk = harness.disk.copy()
+            disk.remove(path) if content is None else disk.write_file(path, content)
+            manager, log = await reopen(disk)
+            assert (log.finding, log.aborted_from(0)(24)) == (None, aborted), content
+            assert disk.read_file(path) == original
+            await manager.close()
 
 
 async def test_an_index_of_an_earlier_release_is_believed_and_gets_a_checksum(caplog) -> None:
