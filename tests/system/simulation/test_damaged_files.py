@@ -224,9 +224,10 @@ class Site:
         return found
 
     def repair(self) -> None:
+        self.until(lambda: not unhealthy(self.told.cluster))  # A failed write restarts the node.
         for topic in TOPICS:
             self.told.run(self.client.admin.check_replica(topic, 0, VICTIM))
-        self.until(lambda: self.nodes[VICTIM].node and not unhealthy(self.told.cluster))
+        self.until(lambda: not unhealthy(self.told.cluster))
         self.until(lambda: not self.nodes[VICTIM].node.replicas.repairs.damaged())
 
 
