@@ -20,16 +20,23 @@ MARKERS = frozenset(
 )
 
 
-def _is_importing() -> bool:
-    """A module may ask a program when it is imported, by whichever test needs it first."""
-    frames = traceback.walk_stack(None)
-    return any(frame.f_code.co_filename.startswith("<frozen importlib") for frame, _ in frames)
+def _is_incidental() -> bool:
+    """Whether a program is asked for a reason that is not the test's.
+
+    A module may ask one when it is imported, by whichever test needs it first. On macOS, every
+    page of metrics asks ``ps``.
+    """
+    files = (frame.f_code.co_filename for frame, _ in traceback.walk_stack(None))
+    return any(
+        file.startswith("<frozen importlib") or file.endswith("runtime/portable_process.py")
+        for file in files
+    )
 
 
 def _guarded(start: Callable[..., Any]) -> Callable[..., Any]:
     def start_or_fail(*arguments: Any, **options: Any) -> Any:
         # Other threads may belong to a fixture that earlier tests have started.
-        if threading.current_thread() is threading.main_thread() and not _is_importing():
+        if threading.current_thread() is threading.main_thread() and not _is_incidental():
             pytest.fail("this test starts a process: give it the marker `process`")
         return start(*arguments, **options)
 

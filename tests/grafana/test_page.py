@@ -149,6 +149,7 @@ def test_every_listener_is_counted(cluster: LocalCluster) -> None:
         assert min(found["client"], found["controller"]) > 0, name
 
 
+@pytest.mark.linux("other systems have only some of these metrics")
 def test_metrics_of_the_client_library_are_documented(cluster: LocalCluster) -> None:
     page = get(cluster, 1, "/metrics")
     added = set(re.findall(r"^# TYPE ((?:process|python)_\S+)", page, re.MULTILINE))

@@ -8,6 +8,7 @@ import pytest
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import REQUESTS
+from pegel.runtime.clock import RealClock
 from pegel_broker.handlers import topics
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.forwarding import ControllerMissingError
@@ -33,7 +34,8 @@ class Controller:
         return self._answer
 
     def request(self, api: ApiKey, version: int, **fields) -> Request:
-        broker = SimpleNamespace(controllers=self, quotas=SimpleNamespace(active=True))
+        world, quotas = SimpleNamespace(clock=RealClock()), SimpleNamespace(active=True)
+        broker = SimpleNamespace(controllers=self, quotas=quotas, world=world)
         message = build(REQUESTS[api], {"timeout_ms": TIMEOUT, **fields})
         return Request(broker, message, version, "app", "127.0.0.1:1", principal="User:alice")
 
