@@ -62,6 +62,7 @@ def recover(
     from pegel_controller.raft.errors import RaftError
     from pegel_controller.raft.options import RaftOptions
     from pegel_controller.raft.sole_voter import log_end
+    from pegel_controller.raft.synced_end import SyncedEnd
     from pegel_controller.raft.wal import WriteAheadLog
 
     node_id, home, config = _find_node(config_file, data_dir, node_id)
@@ -79,6 +80,9 @@ def recover(
             f"node {node_id} is running (pid {error.holder}): stop it first"
         ) from None
     try:
+        if restored and apply:
+            # In a copy of a running node, this note may be newer than the log.
+            SyncedEnd(disk, str(folder)).remove()
         log = WriteAheadLog(disk, str(folder), RaftOptions().segment_bytes)
         found = log.recover()
         end = log_end(found)

@@ -106,7 +106,10 @@ class WriteAheadLog:
             "then run `pegel cluster quorum recover --restored --apply` before you start it"
         )
         if isinstance(error, _LostEndError):
-            advice += f". Without a backup, delete {self._synced_end.path} to accept the loss"
+            advice += (
+                ". If the directory was copied from a running node, or if you have no backup, "
+                f"delete {self._synced_end.path} to accept the loss"
+            )
         return advice
 
     def _recover(self) -> Recovered:

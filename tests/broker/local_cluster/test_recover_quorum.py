@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import socket
+from contextlib import closing
 from pathlib import Path
 from unittest.mock import patch
 
@@ -12,6 +13,7 @@ from pegel.runtime.disk import RealDisk
 from pegel_broker.local_cluster.recover_quorum import recover
 from pegel_broker.membership.known_controllers import write_controllers
 from pegel_controller.raft.log_view import Entry, EntryKind
+from pegel_controller.raft.synced_end import Position, SyncedEnd
 from pegel_controller.raft.voters import Membership
 from pegel_controller.raft.wal import WriteAheadLog
 
@@ -61,4 +63,8 @@ def test_a_container_has_no_properties_file_and_names_its_data_directory(tmp_pat
     assert "cannot be checked whether 1, 2 still have a leader" in said
     assert "move its directory `raft` away" in said
     assert "node 3 is the only voter already" in run("--node-id", "3")
+    # In a copy of a running node, the note may be ahead of the log.
+    with closing(SyncedEnd(RealDisk(), str(tmp_path / "raft"))) as note:
+        note.write(Position(99, 1))
+    assert "copied from a running node" in run("--node-id", "3")
     assert "the only voter now" in run("--node-id", "3", "--restored", "--apply")
