@@ -17,6 +17,8 @@ CLEANER_FILE = "cleaner-offset-checkpoint"
 META_PROPERTIES_FILE = "meta.properties"
 LOCK_FILE = ".lock"
 CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown"
+# Only Pegel has this file. It is empty, and exists while the checkpoints may list a deleted log.
+DELETING_FILE = ".deleting"
 LEADER_EPOCH_FILE = "leader-epoch-checkpoint"
 # Only Pegel has this file. It holds the checksum of the leader epoch file, if that file has more
 # than ``FEW_EPOCHS`` entries.

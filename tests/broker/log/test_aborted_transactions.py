@@ -11,7 +11,11 @@ from dev.support.damage import damaged_versions
 from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, config, drain, reopen, settle
 from pegel.protocol.record_batch import encode_batch
 from pegel_broker.log.compaction.cleaner import Cleaner
-from pegel_broker.log.producers.aborted_transactions import aborted_within, entries_below
+from pegel_broker.log.producers.aborted_transactions import (
+    aborted_within,
+    checksum_of,
+    entries_below,
+)
 
 INDEX = f"{PATH}/t-0/{0:020d}.txnindex"
 
@@ -140,3 +144,16 @@ async def test_an_index_that_the_log_has_changed_is_not_rebuilt(
     _, log = await reopen(harness.disk)
     assert log.aborted_from(0)(25) == aborted
     assert "index_rebuilt" not in caplog.text
+
+
+async def test_a_truncated_index_still_has_a_checksum() -> None:
+    harness, _ = await _with_aborts()
+    _, log = await reopen(harness.disk)
+    await log.truncate_to(20)
+    aborted = log.aborted_from(0)(20)
+    harness.kill()
+    path = f"{PATH}/t-0/{16:020d}.txnchecksum"
+    assert harness.disk.read_file(path) == checksum_of(entry(8, 15, 16, 17) + entry(7, 17, 18, 19))
+    harness.disk.remove(path.replace("checksum", "index"))
+    _, log = await reopen(harness.disk)
+    assert log.aborted_from(0)(20) == aborted

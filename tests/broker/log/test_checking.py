@@ -163,6 +163,18 @@ async def test_a_file_that_vanishes_does_not_pass_for_retention(reader: str) -> 
     assert manager.directories[0].offline is None
 
 
+@pytest.mark.parametrize("fault", ["emptied", "removed"])
+async def test_appends_do_not_hide_that_the_active_segment_has_lost_its_batches(fault: str) -> None:
+    h = Harness()
+    manager, log = await _stored(h, "compact")
+    path = log.segments[-1].path()
+    h.disk.remove(path) if fault == "removed" else h.disk.write_file(path, b"")
+    log.append_as_leader(encode_batch([b"new"], keys=[b"a"], timestamps=NOW), 9, NOW)
+    await manager.close()
+    log = (await h.manager(config(cleanup_policy="compact"))).get("t", 0)
+    assert not await _is_intact(log)
+
+
 async def test_a_file_that_retention_removes_during_a_read_is_no_damage() -> None:
     h = Harness()
     _, log = await _stored(h)

@@ -99,6 +99,10 @@ def test_an_impossible_start_deletes_no_records(evidence):
     )
 
 
+def test_a_trimmed_log_does_not_need_its_high_watermark():
+    assert load(disk_with(WHOLE), clean=True, log_start_offset=3).log_start_offset == 3
+
+
 @pytest.mark.parametrize("excuse", [{}, {"page_cache_lost": True, "high_watermark": 6}])
 def test_a_log_that_ends_before_its_start_begins_anew(excuse):
     disk = disk_with(WHOLE)

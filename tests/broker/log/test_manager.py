@@ -8,10 +8,11 @@ from uuid import UUID
 
 import pytest
 
-from dev.support.logs import NOW, TOPIC_ID, Harness, batch, config, drain
+from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, drain, settle
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.log import LogError, LogManager
+from pegel_broker.log.checkpoint_files import DELETING_FILE
 from pegel_broker.log.directory import set_aside
 from pegel_broker.log.errors import LogDirectoryError
 
@@ -139,3 +140,26 @@ async def test_a_finished_deletion_is_forgotten():
     gc.collect()
     assert deletion() is None
     await manager.close()
+
+
+async def test_a_deleted_log_never_looks_as_if_it_had_vanished() -> None:
+    """The process is killed before each change of a file, and a new log has the same name."""
+    harness, states = Harness(), []
+    manager = await harness.manager()
+    log = manager.create("t", 0, TOPIC_ID)
+    log.append_as_leader(batch(), 0, NOW)
+    await settle(log)
+    log.high_watermark = 1
+    log.checkpoints.write_checkpoints()
+    await drain()
+    harness.disk.fault = lambda _call, _path: states.append(harness.disk.copy())
+    await manager.delete("t", 0)
+    manager.create("t", 0, UUID(int=2))
+    await drain()
+    assert not harness.disk.exists(f"{PATH}/{DELETING_FILE}")
+    assert not all(disk.exists(f"{PATH}/t-0") for disk in states)
+    for disk in states:
+        restarted = await Harness(disk=disk).manager()
+        restarted.refuse_if_vanished("t", 0)
+        assert all(log.offline is None for log in restarted.logs())
+        await restarted.close()

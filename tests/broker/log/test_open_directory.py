@@ -184,6 +184,7 @@ def test_a_folder_has_vanished_if_it_had_committed_records_and_the_power_has_not
     checkpoint(disk, files.HIGH_WATERMARK_FILE, t=4, gone=3, empty=0)
     assert start(disk).vanished == {("gone", 0): {files.HIGH_WATERMARK_FILE: 3}}
     assert not start(disk, rebooted=True).vanished
+    assert not start(disk).vanished  # The run after the power cut was killed at once.
 
 
 def test_the_reserved_space_is_given_up_only_on_a_full_disk(disk):

@@ -31,6 +31,7 @@ class Segment:
 
     def __init__(self, looks):
         self.looks = looks
+        self.written = 0
         self._writer = None
 
     @property

@@ -143,6 +143,15 @@ async def test_a_damaged_segment_is_as_old_as_its_file() -> None:
     assert await _start_after_retention(log, 9.1) == PER_SEGMENT
 
 
+async def test_the_damaged_timestamp_of_a_trimmed_batch_does_not_stop_retention() -> None:
+    disk = await _written()
+    disk.files[_index(".log")].data[36] ^= 1
+    _, _, log = await _opened(disk)
+    log.delete_records_before(1)
+    assert await LogCheck(log, at_full_speed).run()
+    assert await _start_after_retention(log, 7.1) == PER_SEGMENT
+
+
 @pytest.mark.parametrize("ahead_hours", [1, 365 * 24])
 async def test_the_indexes_that_earlier_leaders_wrote_for_log_append_time(ahead_hours: int) -> None:
     """They have the producer's time, if that was later than the broker's."""

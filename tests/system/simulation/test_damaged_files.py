@@ -64,6 +64,8 @@ KINDS = (*IN_FOLDER, *CHECKPOINTS, ".kafka_cleanshutdown")
 WAYS = ("flipped", "zeroed", "cut", "removed")
 # After the whole cluster has stopped, the node leads without having followed anybody.
 MOMENTS = ("running", "stopped", "all stopped", "all killed")
+# All other kinds of files are rebuilt or ignored.
+NEED_A_COPY = ("segment", "topic id", "compaction marker", "folder")
 _ENTRY_SIZES = {".index": 8, ".timeindex": 12, ".txnindex": 34}
 QUICK = [("oldest time index", "flipped", "stopped"), ("oldest segment", "removed", "all killed")]
 
@@ -268,6 +270,33 @@ def test_one_damaged_file_costs_no_record(kind: str, way: str, moment: str) -> N
         for n in VICTIM, 2:
             site.let_lead(n)
             site.check_contents()
+        if not kind.endswith(NEED_A_COPY):
+            assert not site.nodes[VICTIM].node.replicas.logs.directories[0].stats.corrupt
+
+
+@pytest.mark.parametrize("replicas", [[1, 2, 3], pytest.param([1], marks=pytest.mark.ci)])
+def test_a_restart_does_not_forget_that_a_folder_has_vanished(replicas: list[int]) -> None:
+    with story(1, Shape(nodes=3)) as told:
+        nodes = told.cluster.nodes
+        told.run(told.client.admin.create_topic("v", assignment={0: replicas}))
+        told.run(told.client.send("v", b"acknowledged"))
+        for machine in reversed(nodes.values()):
+            machine.down = 1
+            machine.stop()
+            told.pass_time(6.0)
+        nodes[1].disk.remove_tree(f"{LOGS}/v-0")
+        nodes[1].disk.may_be_damaged = True
+        for _ in range(2):
+            nodes[1].start()
+            told.pass_time(2.0)
+            nodes[1].stop()
+            told.pass_time(6.0)
+        for machine in nodes.values():
+            machine.release()
+        told.pass_time(3.0)
+        assert "the folder is missing" in nodes[1].node.replicas.replica("v", 0).log.offline
+        for n in replicas[1:]:
+            assert nodes[n].node.replicas.replica("v", 0).log.log_end_offset == 1
 
 
 def test_the_folder_of_a_deleted_topic_has_not_vanished() -> None:

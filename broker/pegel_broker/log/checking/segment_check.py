@@ -29,6 +29,8 @@ Rest = Callable[[int, int], Awaitable[None]]
 # One step checks at most this many bytes and batches, which takes a fraction of a millisecond.
 # Steps run on the event loop, because a thread could keep the GIL from the loop for much longer.
 STEP_BYTES, STEP_BATCHES = 1 << 20, 64
+# Retention has to keep up with a broker that appends many small batches in each turn of the loop.
+RETENTION_STEP_BATCHES = 512
 
 
 class OutdatedError(Exception):
@@ -62,7 +64,7 @@ class SegmentCheck:
         self._roll = roll
         self._cuts = state.cuts
 
-    async def run(self, rest: Rest) -> None:
+    async def run(self, rest: Rest, step_batches: int = STEP_BATCHES) -> None:
         """Check the segment. Afterwards, it is no longer ``doubtful``.
 
         Raises:
@@ -89,7 +91,7 @@ class SegmentCheck:
             log_start_offset=state.log_start_offset,
             on_batch=indexes.on_batch,
         )
-        await self._read_batches(batches, size, rest)
+        await self._read_batches(batches, size, rest, step_batches)
         if indexes.is_wrong(max_timestamp, is_whole=is_whole):
             self._rebuild(indexes.derived, size)
         segment.doubtful = False
@@ -99,7 +101,7 @@ class SegmentCheck:
         segment = self._segment
         with suppress(OutdatedError):
             try:
-                await self.run(at_full_speed)
+                await self.run(at_full_speed, RETENTION_STEP_BATCHES)
             except CorruptLogError as error:
                 note_damage(self._state, self._directory, error)
                 # A damaged last copy has to expire too. Its records are no newer than its file.
@@ -111,7 +113,9 @@ class SegmentCheck:
                 segment.max_timestamp = max(segment.max_timestamp, changed_ms)
                 segment.doubtful = False
 
-    async def _read_batches(self, check: BatchCheck, size: int, rest: Rest) -> None:
+    async def _read_batches(
+        self, check: BatchCheck, size: int, rest: Rest, step_batches: int
+    ) -> None:
         path, data = self._segment.path(), memoryview(b"")
         while (position := check.position) < size:
             if not data:
@@ -120,7 +124,7 @@ class SegmentCheck:
             if not data:
                 raise check.damage(f"the file has fewer than the {size} bytes that were written")
             batches = check.batches
-            used = check.feed(data, STEP_BATCHES)
+            used = check.feed(data, step_batches)
             data = data[used:]
             self._directory.stats.checked_bytes += used
             await rest(used, check.batches - batches)

@@ -12,8 +12,10 @@ from itertools import chain, islice
 from random import Random
 
 from pegel.runtime.disk import Disk
+from pegel.runtime.disk_retry import unless_full
 from pegel_broker.log.checkpoint_files import (
     CLEANER_FILE,
+    DELETING_FILE,
     FEW_EPOCHS,
     HIGH_WATERMARK_FILE,
     LEADER_EPOCH_CHECKSUM_FILE,
@@ -31,7 +33,7 @@ from pegel_broker.log.directory.flush_timer import FlushTimer
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.directory.save_turns import SaveTurns
 from pegel_broker.log.directory.set_aside import SetAsideFolders
-from pegel_broker.log.segments.segment import write_tail
+from pegel_broker.log.segments.segment import remove_if_there, write_tail
 from pegel_broker.log.state import LogState
 
 # Kafka: replica.high.watermark.checkpoint.interval.ms.
@@ -78,6 +80,7 @@ class DirectoryCheckpoints:
         self._dirty_files: dict[str, None] = {}
         # Deleted logs that may still be listed in the checkpoint files.
         self._named: dict[tuple[str, int], None] = {}
+        self._is_deleting = False  # whether the file ``DELETING_FILE`` may exist
         self._awaited: list[Callable[[], None]] = []
         self._awaited_handle: asyncio.Handle | None = None
         self._dirty_epochs: dict[LogState, None] = {}
@@ -130,6 +133,10 @@ class DirectoryCheckpoints:
         def written(_result: None) -> None:
             for key in unnamed:
                 self._named.pop(key, None)
+            if self._is_deleting and whole and not (self._named or self._dirty_files):
+                self._is_deleting = False
+                remove = partial(remove_if_there, disk, f"{self.directory.path}/{DELETING_FILE}")
+                self.directory.run("background", remove, makes_room=True)
             if done is not None:
                 done(None)
 
@@ -164,6 +171,11 @@ class DirectoryCheckpoints:
     def on_gone(self, keys: Iterable[tuple[str, int]]) -> None:
         """Note that these logs are listed in the checkpoint files but no longer exist."""
         self._named.update(dict.fromkeys(keys))
+
+    def finish_deleting(self) -> None:
+        """Write the checkpoints soon, because they may list logs that the previous run deleted."""
+        self._is_deleting = True
+        self.mark_all()
 
     def before_making(self, key: tuple[str, int], make: Callable[[], None]) -> None:
         """Call ``make`` to create a log, once no checkpoint lists an older log of the same name.
@@ -304,8 +316,13 @@ class DirectoryCheckpoints:
     def _rename(self) -> None:
         renames, self._renames = self._renames, []
         disk, path = self.directory.disk, self.directory.path
+        are_listed = bool(self._named)
+        self._is_deleting |= are_listed
 
         def rename() -> list[bool]:
+            if are_listed:  # After a crash, the folders must not look as if they had vanished.
+                with unless_full():
+                    disk.open(f"{path}/{DELETING_FILE}", create=True).close()
             for folder, target, _done in renames:
                 if disk.exists(folder):
                     disk.rename(folder, target)

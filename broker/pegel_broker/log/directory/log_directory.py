@@ -160,6 +160,10 @@ class Writers:
                     oldest.writer = None
             segment.writer = self.disk.open(segment.path(), create=True)
             self._open[segment] = None
+            if segment.written and segment.writer.size() < segment.written:
+                # Something else has cut or removed the file. Zeros in the place of the lost batches
+                # count as damage, whereas missing offsets could pass for compaction.
+                segment.writer.truncate(segment.written)
         return segment.writer
 
 

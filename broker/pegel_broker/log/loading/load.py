@@ -395,7 +395,8 @@ class _Loader:
             return
         start, mark = options.log_start_offset, options.high_watermark
         torn = options.page_cache_lost or not (options.recovery_point or mark)
-        if start > mark if options.clean else start > end and not torn:
+        # The high watermark is 0 if its checkpoint was lost.
+        if start > (mark or end) if options.clean else start > end and not torn:
             file = f"{self._folder.rpartition('/')[0]}/{LOG_START_FILE}"
             why = f"the log should begin at offset {start} and is committed up to {mark}"
             raise CorruptLogError(file, 0, f"{why}, but ends at {end}")

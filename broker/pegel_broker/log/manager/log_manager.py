@@ -34,6 +34,10 @@ from pegel_broker.log.segments.segment import Segment
 from pegel_broker.log.segments.start_marker import mark_start
 
 _NO_ID = uuid.UUID(int=0)
+_VANISHED = (
+    "the folder is missing; if you have removed it on purpose, also remove "
+    f"{HIGH_WATERMARK_FILE} while the broker is stopped"
+)
 # At startup, the manager yields to other tasks each time it has registered this many logs.
 ADOPTED_AT_ONCE = 100
 
@@ -141,6 +145,10 @@ class LogManager:
                 if number % ADOPTED_AT_ONCE == 0:
                     # Yield, so that a controller in the same process can run.
                     await asyncio.sleep(0)
+            # The checkpoints keep the evidence until the metadata says whether a log is needed.
+            checkpoints.refused.update(opened.vanished)
+            if opened.was_deleting:
+                checkpoints.finish_deleting()
             checkpoints.on_gone(
                 opened.checkpointed - checkpoints.logs.keys() - checkpoints.refused.keys()
             )
@@ -254,27 +262,23 @@ class LogManager:
     def _logs_of(self, checkpoints: DirectoryCheckpoints) -> list[PartitionLog]:
         return [log for log in self.logs() if log.checkpoints is checkpoints]
 
-    def take_vanished(self, topic: str, partition: int, *, is_damage: bool) -> PartitionLog | None:
-        """Forget that the start has found no folder for a log that had committed records.
-
-        If that ``is_damage``, return an offline log that stands for the missing one.
-        """
+    def refuse_if_vanished(self, topic: str, partition: int) -> None:
+        """Add an offline log, if the start found no folder for a log that had committed records."""
         key = topic, partition
         for checkpoints, opened in zip(self._checkpoints, self._opened, strict=True):
-            offsets = opened.vanished.pop(key, None)
-            if offsets is not None and is_damage and key not in self._logs:
+            if key in opened.vanished and key not in self._logs:
                 folder = self._folders[checkpoints].choose(topic, partition)
-                problem = CorruptLogError(folder, 0, "the folder is missing")
-                damaged = open_directory.DamagedLog(problem, _NO_ID, offsets)
+                problem = CorruptLogError(folder, 0, _VANISHED)
+                damaged = open_directory.DamagedLog(problem, _NO_ID, opened.vanished.pop(key))
                 self._adopt(checkpoints, open_directory.FoundLog(*key, folder, damaged))
-                checkpoints.mark_all()
-                return self._logs[key]
-        return None
 
-    def forget_vanished(self) -> None:
-        """Note that all replicas are open, so the logs that are still missing were deleted."""
-        for opened in self._opened:
-            opened.vanished.clear()
+    def forget_vanished(self, only: tuple[str, int] | None = None) -> None:
+        """Drop the logs without a folder from the checkpoints, because nothing depends on them."""
+        for checkpoints, opened in zip(self._checkpoints, self._opened, strict=True):
+            for key in list(opened.vanished) if only is None else opened.vanished.keys() & {only}:
+                del opened.vanished[key], checkpoints.refused[key]
+                checkpoints.on_gone([key])
+                checkpoints.mark_all()
 
     def create(
         self, topic: str, partition: int, topic_id: uuid.UUID, config: LogConfig | None = None
@@ -304,6 +308,7 @@ class LogManager:
         online = [k for k in self._checkpoints if k.directory.offline is None]
         if not online:
             raise LogError(ErrorCode.KAFKA_STORAGE_ERROR, "no log directory is online")
+        self.forget_vanished((topic, partition))
         checkpoints = min(online, key=lambda k: len(k.logs))
         folder = self._folders[checkpoints].choose(topic, partition)
         now_ms = self._world.clock.wall_ms()

@@ -9,13 +9,14 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from pegel.runtime.disk import Disk, Lock, LockedError
-from pegel.runtime.disk_retry import lacks_room
+from pegel.runtime.disk_retry import lacks_room, unless_full
 from pegel.runtime.log_events import Event
 from pegel.runtime.reserved_space import ReservedSpace
 from pegel_broker.log.checkpoint_files import (
     CLEAN_SHUTDOWN_FILE,
     CLEANER_FILE,
     DELETED_DIRECTORY_SUFFIX,
+    DELETING_FILE,
     HIGH_WATERMARK_FILE,
     LOCK_FILE,
     LOG_START_FILE,
@@ -108,6 +109,8 @@ class OpenedDirectory:
     checkpointed: set[tuple[str, int]] = field(default_factory=set)
     # The names of the checkpoint files that were damaged, and have to be written again.
     ignored: list[str] = field(default_factory=list)
+    # Whether the checkpoints may list logs that the previous run has deleted.
+    was_deleting: bool = False
     # The logs that had committed records but have no folder, with their offsets in the checkpoints.
     vanished: dict[tuple[str, int], Mapping[str, int]] = field(default_factory=dict)
 
@@ -202,9 +205,15 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
             loaded = DamagedLog(error, read_topic_id(disk, folder), named)
         opened.logs.append(FoundLog(*parsed, folder, loaded))
         progress.logs_loaded = len(opened.logs)
-    if not page_cache_lost:
-        committed = {key for key, offset in checkpoints[HIGH_WATERMARK_FILE].items() if offset}
-        gone = committed.difference((log.topic, log.partition) for log in opened.logs)
+    committed = {key for key, offset in checkpoints[HIGH_WATERMARK_FILE].items() if offset}
+    gone = committed.difference((log.topic, log.partition) for log in opened.logs)
+    opened.was_deleting = DELETING_FILE in names
+    if gone and page_cache_lost:
+        # A power failure explains these logs too, even if this run ends before its next checkpoint.
+        opened.was_deleting = True
+        with unless_full():
+            disk.open(f"{path}/{DELETING_FILE}", create=True).close()
+    elif opened.clean or not opened.was_deleting:
         opened.vanished = {key: offsets_of(key) for key in sorted(gone)}
     _lower_high_watermarks(disk, path, checkpoints[HIGH_WATERMARK_FILE], opened.logs)
     if mark is not None:

@@ -11,6 +11,7 @@ from pegel.protocol.record_batch.batch import (
     HEADER_SIZE,
     LENGTH_OVERHEAD,
     MAGIC,
+    NO_TIMESTAMP,
     BatchHeader,
     read_header,
 )
@@ -30,7 +31,7 @@ class BatchCheck:
     The checksum covers neither a batch's base offset nor its leader epoch. So the batches must lie
     in order within ``offsets``, with none missing unless the log has ``gaps``, and must agree with
     ``epochs``. Deleted batches, below ``log_start_offset``, only have to lead to the next batch.
-    ``on_batch`` gets the position and header of each intact batch.
+    ``on_batch`` gets the position and header of each batch, but no timestamps if it is damaged.
 
     Attributes:
         position: where the bytes for the next call of ``feed`` begin.
@@ -146,10 +147,14 @@ class BatchCheck:
         self._size = size
 
     def _end_batch(self) -> None:
-        if self._crc != self._stored_crc and self._last_offset >= self._log_start_offset:
+        is_intact = self._crc == self._stored_crc
+        if not is_intact and self._last_offset >= self._log_start_offset:
             raise self.damage("the checksum is wrong", self._last_offset)
         if self._on_batch is not None:
-            self._on_batch(self._start, read_header(self._header))
+            header = read_header(self._header)
+            if not is_intact:
+                header = header._replace(base_timestamp=NO_TIMESTAMP, max_timestamp=NO_TIMESTAMP)
+            self._on_batch(self._start, header)
         self._start += self._size
         self._header = b""
         self.next_offset = self._last_offset + 1

@@ -11,10 +11,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from pegel.runtime.disk import Disk
+from pegel.runtime.disk_retry import unless_full
 from pegel_broker.log.checkpoint_files import (
     OFFSET_INDEX_SUFFIX,
     TIME_INDEX_SUFFIX,
-    TRANSACTION_CHECKSUM_SUFFIX,
     TRANSACTION_INDEX_SUFFIX,
 )
 from pegel_broker.log.errors import CorruptLogError
@@ -28,9 +28,10 @@ from pegel_broker.log.segments.segment import (
     Segment,
     cut_file,
     open_batches,
-    remove_if_there,
+    read_if_there,
     remove_segment_files,
     remove_snapshots,
+    save_aborted_checksum,
 )
 
 
@@ -66,7 +67,7 @@ class Cut:
         if stale or later:
             disk.sync_directory(last.folder)
         aborted = entries_below(self.aborted, self.offset)
-        end = self._cut_segment(disk, last, len(entries_from(aborted, last.base_offset)))
+        end = self._cut_segment(disk, last, entries_from(aborted, last.base_offset))
         segments = [*whole, last]
         if end < self.log_start_offset:
             # The log start offset lay within the first removed batch, so no readable record is
@@ -84,7 +85,7 @@ class Cut:
         producers = replay.finish(end)
         return Contents(segments, end, replay.snapshots, producers, aborted, replay.cost)
 
-    def _cut_segment(self, disk: Disk, segment: Segment, aborted_bytes: int) -> int:
+    def _cut_segment(self, disk: Disk, segment: Segment, aborted: bytes) -> int:
         """Truncate ``segment`` and make it the active one. Return the new log end offset."""
         index = segment.index
         if index is None or not index.is_whole:
@@ -98,10 +99,7 @@ class Cut:
             size, _ = find_batch_end(file.read, resumed.position, file.size(), self.offset)
             cut_file(disk, segment.path(OFFSET_INDEX_SUFFIX), index.saved_offsets)
             cut_file(disk, segment.path(TIME_INDEX_SUFFIX), index.saved_times)
-            if aborted_bytes < len(entries_from(self.aborted, segment.base_offset)):
-                # The next save or start writes the checksum again.
-                remove_if_there(disk, segment.path(TRANSACTION_CHECKSUM_SUFFIX))
-            cut_file(disk, segment.path(TRANSACTION_INDEX_SUFFIX), aborted_bytes)
+            _cut_aborted(disk, segment, aborted)
             file.truncate(size)
             file.sync()
             segment.size = segment.written = size
@@ -119,3 +117,12 @@ class Cut:
         if not size:
             segment.first_timestamp = -1
         return end.next_offset
+
+
+def _cut_aborted(disk: Disk, segment: Segment, kept: bytes) -> None:
+    """Truncate the segment's transaction index, if it has more than the entries ``kept``."""
+    path = segment.path(TRANSACTION_INDEX_SUFFIX)
+    if len(read_if_there(disk, path) or b"") > len(kept):
+        with unless_full():  # With the old checksum, the next start would rebuild the index.
+            save_aborted_checksum(disk, segment, kept)
+        cut_file(disk, path, len(kept))

@@ -72,9 +72,9 @@ def open_log(
     """
     topic, number = key
     is_counted_on = node_id in state.isr + state.elr + state.last_known_elr
-    # An empty log in the place of a vanished one could lead, and the others would truncate theirs.
-    endangers_others = is_counted_on and len(state.replicas) > 1
-    found = logs.take_vanished(topic, number, is_damage=endangers_others) or logs.get(topic, number)
+    if is_counted_on:  # An empty log could lead, and the other replicas would truncate theirs.
+        logs.refuse_if_vanished(topic, number)
+    found = logs.get(topic, number)
     if found is None or (found.offline is not None and found.topic_id in {topic_id, _TORN}):
         return logs.create(topic, number, topic_id, config)
     if found.topic_id not in {topic_id, _TORN}:
