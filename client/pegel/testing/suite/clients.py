@@ -33,6 +33,9 @@ class Peer:
     groups: set[str] = field(default_factory=set)
     fetched: set[Place] = field(default_factory=set)
     looked_up: set[tuple[str, Place]] = field(default_factory=set)  # offsets of groups
+    is_librdkafka: bool = False
+    # Existing and missing topics that librdkafka has asked for together, as for a subscription.
+    subscriptions: set[tuple[frozenset[str], frozenset[str]]] = field(default_factory=set)
 
     @property
     def identity(self) -> Identity:
@@ -120,6 +123,34 @@ class Clients:
             for name, place in peer.looked_up
             if name == group and (peer.identity, place) in fetched
         }
+
+    def awaited_by(self, group: str) -> set[str]:
+        """Return the topics that members subscribe to, but have left out of their JoinGroup.
+
+        librdkafka leaves out a topic until it has seen that the topic exists. Only its Metadata
+        requests show that, and they do not name the group. So this is a guess, which ends when any
+        client reads the topic.
+        """
+        awaited = {
+            topic
+            for member in self.members
+            if member.group == group and member.joins_with == ApiKey.JOIN_GROUP
+            for peer in self.peers
+            if peer.identity == member.peer.identity and not member.has_left
+            for existing, missing in peer.subscriptions
+            if member.topics and existing <= member.topics <= existing | missing
+            for topic in missing
+        }
+        fetched = {topic for peer in self.peers for topic, _ in peer.fetched}
+        return awaited.difference(fetched, *(member.topics for member in self.members))
+
+    def on_metadata(self, peer: Peer, request: Any, response: Any) -> None:
+        """Take note of what may be a subscription; librdkafka's producers ask to create topics."""
+        if peer.is_librdkafka and request.topics and not request.allow_auto_topic_creation:
+            missing = frozenset(one.name for one in response.topics if one.name and one.error_code)
+            existing = frozenset(one.name for one in response.topics if one.name) - missing
+            if missing and len(response.topics) > 1:
+                peer.subscriptions.add((existing, missing))
 
     def on_closed(self, peer: Peer, *, by_client: bool) -> None:
         """A client that was cut off is expected back, until it closes a later connection itself."""

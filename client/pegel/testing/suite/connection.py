@@ -222,7 +222,9 @@ class Connection(FrameProtocol):
             if self._lasting and self._view.keeper and self.peer.port_set is None:
                 self.peer.port_set = self._view.keeper.port_set_for(self.peer.client_id)
             if header.api_key == ApiKey.API_VERSIONS:
-                if _software_of(header, frame) == SOFTWARE:
+                software = _software_of(header, frame)
+                self.peer.is_librdkafka = software.startswith(("librdkafka", "confluent-kafka"))
+                if software == SOFTWARE:
                     self._rejoins = self._view.rejoins
                 self._forward(_Pending(header, None, None), [len(frame).to_bytes(4, "big"), frame])
                 return
@@ -381,6 +383,8 @@ class Connection(FrameProtocol):
         if self._view.keeper is not None:
             self._view.keeper.on_response(self.peer, pending.member, pending.request, answer)
         clients.on_response(pending.member, answer)
+        if isinstance(answer, MetadataResponse):
+            clients.on_metadata(self.peer, pending.request, answer)
         if isinstance(answer, AlterUserScramCredentialsResponse):
             asked = cast(AlterUserScramCredentialsRequest, pending.request)
             self._view.users.on_altered(asked, answer, names.stripped)

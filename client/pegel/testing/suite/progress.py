@@ -66,6 +66,7 @@ async def _partitions(
     """Return the existing partitions that the group reads, or will read once they are assigned."""
     names, members = view.names, [one for one in view.clients.members if one.group == group]
     topics = {topic for member in members for topic in member.topics}
+    topics |= view.clients.awaited_by(group)
     single = set() if members else view.clients.read_for(group)
     for event in history.events:
         if isinstance(event, Assign) and event.group == group:
@@ -104,6 +105,11 @@ async def _uncommitted(
         done = max(origin, (offsets.get(place) or starts[place]).offset)
         if done < min(end, visible.get(place, end)):
             where = f"{view.names.stripped(place.topic)}-{place.partition}"
+            if (topic := view.names.stripped(place.topic)) in view.clients.awaited_by(group):
+                return (
+                    f"its consumer has not noticed yet that {topic} exists; create that topic "
+                    "before the consumer starts"
+                )
             return (
                 f"it has committed offset {done - origin} of {where}, which ends at {end - origin}"
             )

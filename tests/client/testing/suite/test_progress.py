@@ -51,6 +51,25 @@ def test_a_topic_counts_before_it_is_assigned(kafka: Kafka) -> None:
         assert_not_done(kafka)
 
 
+def test_a_topic_counts_before_its_subscriber_has_noticed_it(kafka: Kafka, monkeypatch) -> None:
+    monkeypatch.setattr("pegel.testing.suite.kafka._JOIN_SECONDS", 0.0)
+    kafka.write("orders", b"1")
+    with new_consumer(kafka, topic_metadata_refresh_interval_ms=3000) as consumer:
+
+        def process_one() -> None:
+            while (record := consumer.poll(120)).error():
+                pass
+            consumer.commit(message=record, asynchronous=False)
+
+        consumer.subscribe(["orders", "refunds"])
+        process_one()
+        kafka.wait_until_done("g")
+        kafka.write("refunds", b"1")
+        assert_not_done(kafka)
+        process_one()
+        kafka.wait_until_done("g")
+
+
 def test_an_assigned_partition_counts_before_its_first_commit(kafka: Kafka) -> None:
     for partition in (2, 1, 0):
         kafka.write("orders", b"1", partition=partition)
