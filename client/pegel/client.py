@@ -52,7 +52,7 @@ from pegel.consumer.deserialized import Deserializers
 from pegel.consumer.hooks import Hook, RebalanceCallbacks
 from pegel.consumer.interceptors import ConsumerInterceptor, InterceptedConsumer
 from pegel.consumer.topics import parse_topics
-from pegel.errors import ClosedError, PegelError
+from pegel.errors import ClosedError
 from pegel.producer import unclosed
 from pegel.producer.intercepted import InterceptedProducer
 from pegel.producer.interceptors import ProducerInterceptor
@@ -60,6 +60,7 @@ from pegel.producer.producer import Producer
 from pegel.producer.serializers import Serializer, Serializers
 from pegel.runtime import Clock, Network
 from pegel.runtime.clock import RealClock
+from pegel.runtime.ending import ending, is_hurried, leave_block, raise_first
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import write_address
 from pegel.security.credentials import Credentials
@@ -161,18 +162,18 @@ class AsyncClient:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        try:
-            await self.close()
-        except PegelError as closing:
-            if error is None:
-                raise
-            error.add_note(f"and on closing the client: {closing}")
+        await leave_block(self.close, error, "the client")
 
     async def close(self) -> None:
         """Close the client's producers, consumers and queues, and then all connections.
 
-        Records are flushed, and members leave their groups. Each lock that this client still holds
-        passes to the next waiter.
+        Waits for buffered records and commits, as ``Producer.close`` and ``Consumer.close`` do.
+        While an exception is being handled, it waits about 5 seconds, and logs what is left.
+        Members leave their groups. Each lock that this client still holds passes to the next
+        waiter.
+
+        Raises:
+            PegelError: a record or a commit has failed, and no other call has reported that.
         """
         if self._closed:
             return
@@ -181,6 +182,7 @@ class AsyncClient:
             if isinstance(reader, Consumer):
                 reader._on_closing()
         async with AsyncExitStack() as last_first:
+            last_first.enter_context(ending(in_a_hurry=is_hurried()))
             last_first.push_async_callback(self._cluster.close)
             if self._heartbeat_runner is not None:
                 last_first.push_async_callback(self._heartbeat_runner.close)
@@ -191,13 +193,12 @@ class AsyncClient:
                     last_first.push_async_callback(reader.close)
 
     async def _close_together(self) -> None:
-        closing = [reader.close() for reader in list(self._readers)]
-        closing += [member._close_with_client() for member in list(self._other_members)]
-        closing += [producer._close_with_client() for producer in list(self._producers)]
+        # Producers come first, because their errors matter most.
+        closing = [producer._close_with_client() for producer in list(self._producers)]
         closing.append(unclosed.close_dropped(self._cluster))
-        for outcome in await asyncio.gather(*closing, return_exceptions=True):
-            if outcome is not None:
-                raise outcome
+        closing += [reader.close() for reader in list(self._readers)]
+        closing += [member._close_with_client() for member in list(self._other_members)]
+        raise_first(await asyncio.gather(*closing, return_exceptions=True))
 
     async def create_topic(
         self,

@@ -56,7 +56,8 @@ FACADES = (
         "sync/consumer.py", "Consumer", "consumer.consumer.Consumer", ("consumer/consumer.py",),
         "Reads records",
         "import threading\nfrom collections.abc import Iterator\n"
-        "from pegel.consumer.cursor import Reader\n",
+        "from pegel.consumer.cursor import Reader\n"
+        "from pegel.sync.forgotten import ConsumerWatch\n",
     ),
     Facade(
         "addons/queues/sync.py", "Queue", "addons.queues.queue.Queue", ("addons/queues/queue.py",),
@@ -186,10 +187,9 @@ BODIES = {
             return self._portal.call_within(timeout, self._inner.flush)
     ''',
     "Producer.close": '''
-        def close(self, timeout: float = _CLOSE_TIMEOUT) -> None:
+        def close(self, timeout: float | None = None) -> None:
             DOC
-            left = self._portal.finish(timeout)
-            return self._portal.call(self._inner.close(left))
+            return self._portal.portal.call(self._inner.close(timeout))
     ''',
     "Producer.__aexit__": '''
         def __exit__(
@@ -199,8 +199,7 @@ BODIES = {
             traceback: TracebackType | None,
         ) -> None:
             if not self._portal.foreign:  # in a fork's child, the block is still the parent's
-                self._portal.finish(_CLOSE_TIMEOUT)
-                self._portal.call(self._inner.__aexit__(kind, error, traceback))
+                self._portal.portal.call(self._inner.__aexit__(kind, error, traceback))
     ''',
     "Consumer.stop": '''
         def stop(self) -> None:
@@ -355,6 +354,9 @@ BODIES = {
             return self
     ''',
 }  # fmt: skip
+CONSUMER_ATTRIBUTES = """
+        self._lock = threading.Lock()
+        self._watch = ConsumerWatch(portal, inner)"""
 # Deprecated, and never in the synchronous client.
 LEFT_OUT = {"lender", "send_checked"}
 # The asynchronous object behind one that is given.
@@ -408,7 +410,7 @@ def _constants(facade: Facade) -> str:
         for node in ast.parse((CLIENT / source).read_text()).body:
             if isinstance(node, ast.Assign) and isinstance(node.targets[0], ast.Name):
                 name = node.targets[0].id
-                if name in {"Offsets", "_CLOSE_TIMEOUT"} and name in text:
+                if name == "Offsets" and name in text:
                     lines.append(ast.unparse(node))
     return "\n".join(lines)
 
@@ -506,7 +508,7 @@ def generate(facade: Facade) -> str:
             (
                 f"    def __init__(self, portal: {caller}, inner: {inner_type}) -> None:\n"
                 f"        self._portal, self._inner = {portal}, inner"
-                + ("\n        self._lock = threading.Lock()" if facade.name == "Consumer" else "")
+                + (CONSUMER_ATTRIBUTES if facade.name == "Consumer" else "")
             ),
         )
     alias = f" as Async{facade.name}" if facade.name != "Client" else ""

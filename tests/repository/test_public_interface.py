@@ -34,6 +34,7 @@ HARMLESS = {
     ],
     "only speed, or the time until something is given up, differs": [
         "commands: pegel bench clients --doing: default: *",
+        "members: *er.close: the default of timeout was *.0 and is None",
         "members: pegel.testing.*Cluster.*: the default of timeout was 1?.0 and is 60.0",
         "settings: broker replica.fetch.max.bytes: default: '1048576' became '4194304'",
     ],

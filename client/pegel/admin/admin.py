@@ -41,6 +41,7 @@ from pegel.admin.types import (
     PartitionDescription,
     ReplicaCheck,
     TopicDescription,
+    TopicList,
 )
 from pegel.admin.users import UserAdmin
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
@@ -207,11 +208,15 @@ class Admin(
                 "replication=…), for these brokers are older than defaults for them"
             ) from None
         try:
-            return _of_topic(name, response.topics, needs="create").topic_id
+            topic_id = _of_topic(name, response.topics, needs="create").topic_id
         except TopicExistsError:
             if not exist_ok:
                 raise
-        return (await self.describe_topic(name, timeout=timeout)).topic_id
+            topic_id = (await self.describe_topic(name, timeout=timeout)).topic_id
+        view = self._cluster.metadata.view
+        if name in view.topics and view.topics[name].topic_id != topic_id and not validate_only:
+            view.forget(name)  # another client has deleted the topic that this client knew
+        return topic_id
 
     async def delete_topic(self, name: str, *, timeout: float | None = None) -> None:
         """Delete a topic and its records.
@@ -258,11 +263,14 @@ class Admin(
     async def list_topics(
         self, *, internal: bool = False, timeout: float | None = None
     ) -> list[TopicDescription]:
-        """Return all topics, sorted by name; internal topics only if ``internal`` is set."""
+        """Return all topics, sorted by name; internal topics only if ``internal`` is set.
+
+        ``"orders" in topics`` tells whether the result has a topic of that name.
+        """
         wait = self._timeout(timeout)
         response = await self._cluster.metadata.fetch(None, timeout=wait)
         topics = [_describe(t) for t in response.topics if internal or not t.is_internal]
-        return sorted(topics, key=lambda t: t.name)
+        return TopicList(sorted(topics, key=lambda t: t.name))
 
     @soon_known
     async def describe_topic(

@@ -67,7 +67,9 @@ class RecordAdmin(AdminBase):
             errors: list[PegelError] = []
             metadata.want(tp.topic for tp in missing)
             for tp, offset in missing.items():
-                topic = await metadata.topic(tp.topic, timeout=left, needs="delete")
+                topic = await metadata.topic(
+                    tp.topic, timeout=left, needs="delete", partition=tp.partition
+                )
                 if not 0 <= tp.partition < len(topic.partitions):
                     count = len(topic.partitions)
                     raise TopicNotFoundError(no_partition(tp.topic, count, tp.partition))

@@ -360,7 +360,7 @@ class TransactionAdmin(AdminBase):
         found: dict[Endpoint, list[TopicPartition]] = defaultdict(list)
         metadata.want(tp.topic for tp in partitions)
         for tp in partitions:
-            await metadata.topic(tp.topic, timeout=wait, needs="read")
+            await metadata.topic(tp.topic, timeout=wait, needs="read", partition=tp.partition)
             leader = metadata.view.leader(*tp)
             if leader is None:
                 raise _leaderless(tp)

@@ -120,6 +120,15 @@ class TopicDescription:
         return len(self.partitions[0].replicas) if self.partitions else 0
 
 
+class TopicList(list[TopicDescription]):
+    """A list of topics, in which ``in`` also finds a topic by its name."""
+
+    def __contains__(self, wanted: object) -> bool:
+        if isinstance(wanted, str):
+            return any(topic.name == wanted for topic in self)
+        return super().__contains__(wanted)
+
+
 @dataclass(frozen=True, slots=True)
 class LogDirReplica:
     """One replica in a broker's log directory."""

@@ -111,7 +111,7 @@ class BatchFetcher:
         cluster, attempts = self._cluster, 0
         deadline = cluster.clock.monotonic() + self._timeout
         while start < end:
-            await cluster.metadata.topic(tp.topic, needs="read")
+            await cluster.metadata.topic(tp.topic, needs="read", partition=tp.partition)
             found = (await self.fetch({tp: Cursor(start)}, max_bytes=max_bytes))[tp]
             if isinstance(found, Fetched) and found.next.offset > start:
                 for batch in found.batches:

@@ -191,7 +191,7 @@ class BatchProducer:
         for tp, some in batches.items():
             if not some or results[tp].refusal:
                 continue
-            await self._cluster.metadata.topic(tp.topic, needs="write")
+            await self._cluster.metadata.topic(tp.topic, needs="write", partition=tp.partition)
             if (leader := self._cluster.metadata.view.leader(*tp)) is None:
                 raise broker_error(ErrorCode.LEADER_NOT_AVAILABLE, str(tp))
             sequence = self._sequences.get(tp, 0)

@@ -59,7 +59,6 @@ async def list_offsets(
     missing = dict(times)
     errors: dict[TopicPartition, PegelError] = {}
     attempts = 0
-    refreshed = False
     cluster.metadata.want(tp.topic for tp in missing)
     while missing:
         left = deadline - cluster.clock.monotonic()
@@ -67,12 +66,9 @@ async def list_offsets(
         for number, (tp, time) in enumerate(missing.items(), 1):
             if number % ELEMENTS_PER_TURN == 0:
                 await asyncio.sleep(0)
-            topic = await cluster.metadata.topic(tp.topic, timeout=max(0.001, left))
-            if tp.partition >= len(topic.partitions) and not refreshed:
-                # The topic may have new partitions since it was last described.
-                refreshed = True
-                await cluster.metadata.refresh(timeout=max(0.001, left))
-                topic = await cluster.metadata.topic(tp.topic, timeout=max(0.001, left))
+            topic = await cluster.metadata.topic(
+                tp.topic, timeout=max(0.001, left), partition=tp.partition
+            )
             if not 0 <= tp.partition < len(topic.partitions):
                 raise broker_error(
                     3, str(tp), f"the topic has {counted(len(topic.partitions), 'partition')}"

@@ -155,6 +155,7 @@ class Metadata:
         spent: float = 0.0,
         create: bool = False,
         needs: str = "describe",
+        partition: int = 0,
     ) -> Topic:
         """The topic, once it is known.
 
@@ -164,6 +165,8 @@ class Metadata:
             spent: the seconds of ``timeout`` that the caller has already used.
             create: let the broker create the topic, if auto-creation is enabled there.
             needs: the operation to name in the error if access is denied.
+            partition: if the cached topic lacks this partition, a broker is asked once more. The
+                caller has to check the result.
 
         Raises:
             TypeError: the name is not a string.
@@ -174,8 +177,9 @@ class Metadata:
             UnsupportedVersionError: all brokers are too old for this client.
         """
         known = self.view.topics.get(name)
-        if known is not None:
+        if known is not None and partition < len(known.partitions):
             return known
+        outdated = self._refreshing  # its response may predate the partition
         options = self._options
         total_timeout = options.request_timeout if timeout is None else timeout
         deadline = self._clock.monotonic() + total_timeout - spent
@@ -188,6 +192,7 @@ class Metadata:
             if create:
                 self._creating.add(name)
             error: PegelError | None = None
+            is_new = outdated is None or self._refreshing is not outdated
             try:
                 left = max(0.001, deadline - self._clock.monotonic())
                 await self.refresh(timeout=left, total_timeout=total_timeout)
@@ -195,7 +200,8 @@ class Metadata:
             except PegelError as caught:
                 error = caught
             known = self.view.topics.get(name)
-            if known is not None:
+            is_refreshed = is_new and error is None
+            if known is not None and (is_refreshed or partition < len(known.partitions)):
                 return known
             now = self._clock.monotonic()
             shut_out = isinstance(

@@ -270,7 +270,7 @@ async def read_batch(
     cluster: Cluster, tp: TopicPartition, offset: int, timeout: float
 ) -> BatchHeader | None:
     """The header of the batch at an offset; ``None`` if there is none, or no leader now."""
-    await cluster.metadata.topic(tp.topic, timeout=timeout, needs="read")
+    await cluster.metadata.topic(tp.topic, timeout=timeout, needs="read", partition=tp.partition)
     leader = cluster.metadata.view.leader(*tp)
     if leader is None:
         return None

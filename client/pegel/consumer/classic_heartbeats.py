@@ -55,14 +55,17 @@ class PollTimer:
         """The reader comes or goes."""
         self._last_poll = self._clock.monotonic()
 
+    def away_for(self) -> float:
+        """Seconds since the reader was last seen to ask for records."""
+        return 0.0 if self.polling else self._clock.monotonic() - self._last_poll
+
     def is_overdue(self) -> bool:
         """Whether the reader has been away for longer than allowed."""
         taken = self._progress.taken
         if taken != self._taken:  # single records, since the last heartbeat
             self._taken = taken
             self.touch()
-        away = self._clock.monotonic() - self._last_poll
-        return not self.polling and away > self.max_poll_interval
+        return self.away_for() > self.max_poll_interval
 
     @property
     def reason(self) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
@@ -43,6 +44,7 @@ from pegel.errors import (
 )
 from pegel.metrics import clients
 from pegel.runtime.deprecation import deprecated_plumbing
+from pegel.runtime.ending import SHORT_WAIT, is_hurried, leave_block
 from pegel.runtime.parsing.times import to_milliseconds
 from pegel.runtime.plurals import span
 from pegel.types import (
@@ -55,9 +57,10 @@ from pegel.types import (
     as_partition,
 )
 
+_log = logging.getLogger("pegel.consumer")
+
 # The default of ``auto.commit.interval.ms`` in Kafka's own consumer, in seconds.
 _COMMIT_INTERVAL = 5.0
-_CLOSE_TIMEOUT = 5.0
 # Seconds for which a read may wait for a backlog to be fetched, to return ``max_records``.
 _FILL_TIMEOUT = 0.5
 # How a call takes its records out of the buffer.
@@ -117,6 +120,7 @@ class Consumer(Generic[K, V]):
         self._departing = False
         self._request_timeout = cluster.options.request_timeout
         self._stopped = False
+        self._warned_of: set[str] = set()
         self._turns = LoopTurns(cluster.clock)
         self._committing: asyncio.TimerHandle | None = None  # while records are read singly
         self._batch_size = options.max_records if options.fill_batches else None
@@ -132,7 +136,7 @@ class Consumer(Generic[K, V]):
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        await self.close()
+        await leave_block(self.close, error, "the consumer")
 
     def _on_closing(self) -> None:
         """Decide on the commits that are held back; call this in the task that asks to close."""
@@ -164,6 +168,8 @@ class Consumer(Generic[K, V]):
         if origin is None:
             raise _StillOpeningError(f"the consumer did not find its start within {span(wait)}")
         found, starts = origin
+        # The look-ups have refreshed the metadata, and a topic may have other partitions now.
+        assigned = await find_partitions(metadata, self._topics.names, self._partitions, wait)
         watch = None
         if options.group is None and self._topics.patterns:
             watch = TopicWatch(self._cluster, self._topics, self._on_topics)
@@ -268,13 +274,20 @@ class Consumer(Generic[K, V]):
         """Whether ``stop`` was called: ``next_batch`` returns ``None`` from then on."""
         return self._stopped
 
-    async def close(self, timeout: float = _CLOSE_TIMEOUT) -> None:
+    async def close(self, timeout: float | None = None) -> None:
         """Stop reading; a group member commits what has been processed and leaves its group.
 
-        The record or batch currently being processed is not committed.
+        The record or batch currently being processed is not committed. ``on_revoked`` runs inside
+        this call, for as long as it needs.
 
-        Waits for the coordinator for at most ``timeout`` seconds. ``on_revoked`` runs inside this
-        call, for as long as it needs.
+        Args:
+            timeout: seconds to wait for the coordinator; a commit that fails is then only logged.
+                By default, the last commit may take the client's ``request_timeout``. While an
+                exception is being handled, the default is 5.
+
+        Raises:
+            PegelError: what has been processed could not be committed. If the reason is a
+                rebalance, that is only logged.
         """
         if self._closed:
             return
@@ -292,12 +305,37 @@ class Consumer(Generic[K, V]):
             self._watch.end()
         fetcher.close()
         if self._group is not None:
-            self._departing = True
+            await self._depart(self._group, timeout)
+
+    async def _depart(self, group: GroupSession | StandaloneGroup, timeout: float | None) -> None:
+        self._departing = True
+        try:
+            if timeout is None and not is_hurried():
+                await group.offsets.deliver_commits()
+        except asyncio.CancelledError:
+            timeout = 0.0
+            raise
+        finally:
+            timeout = SHORT_WAIT if timeout is None else timeout
             self._request_timeout = min(self._request_timeout, timeout)  # for calls in the hook
             try:
-                await self._group.close(timeout)
+                await group.close(timeout)
             finally:
                 self._departing = False
+
+    # -- for the synchronous client, if the program does not close the consumer
+
+    async def _close_dropped(self) -> None:
+        """Leave the group without callbacks, which have no thread of the program to run in."""
+        if isinstance(self._group, GroupSession):
+            self._group.drop_hooks()
+        await self.close(SHORT_WAIT)
+
+    async def _commit_at_exit(self) -> None:
+        """Wait for the automatic commits, but stay open for other ``atexit`` functions."""
+        if self._group is not None and not self._closed:
+            self._on_processed(self._progress.finished())
+            await self._group.offsets.flush_or_warn(SHORT_WAIT)
 
     @property
     def assignment(self) -> list[TopicPartition]:
@@ -816,11 +854,13 @@ class Consumer(Generic[K, V]):
 
         That includes records already fetched, and the rest of a batch that is being read record by
         record. The consumer stays in its group and keeps the partitions. Partitions that the group
-        has revoked are ignored.
+        has revoked are ignored. To pause all partitions, call ``pause(*consumer.assignment)``.
 
         Raises:
             KeyError: a partition that is not assigned.
         """
+        if not partitions:
+            self._warn_of_no_partitions("pause")
         for state in self._still_assigned(partitions):
             state.paused = True
             self._progress.interrupt(state)
@@ -833,10 +873,24 @@ class Consumer(Generic[K, V]):
         Raises:
             KeyError: a partition that is not assigned.
         """
+        states = self._subscription.states.values()
+        if not partitions and states and all(state.paused for state in states):
+            self._warn_of_no_partitions("resume")
         for state in self._still_assigned(partitions):
             state.paused, state.stopped = False, None
             if self._buffer is not None:
                 self._buffer.resume(state.topic_partition)
+
+    def _warn_of_no_partitions(self, method: str) -> None:
+        """Warn once. "None" cannot mean "all", because programs pass lists that may be empty."""
+        if method not in self._warned_of:
+            self._warned_of.add(method)
+            _log.warning(
+                "%s() without partitions does nothing; for all of them, call "
+                "%s(*consumer.assignment)",
+                method,
+                method,
+            )
 
     def assign(self, partitions: Iterable[TopicPartition | tuple[str, int]]) -> None:
         """Read exactly these partitions from now on; those already assigned keep their positions.

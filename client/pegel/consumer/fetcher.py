@@ -438,7 +438,13 @@ class Fetcher:
             for data in topic.partitions:
                 tp = TopicPartition(name, data.partition_index)
                 state = self._subscription.states.get(tp)
-                if state is not None and node.generations.get(tp) == state.fetch_generation:
+                if state is None or tp not in node.generations:
+                    continue
+                if not data.error_code:  # even after a seek, because a session sends only changes
+                    state.high_watermark = data.high_watermark
+                    state.last_stable_offset = data.last_stable_offset
+                    state.log_start_offset = data.log_start_offset
+                if node.generations[tp] == state.fetch_generation:
                     self._on_partition(state, data, endpoints, now)
         self.wake()
 
@@ -464,9 +470,6 @@ class Fetcher:
         if data.error_code:
             self._on_error(state, data, endpoints, now)
             return
-        state.high_watermark = data.high_watermark
-        state.last_stable_offset = data.last_stable_offset
-        state.log_start_offset = data.log_start_offset
         if data.diverging_epoch.end_offset >= 0:
             self.positions.on_truncated(state, data.diverging_epoch.end_offset)
             return

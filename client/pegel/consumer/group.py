@@ -27,7 +27,8 @@ from pegel.consumer.classic_member import ClassicMember
 from pegel.consumer.fetcher import Fetcher
 from pegel.consumer.group_offsets import NewOffsets
 from pegel.consumer.group_protocol import NO_GENERATION
-from pegel.consumer.hooks import Hook, ReaderWork, RebalanceCallbacks, call_hook
+from pegel.consumer.hooks import Hook, ReaderWork, RebalanceCallbacks
+from pegel.consumer.idle_members import LocalMember
 from pegel.consumer.member import Member, MemberContext
 from pegel.consumer.member_steps import Fail, MemberState, Revoke, Take, UseClassic, Wait, without
 from pegel.consumer.modern_heartbeats import fits
@@ -51,7 +52,7 @@ _FEATURE = "group.version"  # finalized at 1 or more: all brokers know the consu
 _TRANSACTION_GRACE = 10.0
 _CANCELLED = (
     "on_revoked was cancelled with the read that ran it, and may not have stored its records; "
-    "open a new consumer to read them again, and use next_batch(timeout=…) to limit a wait"
+    "open a new consumer to read them again"
 )
 
 
@@ -120,13 +121,15 @@ class GroupSession:
         self.is_in_hook = False
         self._has_parting_failed = False  # ``on_revoked`` or ``on_lost``, since the last read
         self._is_cancellation_unreported = False  # of ``on_revoked``
-        self.reader_work = ReaderWork(self._wake_reader)
+        self.reader_work = ReaderWork(self._wake_reader, options.max_poll_interval)
         self._unannounced: list[TopicPartition] = []  # assigned, and waiting for ``on_assigned``
         self._task: asyncio.Task[None] | None = None
         self._has_begun = False
         self._joined_as: tuple[str, int] | None = None  # member id, and earlier memberships
         self._crash: PegelError | None = None
         self._ended = False
+        where = cluster.metadata.view.cluster_id, options.group
+        self._local_member = LocalMember(where, subscription, self._reader)
 
     def start(self) -> None:
         """Join in the background."""
@@ -248,12 +251,17 @@ class GroupSession:
 
     # -- leaving
 
+    def drop_hooks(self) -> None:
+        """Call no more rebalance callbacks."""
+        self._hooks = RebalanceCallbacks()
+
     async def close(self, timeout: float) -> None:
         """Commit what was processed, revoke all partitions, and leave.
 
         That takes at most ``timeout`` seconds, and the time of the user's hook.
         """
         self._member.fall_silent()
+        self._local_member.end()
         try:
             await self.reader_work.wait_for_other_caller(timeout)
             if self._options.commit == "batch":
@@ -505,7 +513,7 @@ class GroupSession:
             return
         self.is_in_hook = True
         try:
-            await call_hook(name, hook, partitions)
+            await self.reader_work.call_hook(name, hook, partitions)
         finally:
             self.is_in_hook = False
 

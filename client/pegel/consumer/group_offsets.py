@@ -33,6 +33,7 @@ from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.consumer.topic_ids import SendCommit, TopicIds, commit_unless_deleted, is_deleted
 from pegel.errors import NoOffsetError, PegelError
 from pegel.runtime.caller import has_failed, has_finished
+from pegel.runtime.ending import explained_wait
 from pegel.runtime.limited_log import LimitedLog, some
 from pegel.types import CommittedOffset, TopicPartition
 
@@ -146,7 +147,7 @@ class GroupOffsets:
         if chosen:
             self._log_starts({state.topic_partition: start for state, start in chosen})
             try:
-                await self._flush_or_warn(timeout)  # the first record may crash the program
+                await self.flush_or_warn(timeout)  # the first record may crash the program
             finally:
                 for state, start in chosen:
                     if state.needs_start:
@@ -365,7 +366,20 @@ class GroupOffsets:
         if self._auto is not None:
             await self._auto.flush(timeout)
 
-    async def _flush_or_warn(self, timeout: float) -> None:
+    async def deliver_commits(self) -> None:
+        """At a normal end: wait for the automatic commits for as long as a commit may take.
+
+        Raises:
+            PegelError: not committed, for another reason than a rebalance.
+        """
+        if self._auto is not None:
+            limit = self._cluster.options.request_timeout
+            what = f"the last commit of group {self._coordinator.name!r}"
+            with explained_wait(lambda: f"{what}: its coordinator does not respond", limit):
+                await self._auto.deliver(limit)
+
+    async def flush_or_warn(self, timeout: float) -> None:
+        """Wait for the automatic commits; a failure is logged."""
         try:
             await self.flush(timeout)
         except PegelError as error:
@@ -373,7 +387,7 @@ class GroupOffsets:
 
     async def hand_over(self, timeout: float) -> None:
         """Commit what the partitions' next owners need; a failure is logged."""
-        await self._flush_or_warn(timeout)
+        await self.flush_or_warn(timeout)
         try:
             if self._unsaved_starts and (
                 self._uses_transactions or await self._all_committed(timeout / 2)

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
-from pegel.runtime.caller import Caller, current_caller
+from pegel.runtime.caller import Caller, acting_for, current_caller
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
@@ -31,10 +31,12 @@ class ReaderWork:
 
     Args:
         wake: wakes a reader that is waiting in a call.
+        patience: seconds for which a cancelled reader waits for the hook that it has begun.
     """
 
-    def __init__(self, wake: Callable[[], None]) -> None:
-        self._wake = wake
+    def __init__(self, wake: Callable[[], None], patience: float) -> None:
+        self._wake, self._patience = wake, patience
+        self._cancellation: asyncio.CancelledError | None = None
         self._ended = asyncio.Event()
         self._runner: Caller = None
         self.due: Callable[[], Awaitable[None]] | None = None
@@ -50,7 +52,7 @@ class ReaderWork:
             self.due = None
 
     async def run(self) -> None:
-        """Do the work that is due, in the current task."""
+        """Do the work that is due, in the current task. A cancellation waits for its end."""
         work, self.due = self.due, None
         assert work is not None
         self._runner = current_caller()
@@ -59,6 +61,9 @@ class ReaderWork:
         finally:
             self._runner = None
             self._ended.set()
+            cancellation, self._cancellation = self._cancellation, None
+        if cancellation is not None:
+            raise cancellation
 
     async def wait_for_other_caller(self, timeout: float) -> None:
         """Give another thread or task ``timeout`` seconds to end the work that it has begun."""
@@ -67,25 +72,52 @@ class ReaderWork:
                 async with asyncio.timeout(timeout):
                     await self._ended.wait()
 
+    async def call_hook(self, name: str, hook: Hook, partitions: Sequence[TopicPartition]) -> None:
+        """Call a hook, and raise its error in a form that the reader's loop cannot miss."""
+        task = asyncio.current_task()
+        assert task is not None
+        cancellations = task.cancelling()
+        try:
+            result = hook(list(partitions))
+            if inspect.isawaitable(result):
+                # A thread that Ctrl-C has interrupted goes on at once, so its hook has to stop.
+                is_read = isinstance(self._runner, asyncio.Task)
+                await (self._to_its_end(result) if is_read else result)
+        except (asyncio.CancelledError, StopIteration, StopAsyncIteration) as error:
+            if task.cancelling() > cancellations:
+                _log.warning("%s was cancelled with the call that ran it", name)
+                raise
+            # Raised as they are, these would end the reader's loop without a word.
+            raise RuntimeError(
+                f"{name} raised {type(error).__name__}; catch that in the callback"
+            ) from error
 
-async def call_hook(name: str, hook: Hook, partitions: Sequence[TopicPartition]) -> None:
-    """Call a hook, and raise its error in a form that the reader's loop cannot miss."""
-    task = asyncio.current_task()
-    assert task is not None
-    cancellations = task.cancelling()
+    async def _to_its_end(self, hook: Awaitable[None]) -> None:
+        """Await a hook even if the reader is cancelled, as by ``asyncio.wait_for``.
+
+        The hook needs a task of its own for that: in the reader's task, its own timeouts could not
+        be told from the reader's. The reader waits, so that the hook never runs beside it.
+        """
+        loop = asyncio.get_running_loop()
+        task = loop.create_task(_failure_of(hook), name="rebalance callback")
+        limit: asyncio.TimerHandle | None = None
+        with acting_for(self._runner, task):
+            while not task.done():
+                try:
+                    await asyncio.wait([task])
+                except asyncio.CancelledError as cancellation:
+                    self._cancellation = cancellation
+                    limit = limit or loop.call_later(self._patience, task.cancel)
+        if limit is not None:
+            limit.cancel()
+        if (failure := task.result()) is not None:
+            raise failure
+
+
+async def _failure_of(hook: Awaitable[None]) -> BaseException | None:
+    """Return the hook's exception, because SystemExit in a task would bypass the reader."""
     try:
-        result = hook(list(partitions))
-        if inspect.isawaitable(result):
-            await result
-    except (asyncio.CancelledError, StopIteration, StopAsyncIteration) as error:
-        if task.cancelling() > cancellations:
-            _log.warning(
-                "%s was cancelled with the call that ran it; next_batch(timeout=…) limits a "
-                "wait without cancelling callbacks",
-                name,
-            )
-            raise
-        # Raised as they are, these would end the reader's loop without a word.
-        raise RuntimeError(
-            f"{name} raised {type(error).__name__}; catch that in the callback"
-        ) from error
+        await hook
+    except (Exception, SystemExit, KeyboardInterrupt) as error:
+        return error
+    return None

@@ -29,6 +29,7 @@ from pegel.protocol.messages.offset_fetch import (
 )
 from pegel.protocol.messages.txn_offset_commit import TxnOffsetCommitResponse
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import BroadcastEvent
 from pegel.types import CommittedOffset, TopicPartition, as_partition
 
 _log = logging.getLogger("pegel.consumer")
@@ -292,6 +293,9 @@ class AutoCommit:
         self._not_before = 0.0  # loop time
         self._is_awaited = asyncio.Event()
         self._closed = False
+        # Why the latest commit has failed, if it has.
+        self._failure: PegelError | None = None
+        self._attempted = BroadcastEvent()
 
     def finished(self, tp: TopicPartition, committed: CommittedOffset) -> None:
         """Everything before ``committed`` has been processed."""
@@ -323,6 +327,26 @@ class AutoCommit:
         except TimeoutError:
             raise not_in_time(timeout) from None
 
+    async def deliver(self, timeout: float) -> None:
+        """Wait for the commits that are due, unless the group refuses one because it rebalances.
+
+        A closing member must not delay a rebalance, in which records may be repeated anyway.
+
+        Raises:
+            PegelError: a commit has failed for another reason, or not in ``timeout`` seconds.
+        """
+        if self._task is None:
+            return
+        self._is_awaited.set()
+        try:
+            async with asyncio.timeout(timeout):
+                while self._task is not None and not isinstance(self._failure, CommitFailedError):
+                    await self._attempted.wait()
+        except TimeoutError:
+            raise not_in_time(timeout) from self._failure
+        if self._failure is not None and not isinstance(self._failure, CommitFailedError):
+            raise self._failure
+
     async def close(self) -> None:
         self._closed = True
         if self._task is not None:
@@ -331,6 +355,7 @@ class AutoCommit:
 
     def _start(self) -> None:
         if self._finished and self._task is None and not self._closed:
+            self._failure = None
             self._task = asyncio.get_running_loop().create_task(self._run())
 
     async def _run(self) -> None:
@@ -339,7 +364,10 @@ class AutoCommit:
                 await self._keep_gap()
                 try:
                     await self._commit_finished()
+                    self._failure = None
                 except PegelError as error:
+                    self._failure = error
+                    self._attempted.notify_all()
                     if not error.retriable:
                         self._give_up(error)
                         return
@@ -347,6 +375,7 @@ class AutoCommit:
         finally:
             self._task = None
             self._is_awaited.clear()
+            self._attempted.notify_all()
 
     async def _keep_gap(self) -> None:
         loop = asyncio.get_running_loop()

@@ -347,7 +347,11 @@ async def find_partitions(
         found += [TopicPartition(name, p.index) for p in topic.partitions]
     for tp in partitions:
         topic = await metadata.topic(
-            tp.topic, timeout=timeout, spent=loop.time() - began, needs="read"
+            tp.topic,
+            timeout=timeout,
+            spent=loop.time() - began,
+            needs="read",
+            partition=tp.partition,
         )
         if not 0 <= tp.partition < len(topic.partitions):
             raise ValueError(no_partition(tp.topic, len(topic.partitions), tp.partition))

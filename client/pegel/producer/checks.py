@@ -142,6 +142,18 @@ def check_columns(
             raise ValueError(f"{len(values)} values, but {len(column)} {name}")
 
 
+def lacks_partition(count: int, partition: int | None) -> bool:
+    """Whether a record names a partition that is not among the ``count`` known ones.
+
+    Raises:
+        TypeError: the partition is not an int.
+    """
+    if partition is None:
+        return False
+    check_partition_number(partition)
+    return not 0 <= partition < count
+
+
 def check_partition(topic: str, partition: int, count: int) -> None:
     check_partition_number(partition)
     if not 0 <= partition < count:

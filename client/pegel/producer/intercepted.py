@@ -9,7 +9,7 @@ from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
 from pegel.config import ProducerOptions
 from pegel.producer.batch import Delivery, ManyDelivery, OnDelivery
-from pegel.producer.checks import as_column, check_columns, check_partition
+from pegel.producer.checks import as_column, check_columns
 from pegel.producer.interceptors import Intercepted, Interceptors, ProducerInterceptor
 from pegel.producer.producer import Producer
 from pegel.producer.row import Row
@@ -113,9 +113,8 @@ class InterceptedProducer(Producer[K, V]):
         try:
             await self._fill(row, sent, wait)
             transaction = self._transaction()
-            async with self._turn(topic, row.sizes, ends - self._loop.time()) as count:
-                for chosen in {p for p in row.partitions if p is not None}:
-                    check_partition(topic, chosen, count)
+            chosen = dict.fromkeys(row.partitions)
+            async with self._turn(topic, row.sizes, ends - self._loop.time(), chosen) as count:
                 await self._append_row(row, count, ends, transaction)
         except BaseException as error:
             for one in row.tell():

@@ -55,6 +55,9 @@ _FIELDS = {
     "value_base64",
     "headers",
 }
+ONE_PER_LINE = (
+    "to get one line for each element of an array, use jq -c '.[]' (for objects, jq -c .)"
+)
 # Takes lines, and how many came before them. Raises WrongLineError.
 Split = Callable[[list[bytes], int], Columns]
 
@@ -123,7 +126,9 @@ class JsonLines:
                 values.append(_field(record, "value"))
                 headers.append((*_headers(record.get("headers")), *self._headers))
             except (ValueError, TypeError, binascii.Error) as error:
-                raise WrongLineError(number, f"is not a record in JSON: {error}") from None
+                raise WrongLineError(
+                    number, f"is not a record in JSON: {error}{_advice(line)}"
+                ) from None
         return Columns(
             values,
             keys if any(key is not None for key in keys) else None,
@@ -131,6 +136,24 @@ class JsonLines:
             partitions if any(p is not None for p in partitions) else None,
             timestamps if any(t is not None for t in timestamps) else None,
         )
+
+
+def begins_indented_json(line: bytes) -> bool:
+    """Whether ``line`` looks like the first of a JSON document that has several lines."""
+    return b"".join(line[:100].split()) in {b"[", b"{", b"[{"}
+
+
+def _advice(line: bytes) -> str:
+    """What to do about JSON that was not meant to describe a record."""
+    if begins_indented_json(line) or line.lstrip().startswith(b"["):
+        return f"; {ONE_PER_LINE}, and leave out --json-lines"
+    try:
+        found = json.loads(line)
+    except (ValueError, RecursionError):
+        return ""
+    if isinstance(found, dict) and found and found.keys() <= _FIELDS:
+        return ""
+    return "; to write each line as a record's value, leave out --json-lines"
 
 
 def _text(line: bytes) -> str:

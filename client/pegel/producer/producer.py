@@ -4,7 +4,15 @@ from __future__ import annotations
 
 import asyncio
 from array import array
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import (
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Collection,
+    Iterable,
+    Mapping,
+    Sequence,
+)
 from contextlib import asynccontextmanager, suppress
 from contextvars import copy_context
 from functools import partial
@@ -37,6 +45,7 @@ from pegel.producer.checks import (
     check_columns,
     check_partition,
     check_timestamps,
+    lacks_partition,
     record_size,
     record_sizes,
 )
@@ -49,10 +58,12 @@ from pegel.producer.transaction import Transaction
 from pegel.producer.transactor import Transactor
 from pegel.runtime.caller import is_caller_failing
 from pegel.runtime.deprecation import deprecated, deprecated_plumbing
+from pegel.runtime.ending import SHORT_WAIT, explained_wait, is_hurried, leave_block
 from pegel.runtime.plurals import span
 from pegel.types import Headers, K, RecordMetadata, SendResult, V
 
-_CLOSE_TIMEOUT = 10.0
+# Seconds for which closing waits after an exception, and for the abort of an open transaction.
+_HURRIED_CLOSE = 2 * SHORT_WAIT
 
 
 @deprecated_plumbing(
@@ -104,6 +115,8 @@ class Producer(Generic[K, V]):
         self._loop_runs = self._loop.is_running
         self._appender = RecordAppender(cluster, self._sender, int(options.batch_bytes))
         self._closed = False
+        # Takes the last records from the synchronous client's other threads.
+        self._finish_arriving: Callable[[], Awaitable[None]] | None = None
         self._is_done = False  # closed, and not because of an exception
         unclosed.watch(self._sender)
 
@@ -126,15 +139,7 @@ class Producer(Generic[K, V]):
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        if error is None:
-            await self.close()
-        else:  # the body failed: flush what it sent, but raise its own error
-            try:
-                await self.close()
-            except PegelError as closing:
-                if closing is error:
-                    return
-                error.add_note(f"and on closing the producer: {closing}")
+        await leave_block(self.close, error, "the producer")
 
     async def send(
         self,
@@ -297,9 +302,7 @@ class Producer(Generic[K, V]):
         if known is None or self._closed or self._lookups.hold(topic):
             return None
         count = len(known.partitions)
-        if partition is not None:
-            check_partition(topic, partition, count)
-        if not self._sender.memory.try_acquire(size):
+        if lacks_partition(count, partition) or not self._sender.memory.try_acquire(size):
             return None
         return self._appender.put_one(record, size, count)
 
@@ -309,9 +312,7 @@ class Producer(Generic[K, V]):
         wait = self._options.delivery_timeout if ends is None else ends - self._loop.time()
         ends = self._loop.time() + wait
         transaction = self._transaction()
-        count = await self._partitions(topic, wait)
-        if partition is not None:
-            check_partition(topic, partition, count)
+        count = await self._partitions(topic, wait, partition)
         sender = self._sender
         if not sender.memory.try_acquire(size):
             await sender.wait_for_memory(size, ends - self._loop.time())
@@ -420,10 +421,10 @@ class Producer(Generic[K, V]):
         converts = self._converts and not is_serialized
         check = partial(self._checked, topic, values, keys, headers, timestamps, converts=converts)
         few = await check() if len(values) <= AT_ONCE else None
-        async with self._turn(topic, None if few is None else few.sizes, wait) as count:
+        async with self._turn(
+            topic, None if few is None else few.sizes, wait, [partition]
+        ) as count:
             records = few or await check()
-            if partition is not None:
-                check_partition(topic, partition, count)
             groups: Mapping[int | None, Sequence[int]] = {partition: range(len(values))}
             if partition is None and records.keys is not None:
                 groups = await self._appender.by_keys(records.keys, count)
@@ -467,7 +468,11 @@ class Producer(Generic[K, V]):
 
     @asynccontextmanager
     async def _turn(
-        self, topic: str, sizes: Sequence[int] | None, timeout: float
+        self,
+        topic: str,
+        sizes: Sequence[int] | None,
+        timeout: float,
+        chosen: Collection[int | None],
     ) -> AsyncIterator[int]:
         """Enter a block that puts records into batches; yield the topic's partition count.
 
@@ -475,6 +480,10 @@ class Producer(Generic[K, V]):
 
         Args:
             sizes: the sizes of the records; ``None`` if they are not known yet.
+            chosen: the partitions that the records name.
+
+        Raises:
+            ValueError: the topic lacks one of them.
         """
         count = self._partitions_now(topic)
         size = inf if sizes is None or len(sizes) > AT_ONCE else sum(sizes)
@@ -482,12 +491,26 @@ class Producer(Generic[K, V]):
             count is not None
             and not self._lookups.hold(topic)
             and self._sender.memory.has_room(size)
+            and not any(lacks_partition(count, partition) for partition in chosen)
         ):
             yield count
         else:
             self._reservations.end_all()
-            async with self._lookups.turn(topic, timeout) as known:
-                yield len(self._view.topics.get(topic, known).partitions)  # it may have grown
+            deadline = self._loop.time() + timeout
+            async with self._lookups.turn(topic, timeout) as found:
+                count = len(self._view.topics.get(topic, found).partitions)  # it may have grown
+                for partition in chosen:
+                    if partition is not None and lacks_partition(count, partition):
+                        left = deadline - self._loop.time()
+                        count = await self._count_again(topic, partition, left)
+                yield count
+
+    async def _count_again(self, topic: str, partition: int, timeout: float) -> int:
+        """Ask a broker for the partition count; raise ValueError if ``partition`` is not there."""
+        metadata = self._cluster.metadata
+        found = await metadata.topic(topic, timeout=timeout, needs="write", partition=partition)
+        check_partition(topic, partition, len(found.partitions))
+        return len(found.partitions)
 
     # -- for the synchronous client, whose records come from another thread
 
@@ -526,18 +549,25 @@ class Producer(Generic[K, V]):
         count = self._partitions_now(topic)
         return None if count is None else self._keys.partition(key, count)
 
-    def _watch_arriving(self, count: Callable[[], int]) -> None:
-        """Register ``count``, which returns how many records another thread has yet to pass on."""
-        self._sender.arriving = count
+    def _watch_arriving(
+        self, count: Callable[[], int], finish: Callable[[], Awaitable[None]] | None = None
+    ) -> None:
+        """Register the records that another thread has yet to pass on.
 
-    async def _look_up(self, topic: str) -> int:
+        Args:
+            count: returns how many there are.
+            finish: accepts no more, and passes on the rest; if it is cancelled, the rest fail.
+        """
+        self._sender.arriving, self._finish_arriving = count, finish
+
+    async def _look_up(self, topic: str, partition: int | None = None) -> int:
         """How many partitions a topic has, waiting for that if necessary.
 
         Raises:
-            TopicNotFoundError, ClosedError, TransactionError.
+            TopicNotFoundError, ClosedError, TransactionError. ValueError: no such ``partition``.
         """
         self._transaction()
-        return await self._partitions(topic, self._options.delivery_timeout)
+        return await self._partitions(topic, self._options.delivery_timeout, partition)
 
     async def _put_row(self, row: Row) -> None:
         """Put the records of ``row`` into batches, and store their places in ``row``.
@@ -547,7 +577,8 @@ class Producer(Generic[K, V]):
         """
         ends = self._loop.time() + self._delivery_timeout
         transaction = self._transaction()
-        count = await self._partitions(row.topic, self._delivery_timeout)
+        unchecked = row.partitions[0] if row.partition_count is None and row.partitions else None
+        count = await self._partitions(row.topic, self._delivery_timeout, unchecked)
         await self._append_row(row, count, ends, transaction)
 
     async def _append_row(self, row: Row, count: int, deadline: float, transaction: int) -> None:
@@ -591,45 +622,67 @@ class Producer(Generic[K, V]):
             ) from None
         self._raise_lost()
 
-    async def close(self, timeout: float = _CLOSE_TIMEOUT) -> None:
-        """Flush for at most ``timeout`` seconds; records not acknowledged by then fail.
+    async def close(self, timeout: float | None = None) -> None:
+        """Wait until every record has been acknowledged or has failed, and stop.
 
         An open transaction is aborted.
+
+        Args:
+            timeout: seconds after which the remaining records fail. The default is the producer's
+                ``delivery_timeout``, or 10 while an exception is being handled.
 
         Raises:
             PegelError: as ``flush``.
         """
         if self._closed:
             return
-        self._closed, self._is_done = True, not is_caller_failing()
-        self._sender.reservations.end_all()
+        if timeout is None:
+            timeout = _HURRIED_CLOSE if is_hurried() else self._sender.longest_wait
+        self._is_done = not is_caller_failing()
         try:
-            async with asyncio.timeout(timeout):
-                if self._transactor is not None:
-                    await self._transactor.close()
-                await self._sender.flush()
+            with explained_wait(partial(unclosed.describe_backlog, self._sender), timeout):
+                async with asyncio.timeout(timeout):
+                    await self._deliver_rest()
         except TimeoutError:
             pass  # reported by the errors of the records themselves
         except asyncio.CancelledError:
             unclosed.give_up(self._sender)
             raise
         finally:
+            self._closed = True
             self._sender.close()
             unclosed.forget(self._sender)
         self._raise_lost()
 
+    async def _deliver_rest(self) -> None:
+        if self._finish_arriving is not None:
+            await self._finish_arriving()
+        self._closed = True
+        self._sender.reservations.end_all()
+        if self._transactor is not None:
+            await self._transactor.close(_HURRIED_CLOSE)
+        await self._sender.flush()
+
     async def _close_with_client(self) -> None:
-        """Close a producer that may have been forgotten, and log any undelivered records."""
+        """Close a producer that may have been forgotten. Until then, callbacks can still send."""
         if self._closed:
             return
-        is_finished = False
+        in_a_hurry = is_hurried()
+        deadline = self._loop.time() + (SHORT_WAIT if in_a_hurry else self._sender.longest_wait)
         try:
-            is_finished = await unclosed.finish(self._sender)
-        finally:  # even if the caller is cancelled
-            if not is_finished:
-                with suppress(PegelError):
-                    await self.close(timeout=0)
-        await self.close()
+            await unclosed.drain(self._sender, deadline - self._loop.time())
+        except asyncio.CancelledError:
+            await self._abandon()
+            raise
+        if in_a_hurry and unclosed.left(self._sender):
+            await self._abandon()
+        await self.close(None if in_a_hurry else max(0.0, deadline - self._loop.time()))
+
+    async def _abandon(self) -> None:
+        """Close at once, and log the undelivered records instead of raising their error."""
+        unclosed.give_up(self._sender)
+        with suppress(PegelError):
+            await self.close(timeout=0)
 
     # Transactions
 
@@ -719,13 +772,7 @@ class Producer(Generic[K, V]):
 
     def obstacle(self) -> str:
         """What unacknowledged records are waiting for, in one line; "" if nothing is wrong."""
-        waiting = [queue for queue in self._sender.queues.values() if not queue.idle]
-        for queue in waiting:
-            nobody = self._view.no_leader(queue.topic, queue.partition)
-            if nobody is not None:
-                return f"{queue.topic}-{queue.partition} has {nobody}"
-        errors = [queue.last_error for queue in waiting if queue.last_error is not None]
-        return str(next(iter(errors), None) or self._sender.last_error or "")
+        return self._sender.obstacle()
 
     def is_throttled(self) -> bool:
         """Whether a broker is throttling this client because it exceeds its quota."""
@@ -736,14 +783,16 @@ class Producer(Generic[K, V]):
         if error is not None:
             raise error
 
-    async def _partitions(self, topic: str, timeout: float) -> int:
+    async def _partitions(self, topic: str, timeout: float, partition: int | None) -> int:
+        """Return the topic's partition count; raise ValueError if it lacks ``partition``."""
         if self._closed:
             raise ClosedError("the producer is closed")
         known = self._view.topics.get(topic)
-        if known is None or self._lookups.hold(topic):
-            found = await self._lookups.wait(topic, timeout)
-            known = self._view.topics.get(topic, found)  # it may have grown meanwhile
-        return len(known.partitions)
+        count = 0 if known is None else len(known.partitions)
+        if count and not self._lookups.hold(topic) and not lacks_partition(count, partition):
+            return count
+        async with self._turn(topic, None, timeout, [partition]) as count:
+            return count
 
 
 def _no_serializer(topic: str, waited: float) -> PegelError:

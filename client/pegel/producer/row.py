@@ -30,7 +30,7 @@ class Row:
     All columns but ``values`` and ``sizes`` are sparse until ``close``; see ``sparse_columns``.
 
     Attributes:
-        partition_count: ``None``: not known yet, and no record names its partition.
+        partition_count: ``None``: not known yet; only a single record may then name a partition.
         timestamp: of the records that have none of their own, in milliseconds.
         ends: until this time, on the clock of whoever fills it, the row may grow.
         sizes: upper bounds of the encoded sizes, in bytes.

@@ -249,11 +249,28 @@ class Sender:
         """Whether a broker is throttling this client because it exceeds its quota."""
         return any(broker.not_before > self._now() for broker in self._brokers.values())
 
+    def obstacle(self) -> str:
+        """What unacknowledged records are waiting for, in one line; "" if nothing is wrong."""
+        waiting = [queue for queue in self.queues.values() if not queue.idle]
+        for queue in waiting:
+            nobody = self._view.no_leader(queue.topic, queue.partition)
+            if nobody is not None:
+                return f"{queue.topic}-{queue.partition} has {nobody}"
+        errors = [queue.last_error for queue in waiting if queue.last_error is not None]
+        return str(next(iter(errors), None) or self.last_error or "")
+
+    @property
+    def longest_wait(self) -> float:
+        """Seconds within which every batch that exists now is acknowledged, or fails by itself."""
+        return self._delivery_timeout + 3 * _WATCH_INTERVAL
+
     def belongs_to(self, cluster: Cluster) -> bool:
         return self._cluster is cluster
 
     def close(self) -> None:
         """Fail all remaining batches and stop."""
+        if self._closed:
+            return
         self._closed = True
         self._cluster.metadata.unlisten(self._on_metadata)
         for handle in (self._timer, self._watch):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import weakref
 from collections.abc import Coroutine, Mapping
 from contextlib import suppress
@@ -44,7 +45,10 @@ from pegel.protocol.messages.txn_offset_commit import (
     TxnOffsetCommitRequestTopic,
     TxnOffsetCommitResponse,
 )
+from pegel.runtime.ending import is_hurried
 from pegel.types import CommittedOffset, TopicPartition
+
+_log = logging.getLogger("pegel.producer")
 
 _FEATURE = "transaction.version"
 # Later versions of AddPartitionsToTxn are for brokers only.
@@ -217,12 +221,22 @@ class Transactor:
         self._core.abort()
         await self._to_its_end(self._abort())
 
-    async def close(self) -> None:
-        """Abort an open transaction; even if that fails, nobody will commit it."""
+    async def close(self, abort_timeout: float) -> None:
+        """Wait for a commit, or abort an open transaction; if that fails, nobody will commit it.
+
+        Raises:
+            TimeoutError: the abort takes more than ``abort_timeout`` seconds.
+        """
         await self.rest()
         if self._core.phase is Phase.OPEN:
+            if not is_hurried():
+                _log.warning(
+                    "the producer was closed in an open transaction, which is aborted; call "
+                    "commit_transaction() first to keep its records"
+                )
             with suppress(PegelError):
-                await self.abort()
+                async with asyncio.timeout(abort_timeout):
+                    await self.abort()
 
     async def rest(self) -> None:
         """Return when no transaction is being committed or aborted.

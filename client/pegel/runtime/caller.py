@@ -9,6 +9,8 @@ from __future__ import annotations
 import asyncio
 import sys
 import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import partial
 from typing import Any, cast
@@ -19,6 +21,8 @@ Caller = threading.Thread | asyncio.Task[object] | None
 calling_thread: ContextVar[threading.Thread | None] = ContextVar("calling_thread", default=None)
 # Whether that thread is handling an exception.
 caller_fails: ContextVar[bool] = ContextVar("caller_fails", default=False)
+# For each task that acts for another caller, that caller.
+_principals: dict[Caller, Caller] = {}
 
 
 def is_caller_failing() -> bool:
@@ -27,7 +31,18 @@ def is_caller_failing() -> bool:
 
 
 def current_caller() -> Caller:
-    return calling_thread.get() or calling_task()
+    caller = calling_thread.get() or calling_task()
+    return _principals.get(caller, caller)
+
+
+@contextmanager
+def acting_for(caller: Caller, task: asyncio.Task[Any]) -> Iterator[None]:
+    """Within the block, calls from ``task`` count as those of ``caller``, which waits for it."""
+    _principals[task] = caller
+    try:
+        yield
+    finally:
+        del _principals[task]
 
 
 def has_failed(caller: Caller) -> bool:

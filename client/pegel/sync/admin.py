@@ -114,7 +114,10 @@ class Admin:
     def list_topics(
         self, *, internal: bool = False, timeout: float | None = None
     ) -> list[TopicDescription]:
-        """Return all topics, sorted by name; internal topics only if ``internal`` is set."""
+        """Return all topics, sorted by name; internal topics only if ``internal`` is set.
+
+        ``"orders" in topics`` tells whether the result has a topic of that name.
+        """
         return self._portal.call(self._inner.list_topics(internal=internal, timeout=timeout))
 
     def describe_topic(

@@ -85,8 +85,13 @@ class Client:
     def close(self) -> None:
         """Close the client's producers, consumers and queues, and then all connections.
 
-        Records are flushed, and members leave their groups. Each lock that this client still holds
-        passes to the next waiter.
+        Waits for buffered records and commits, as ``Producer.close`` and ``Consumer.close`` do.
+        While an exception is being handled, it waits about 5 seconds, and logs what is left.
+        Members leave their groups. Each lock that this client still holds passes to the next
+        waiter.
+
+        Raises:
+            PegelError: a record or a commit has failed, and no other call has reported that.
         """
         if self._portal.foreign:
             return

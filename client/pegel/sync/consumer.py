@@ -11,6 +11,7 @@ from typing import Generic
 
 from pegel.consumer.consumer import Consumer as AsyncConsumer
 from pegel.consumer.cursor import Reader
+from pegel.sync.forgotten import ConsumerWatch
 from pegel.sync.portal import Portal
 from pegel.types import (
     CommittedOffset,
@@ -21,7 +22,6 @@ from pegel.types import (
     V,
 )
 
-_CLOSE_TIMEOUT = 5.0
 Offsets = (
     Mapping[TopicPartition, int | CommittedOffset] | Mapping[tuple[str, int], int | CommittedOffset]
 )
@@ -36,6 +36,7 @@ class Consumer(ABC, Generic[K, V]):
     def __init__(self, portal: Portal, inner: AsyncConsumer[K, V]) -> None:
         self._portal, self._inner = portal, inner
         self._lock = threading.Lock()
+        self._watch = ConsumerWatch(portal, inner)
 
     def __enter__(self) -> Consumer[K, V]:
         self._portal.call(self._inner.__aenter__())
@@ -73,13 +74,20 @@ class Consumer(ABC, Generic[K, V]):
         """Whether ``stop`` was called: ``next_batch`` returns ``None`` from then on."""
         return self._portal.run(lambda: self._inner.stopped)
 
-    def close(self, timeout: float = _CLOSE_TIMEOUT) -> None:
+    def close(self, timeout: float | None = None) -> None:
         """Stop reading; a group member commits what has been processed and leaves its group.
 
-        The record or batch currently being processed is not committed.
+        The record or batch currently being processed is not committed. ``on_revoked`` runs inside
+        this call, for as long as it needs.
 
-        Waits for the coordinator for at most ``timeout`` seconds. ``on_revoked`` runs inside this
-        call, for as long as it needs.
+        Args:
+            timeout: seconds to wait for the coordinator; a commit that fails is then only logged.
+                By default, the last commit may take the client's ``request_timeout``. While an
+                exception is being handled, the default is 5.
+
+        Raises:
+            PegelError: what has been processed could not be committed. If the reason is a
+                rebalance, that is only logged.
         """
         return self._portal.call(self._inner.close(timeout))
 
@@ -290,7 +298,7 @@ class Consumer(ABC, Generic[K, V]):
 
         That includes records already fetched, and the rest of a batch that is being read record by
         record. The consumer stays in its group and keeps the partitions. Partitions that the group
-        has revoked are ignored.
+        has revoked are ignored. To pause all partitions, call ``pause(*consumer.assignment)``.
 
         Raises:
             KeyError: a partition that is not assigned.

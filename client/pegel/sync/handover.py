@@ -13,11 +13,12 @@ import threading
 import weakref
 from collections import deque
 from collections.abc import Callable, Coroutine
+from functools import partial
 from typing import Any, TypeVar, cast
 
 from pegel.errors import BufferFullError, ClosedError, PegelError, RequestTimeoutError
 from pegel.producer.batch import OnDelivery
-from pegel.producer.checks import check_partition, record_size
+from pegel.producer.checks import lacks_partition, record_size
 from pegel.producer.intercepted import InterceptedProducer
 from pegel.producer.producer import Producer
 from pegel.producer.row import Row
@@ -26,7 +27,7 @@ from pegel.runtime.plurals import span
 from pegel.sync.open_rows import OpenRows
 from pegel.sync.pending_record import pending_record
 from pegel.sync.portal import Caller, Pending, Portal
-from pegel.types import Headers, ProducerRecord, RecordMetadata
+from pegel.types import Headers, ProducerRecord, RecordMetadata, check_partition_number
 
 T = TypeVar("T")
 
@@ -55,6 +56,11 @@ def _put_nothing(*record: Any) -> None:
     """Replaces ``put`` if records need interceptors, serializers or a partitioner first."""
 
 
+async def _finish(reference: weakref.ref[Handover]) -> None:
+    if (handover := reference()) is not None:  # otherwise it has no rows, or its task would have it
+        await handover.finish()
+
+
 class Handover(Caller):
     """Passes calls to one producer, from any thread but its own.
 
@@ -79,7 +85,9 @@ class Handover(Caller):
         self._taking = False
         self._is_closing = False
         self._task: asyncio.Task[None] | None = None
-        producer._watch_arriving(lambda: sum(map(len, list(rows))))
+        producer._watch_arriving(
+            lambda: sum(map(len, list(rows))), partial(_finish, weakref.ref(self))
+        )
 
     def forget(self) -> None:
         """After a fork: the next call finds no open row, and raises an error."""
@@ -161,23 +169,6 @@ class Handover(Caller):
             finally:
                 self._lock.acquire()
 
-    def finish(self, timeout: float) -> float:
-        """Wait until the producer has taken all records, before it is closed; the rest fail.
-
-        Other threads can send no more, or there might be no end to it.
-        """
-        self._portal.check()
-        with self._lock:
-            self._is_closing = True
-            self._open.rows.clear()
-            self._taken.notify_all()
-        try:
-            return self.settle(timeout) or 0.0
-        except RequestTimeoutError:
-            self._portal.run(self._stop_taking)
-            self.settle()
-            return 0.0
-
     def send_soon(
         self,
         topic: str,
@@ -217,15 +208,15 @@ class Handover(Caller):
     ) -> Pending[RecordMetadata]:
         """Add any record to the open row, or to a new one."""
         size = record_size(value, key, headers, timestamp)
+        if partition is not None:
+            check_partition_number(partition)
         if self._chooses and key is not None and partition is None:
             partition = self._producer._choose_now(topic, key)
         with self._lock:
             row = self._open.find(topic)
-            if row is not None and partition is not None and row.partition_count is None:
+            if row is not None and lacks_partition(row.partition_count or 0, partition):
                 row = None
             if row is not None and self._open.room > 0:
-                if partition is not None and row.partition_count is not None:
-                    check_partition(topic, partition, row.partition_count)
                 index = row.add(
                     value,
                     key,
@@ -239,14 +230,12 @@ class Handover(Caller):
                 return pending_record(self._portal, row, index)
         self._portal.check(waits=False)
         count = self._producer._partitions_now(topic)
-        # A callback cannot wait for a look-up, so ``_put_row`` does that.
-        is_left_to_row = partition is None and self._portal.is_here
-        if count is None and not is_left_to_row:
-            count = self.call(self._producer._look_up(topic))
-            if self._chooses and key is not None and partition is None:
-                partition = self._producer._choose_now(topic, key)
-        if partition is not None and count is not None:
-            check_partition(topic, partition, count)
+        if count is None or lacks_partition(count, partition):
+            count = None
+            if not self._portal.is_here:  # a callback cannot wait, so ``_put_row`` does the look-up
+                count = self.call(self._producer._look_up(topic, partition))
+                if self._chooses and key is not None and partition is None:
+                    partition = self._producer._choose_now(topic, key)
         row = Row(topic, count, self._clock.wall_ms())
         row.add(
             value, key, partition, headers, timestamp=timestamp, on_delivery=on_delivery, size=size
@@ -273,7 +262,9 @@ class Handover(Caller):
                 self._taking = True
             self._rows.append(row)
             self._open.room -= size
-            row.ends = self._now() + _ROW_SECONDS
+            # If the record's partition turns out not to exist, no other record must fail with it.
+            is_unchecked = row.partition_count is None and bool(row.partitions)
+            row.ends = self._now() + (0.0 if is_unchecked else _ROW_SECONDS)
             self._open.rows[row.topic] = row
         self._portal.finish_sends()
 
@@ -283,9 +274,22 @@ class Handover(Caller):
         if self._task is None or self._task.done():
             self._task = asyncio.get_running_loop().create_task(self._take_rows())
 
-    def _stop_taking(self) -> None:
-        if self._task is not None:
-            self._task.cancel()
+    async def finish(self) -> None:
+        """Pass the remaining records to the producer, which is closing; if cancelled, they fail.
+
+        Other threads can send no more, or there might be no end to it.
+        """
+        with self._lock:
+            self._is_closing = True
+            self._open.rows.clear()
+            self._taken.notify_all()
+        if self._rows:
+            self._start_taking()
+            assert self._task is not None
+            try:
+                await self._task
+            finally:
+                self._lose_rows()  # a task that is cancelled before its first step cannot do that
 
     async def _take_rows(self) -> None:
         try:
@@ -308,17 +312,20 @@ class Handover(Caller):
                     self._producer._lose_row(row, lost)
                 self._on_taken(row)
         except asyncio.CancelledError:
-            with self._lock:
-                self._open.rows.clear()
-                self._taking = False
-                rows = list(self._rows)
-            for row in rows:
-                row.close()
-                self._producer._lose_row(
-                    row, ClosedError("the producer was closed before the record was sent")
-                )
-                self._on_taken(row)
+            self._lose_rows()
             raise
+
+    def _lose_rows(self) -> None:
+        with self._lock:
+            self._open.rows.clear()
+            self._taking = False
+            rows = list(self._rows)
+        for row in rows:
+            row.close()
+            self._producer._lose_row(
+                row, ClosedError("the producer was closed before the record was sent")
+            )
+            self._on_taken(row)
 
     def _on_taken(self, row: Row) -> None:
         row.on_taken()

@@ -32,8 +32,10 @@ from pegel.consumer.hooks import Hook
 from pegel.errors import ClosedError, RequestTimeoutError
 from pegel.producer import unclosed
 from pegel.runtime.caller import caller_fails, calling_thread
+from pegel.runtime.ending import hurried, is_hurried
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import refuse
+from pegel.sync import forgotten
 from pegel.types import TopicPartition
 
 T = TypeVar("T")
@@ -55,9 +57,12 @@ _portals: weakref.WeakSet[Portal] = weakref.WeakSet()
 @atexit.register
 def _end_threads() -> None:
     """End the threads at exit, because uvloop crashes if it wakes after the interpreter ends."""
-    unclosed.at_exit()  # needs the threads, and is registered earlier, so it would run later
-    for portal in list(_portals):
-        portal.end_thread()
+    try:
+        unclosed.at_exit()  # needs the threads, and is registered earlier, so it would run later
+        forgotten.commit_at_exit()
+    finally:  # also after Ctrl-C
+        for portal in list(_portals):
+            portal.end_thread()
 
 
 class _HookExitError(BaseException):
@@ -176,6 +181,7 @@ class Portal(Caller):
         context = copy_context()
         context.run(calling_thread.set, threading.current_thread())
         context.run(caller_fails.set, sys.exception() is not None)
+        context.run(hurried.set, is_hurried())
         if not self.has_thread and threading.current_thread() is threading.main_thread():
             try:
                 return context.run(self._loop.run_until_complete, work)

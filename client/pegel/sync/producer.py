@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from abc import ABC
-from collections.abc import Iterable
+from collections.abc import (
+    Iterable,
+)
 from types import TracebackType
 from typing import Any, Generic
 
@@ -16,8 +18,6 @@ from pegel.sync.handover import handover
 from pegel.sync.portal import Pending, PendingCall, Portal
 from pegel.sync.transaction import Transaction
 from pegel.types import Headers, K, RecordMetadata, SendResult, V
-
-_CLOSE_TIMEOUT = 10.0
 
 
 class Producer(ABC, Generic[K, V]):
@@ -40,8 +40,7 @@ class Producer(ABC, Generic[K, V]):
         traceback: TracebackType | None,
     ) -> None:
         if not self._portal.foreign:  # in a fork's child, the block is still the parent's
-            self._portal.finish(_CLOSE_TIMEOUT)
-            self._portal.call(self._inner.__aexit__(kind, error, traceback))
+            self._portal.portal.call(self._inner.__aexit__(kind, error, traceback))
 
     def send(
         self,
@@ -187,16 +186,19 @@ class Producer(ABC, Generic[K, V]):
         """
         return self._portal.call_within(timeout, self._inner.flush)
 
-    def close(self, timeout: float = _CLOSE_TIMEOUT) -> None:
-        """Flush for at most ``timeout`` seconds; records not acknowledged by then fail.
+    def close(self, timeout: float | None = None) -> None:
+        """Wait until every record has been acknowledged or has failed, and stop.
 
         An open transaction is aborted.
+
+        Args:
+            timeout: seconds after which the remaining records fail. The default is the producer's
+                ``delivery_timeout``, or 10 while an exception is being handled.
 
         Raises:
             PegelError: as ``flush``.
         """
-        left = self._portal.finish(timeout)
-        return self._portal.call(self._inner.close(left))
+        return self._portal.portal.call(self._inner.close(timeout))
 
     def transaction(self, consumer: Consumer[Any, Any] | None = None) -> Transaction:
         """Return a block whose records become visible together, or not at all::

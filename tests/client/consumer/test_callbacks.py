@@ -15,6 +15,8 @@ from tests.client.consumer.simulated import protocols, read, simulated
 from tests.client.sync.served import served
 
 MANUAL = {"commit": "manual", "offset_reset": "earliest"}
+# A cancelled read waits this long for its callback, and then interrupts it.
+IMPATIENT = {"max_poll_interval": 6.0}
 
 
 def _noting(calls):
@@ -57,7 +59,9 @@ async def test_nothing_is_committed_after_a_failed_or_cancelled_on_revoked(site,
         await first.commit()
 
     await site.write(b"order")
-    async with site.member(group_protocol=protocol, on_revoked=store, **MANUAL) as first:
+    async with site.member(
+        group_protocol=protocol, on_revoked=store, **MANUAL, **IMPATIENT
+    ) as first:
         assert len(await read(first, 3.0)) == 3
         async with site.member(group_protocol=protocol, **MANUAL):
             with pytest.raises(failure):
@@ -100,7 +104,9 @@ async def test_a_cancelled_on_revoked_does_not_pass_for_a_read_without_records(s
         await first.commit()
 
     await site.write(b"order")
-    async with site.member(group_protocol=protocol, on_revoked=store, **MANUAL) as first:
+    async with site.member(
+        group_protocol=protocol, on_revoked=store, **MANUAL, **IMPATIENT
+    ) as first:
         await read(first, 3.0)
         with pytest.raises(TimeoutError):  # this cancels no callback, and is harmless
             await asyncio.wait_for(first.next_batch(), 1.0)
@@ -155,15 +161,57 @@ async def test_a_program_that_stays_away_is_told_of_the_loss(site, caplog, proto
 @simulated
 async def test_a_cancelled_on_assigned_runs_again_and_no_timeout_cuts_it_short(site):
     async def seek(partitions):
-        await asyncio.sleep(10.0)
+        await asyncio.sleep(20.0)
         consumer.seek(("orders", 0), 0)
 
     await site.write(b"old", 0)
-    async with site.member(on_assigned=seek) as consumer:
+    async with site.member(on_assigned=seek, **IMPATIENT) as consumer:
         with pytest.raises(TimeoutError):
             await asyncio.wait_for(consumer.next_batch(), 5.0)
         await consumer.next_batch(timeout=1.0)
         assert await read(consumer) == [b"old"]
+
+
+@protocols
+@simulated
+async def test_a_cancelled_read_lets_its_callbacks_finish(site, protocol):
+    calls = []
+
+    async def slow(partitions):
+        calls.append("began")
+        with suppress(TimeoutError):  # the callback's own timeouts still work
+            async with asyncio.timeout(0.7):
+                await asyncio.Event().wait()
+        await first.commit()
+        calls.append("ended")
+
+    async def read_impatiently():
+        found = []
+        for _ in range(20):
+            with suppress(TimeoutError):
+                found.append(await asyncio.wait_for(anext(first), 0.5))
+            assert calls.count("began") == calls.count("ended")
+        return found
+
+    await site.write(b"order")
+    async with site.member(
+        group_protocol=protocol, on_assigned=slow, on_revoked=slow, **MANUAL
+    ) as first:
+        assert len(await read_impatiently()) == 3
+        async with site.member(group_protocol=protocol, **MANUAL):
+            assert await read_impatiently() == []
+            assert await site.offsets() == {0: 1, 1: 1, 2: 1}
+
+
+@simulated
+async def test_the_error_of_a_callback_is_not_lost_with_its_cancelled_read(site):
+    async def broken(partitions):
+        await asyncio.sleep(10.0)
+        raise LookupError
+
+    async with site.member(on_assigned=broken) as consumer:
+        with pytest.raises(LookupError):
+            await asyncio.wait_for(anext(consumer), 5.0)
 
 
 @simulated

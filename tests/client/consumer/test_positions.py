@@ -7,6 +7,8 @@ import random
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
+import pytest
+
 from dev.support.fake_broker import FakeCluster
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
@@ -14,6 +16,7 @@ from pegel.consumer.consumer import Consumer
 from pegel.protocol.messages.metadata import MetadataRequest
 from pegel.protocol.record_batch import encode_batch
 from pegel.types import TopicPartition
+from tests.client.consumer.simulated import simulated
 
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 NOBODY = -1
@@ -104,3 +107,17 @@ async def test_a_partition_is_read_from_the_new_leader_if_the_old_one_is_unreach
     async with connected() as (cluster, client), client.consumer(partitions=[T0]) as consumer:
         consumer.seek(T0, 0)
         await _reads_from_the_next_leader(cluster, consumer)
+
+
+@pytest.mark.parametrize("delay_ms", [6, 9, 12])
+@simulated
+async def test_a_seek_during_the_first_fetch_does_not_hide_the_lag(site, delay_ms):
+    """In a fetch session, the broker does not repeat the end of a partition that stays empty."""
+    async with site.client.consumer("orders", offset_reset="earliest", max_wait=0.01) as consumer:
+        for tp in consumer.assignment:
+            consumer.seek(tp, 0)
+        await consumer.next_batch(delay_ms / 1000)
+        for tp in consumer.assignment:
+            consumer.seek(tp, 0)
+        await consumer.next_batch(3.0)
+        assert [consumer.lag(tp) for tp in consumer.assignment] == [0, 0, 0]

@@ -132,8 +132,8 @@ async def test_a_row_ends_with_its_producer_and_with_what_no_record_holds() -> N
                 await producer.send_soon("t", "v")  # type: ignore[arg-type]
             with pytest.raises(TypeError, match="encode"):
                 await producer.send_soon("t", b"v", key="k")  # type: ignore[arg-type]
-            for partition, error in ((PARTITIONS, ValueError), (True, TypeError), (1.0, TypeError)):
-                with pytest.raises(error, match="partition"):
+            for partition in (True, 1.0):
+                with pytest.raises(TypeError, match="partition"):
                     await producer.send_soon("t", b"v", partition=partition)
             for headers in ({"h": b""}, [("h", "text")], [(b"h", b"")], [("h",)]):
                 with pytest.raises(TypeError, match="header"):
@@ -145,8 +145,11 @@ async def test_a_row_ends_with_its_producer_and_with_what_no_record_holds() -> N
                 with pytest.raises(ClosedError):
                     await producer.send_soon("t", b"v", key=key)
 
+        await producer.send_soon("t", b"v")
+        with pytest.raises(ValueError, match="partition"):  # which waits for new metadata first
+            await producer.send_soon("t", b"v", partition=PARTITIONS)
         await asyncio.gather(row(), too_late())  # in one turn of the loop
-        assert sum(len(_log(cluster, partition)) for partition in range(PARTITIONS)) == 21
+        assert sum(len(_log(cluster, partition)) for partition in range(PARTITIONS)) == 22
 
 
 async def test_each_callback_runs_in_the_context_of_its_own_call() -> None:

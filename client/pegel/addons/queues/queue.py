@@ -10,6 +10,7 @@ import logging
 import sys
 from collections.abc import AsyncIterator
 from contextlib import suppress
+from functools import partial
 from types import TracebackType
 
 from pegel.addons.queues.dead_letters import describe_error
@@ -18,6 +19,7 @@ from pegel.addons.queues.lock_keeper import AcquiredJob
 from pegel.addons.queues.loop import AsyncJobIterator, Loop, Progress
 from pegel.addons.queues.supply import JobSupply
 from pegel.errors import ClosedError, ConcurrentReadError, PegelError
+from pegel.runtime.ending import is_hurried, leave_block
 from pegel.runtime.timeouts import retrieve
 
 _log = logging.getLogger("pegel.consumer")
@@ -74,7 +76,7 @@ class Queue:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        await self._close(error=error)
+        await leave_block(partial(self._close, error=error), error, "the queue")
 
     def __aiter__(self) -> AsyncIterator[Job]:
         return AsyncJobIterator(self._next_job)
@@ -175,6 +177,9 @@ class Queue:
 
         While an exception is being handled, as in a ``finally`` block, the current job does not
         count as done.
+
+        Raises:
+            PegelError: the brokers did not confirm the last jobs, which may be delivered again.
         """
         await self._close(error=sys.exception())
 
@@ -192,16 +197,21 @@ class Queue:
     ) -> asyncio.Task[None]:
         if self._closing is None:
             self._stopped = True  # a loop that waits for jobs ends
-            ending = self._end(self._doubt(if_unseen), error)
+            ending = self._end(self._doubt(if_unseen), error, in_a_hurry=is_hurried())
             self._closing = asyncio.create_task(ending, name="close a queue")
             self._closing.add_done_callback(retrieve)
         return self._closing
 
-    async def _end(self, doubt: str, error: BaseException | None) -> None:
+    async def _end(self, doubt: str, error: BaseException | None, *, in_a_hurry: bool) -> None:
+        last = self._current
+        was_lost = last is not None and last.is_lost
         try:
             await self._finish(doubt, error)
         except PegelError as failure:
             _log.warning("a job stays in the queue, as it has no dead letter: %s", failure)
             raise
         finally:
-            await self._supply.close()
+            missing = await self._supply.close(in_a_hurry=in_a_hurry)
+        missing += was_lost and last is not None and last.job.outcome is Outcome.ACCEPT
+        if missing and not in_a_hurry:
+            raise self._supply.not_confirmed(missing)

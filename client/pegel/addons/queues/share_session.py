@@ -73,6 +73,7 @@ class ShareSession:
         losses: how often that happened. The broker has given all jobs from before to others.
         lock_seconds: how long a job may take without ``renew``; 0 if it is not known yet.
         asked: partitions for which the broker has been asked for jobs, and had no problem.
+        confirmed: how many jobs the broker has confirmed as done.
     """
 
     def __init__(
@@ -85,6 +86,7 @@ class ShareSession:
     ) -> None:
         self.node = node
         self.losses = 0
+        self.confirmed = 0
         self.lock_seconds = 0.0
         self.asked: frozenset[Place] = frozenset()
         self._cluster = cluster
@@ -96,6 +98,8 @@ class ShareSession:
         self._places: frozenset[Place] = frozenset()
         # By partition and offset: what to tell the broker.
         self._said: dict[Place, dict[int, Acknowledgement]] = {}
+        # The same for the request that is on its way.
+        self._telling: dict[Place, dict[int, Acknowledgement]] = {}
         # How often the broker has refused to renew the locks in a partition.
         self._refusals: Counter[Place] = Counter()
         self._turn = asyncio.Lock()
@@ -105,6 +109,10 @@ class ShareSession:
     def losses_in(self, place: Place) -> int:
         """When this changes, the jobs from that partition are lost."""
         return self.losses + self._refusals[place]
+
+    def unconfirmed(self) -> int:
+        """How many jobs are done, and wait for the broker to confirm that."""
+        return _count_done([*self._said.values(), *self._telling.values()])
 
     def say(self, place: Place, offset: int, said: Acknowledgement) -> None:
         """Tell the broker with the next request."""
@@ -256,6 +264,7 @@ class ShareSession:
         if self._epoch == _FIRST and said:
             _log.info("%s has given %s to others", self.node, counted(_count(said), "job"))
             return {}
+        self._telling = said
         return said
 
     async def _ask(
@@ -279,6 +288,8 @@ class ShareSession:
         except PegelError:
             self.losses += 1
             raise
+        finally:
+            told, self._telling = self._telling, {}
         code = to_error_code(response.error_code)
         self.losses += code is not ErrorCode.NONE
         if code in _LOST:
@@ -292,6 +303,7 @@ class ShareSession:
                 needs="read",
                 name=self._group,
             )
+        self.confirmed += _count_done(told.values())  # ``_report`` subtracts those that are refused
         self._epoch = 1 if epoch == _HIGHEST else epoch + 1
         return response
 
@@ -308,6 +320,7 @@ class ShareSession:
                 if acknowledgement.on_stored is not None:
                     acknowledgement.on_stored()
         else:
+            self.confirmed -= _count_done([said.get(place, {})])
             what = f"{names.get(place[0], 'a queue')}-{place[1]}"
             _log.warning(
                 "%s",
@@ -373,6 +386,10 @@ def _check_moved(place: Place, names: Mapping[Any, str], error: int) -> None:
     if to_error_code(error) not in _MOVED:
         name = names.get(place[0], "")
         raise broker_error(error, f"{name or 'a topic'}-{place[1]}", needs="read", name=name)
+
+
+def _count_done(partitions: Iterable[Mapping[int, Acknowledgement]]) -> int:
+    return sum(one.outcome is Outcome.ACCEPT for said in partitions for one in said.values())
 
 
 def _count(said: Mapping[Place, Mapping[int, Acknowledgement]]) -> int:

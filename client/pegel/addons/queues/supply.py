@@ -20,7 +20,8 @@ from pegel.addons.queues.member import Place, ShareMember
 from pegel.addons.queues.offsets import share_positions
 from pegel.addons.queues.share_session import Acknowledgement, ShareSession
 from pegel.cluster.cluster import Cluster
-from pegel.errors import ClosedError, PegelError
+from pegel.errors import ClosedError, PegelError, in_words
+from pegel.runtime.ending import SHORT_WAIT, ending, explained_wait
 from pegel.runtime.plurals import counted
 from pegel.runtime.timeouts import end_tasks
 from pegel.types import TopicPartition
@@ -285,31 +286,60 @@ class JobSupply:
 
     # -- the end
 
-    async def close(self) -> None:
-        """Give back all jobs that are not settled, and leave the group."""
+    async def close(self, *, in_a_hurry: bool) -> int:
+        """Give back all jobs that are not settled, and leave the group.
+
+        Returns how many jobs were done, but could not be confirmed by their brokers.
+        """
         self._is_closed = True
+        expected = self._confirmed() + self._unconfirmed()
+        limit = SHORT_WAIT if in_a_hurry else self._cluster.options.request_timeout
         try:
             if self._dead_letters is not None:
-                with suppress(PegelError):  # whoever wrote a letter has got its error
+                # Whoever wrote a letter has got its error, or has stopped waiting for it.
+                with suppress(PegelError), ending(in_a_hurry=True):
                     await self._dead_letters.close()
         finally:
-            await self._end_tasks()
-            for keeper in self._keepers.values():
-                keeper.give_back_all()
-            # At the same time: while one broker hangs, nobody else would get the partitions that
-            # this worker has at the others.
-            await asyncio.gather(
-                self._member.close(),
-                *(self._end(keeper.session) for keeper in self._keepers.values()),
-            )
+            with explained_wait(lambda: f"the brokers of group {self._member.group!r}", limit):
+                await self._leave(limit)
+        if missing := max(0, expected - self._confirmed()):
+            _log.warning("%s", self.not_confirmed(missing))
+        return missing
 
-    async def _end(self, session: ShareSession) -> None:
+    def not_confirmed(self, count: int) -> PegelError:
+        """The error for jobs that were done, although their brokers do not know it."""
+        return PegelError(
+            f"group {self._member.group!r}: the brokers did not confirm "
+            f"{counted(count, 'finished job')}, which may be delivered again"
+        )
+
+    def _confirmed(self) -> int:
+        return sum(keeper.session.confirmed for keeper in self._keepers.values())
+
+    def _unconfirmed(self) -> int:
+        return sum(keeper.session.unconfirmed() for keeper in self._keepers.values())
+
+    async def _leave(self, timeout: float) -> None:
+        deadline = asyncio.get_running_loop().time() + timeout
+        await self._end_tasks(timeout if self._unconfirmed() else 4 * _WAIT)
+        for keeper in self._keepers.values():
+            keeper.give_back_all()
+        # At the same time: while one broker hangs, nobody else would get the partitions that this
+        # worker has at the others.
+        await asyncio.gather(
+            self._member.close(),
+            *(self._end(keeper.session, deadline) for keeper in self._keepers.values()),
+        )
+
+    async def _end(self, session: ShareSession, deadline: float) -> None:
+        left = deadline - asyncio.get_running_loop().time()
         try:
-            await session.end()
-        except PegelError as error:
-            _log.info("%s did not get the outcomes of its jobs: %s", session.node, error)
+            async with asyncio.timeout(max(left, _LOOK)):  # another broker may have used it all up
+                await session.end()
+        except (PegelError, TimeoutError) as error:
+            _log.info("%s did not get the outcomes of its jobs: %s", session.node, in_words(error))
 
-    async def _end_tasks(self) -> None:
+    async def _end_tasks(self, timeout: float) -> None:
         """Requests are about to be answered: jobs that they bring are given back.
 
         To cancel one would end its session, and what became of the last job would not be told.
@@ -319,7 +349,7 @@ class JobSupply:
         await end_tasks(self._reports)
         tasks = [*self._keeping.values(), *self._fetches.values()]
         if tasks:
-            _, late = await asyncio.wait(tasks, timeout=4 * _WAIT)
+            _, late = await asyncio.wait(tasks, timeout=timeout)
             for task in late:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)

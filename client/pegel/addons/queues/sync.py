@@ -66,5 +66,8 @@ class Queue:
 
         While an exception is being handled, as in a ``finally`` block, the current job does not
         count as done.
+
+        Raises:
+            PegelError: the brokers did not confirm the last jobs, which may be delivered again.
         """
         self.__exit__(*sys.exc_info())

@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import math
+import sys
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import suppress
 from dataclasses import replace
@@ -26,6 +27,7 @@ from pegel.addons.queues.lock_keeper import AcquiredJob
 from pegel.addons.queues.supply import JobSupply
 from pegel.addons.queues.work_options import WorkOptions
 from pegel.errors import ClosedError, PegelError, TopicNotFoundError
+from pegel.runtime.ending import is_failure
 from pegel.runtime.plurals import counted, span
 from pegel.runtime.sigterm import SIGTERM
 from pegel.runtime.timeouts import BroadcastEvent, end_tasks
@@ -99,6 +101,7 @@ class Worker:
                 await self._until_stopped(self._dispatch())
                 await self._finish()
             finally:
+                in_a_hurry = is_failure(sys.exception() or self._error)
                 self._is_stopping = self._is_aborted = True
                 if sentinel.cancelling() and self._options.processes is None:
                     self._count_running()
@@ -106,7 +109,8 @@ class Worker:
                     await end_tasks([sentinel, *self._tasks])
                     for call in self._overdue:
                         call.cancel()
-                    await asyncio.gather(self._caller.close(), self._supply.close())
+                    leaving = self._supply.close(in_a_hurry=in_a_hurry)
+                    await asyncio.gather(self._caller.close(), leaving)
                 finally:
                     self._ended.set()
         if self._error is not None:

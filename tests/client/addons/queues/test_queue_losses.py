@@ -30,6 +30,9 @@ async def test_only_the_job_that_kills_its_workers_is_a_dead_letter(attempts: in
                         crash(real.client)
                     if job.value in {b"poison", b"last"}:
                         break
+                if job.value == b"poison":
+                    with pytest.raises(pegel.PegelError, match="did not confirm"):
+                        await queue.close()
         ((value, headers),) = await real.letters()
         assert (value, headers["pegel.attempts"]) == (b"poison", b"%d" % attempts)
         assert await real.left() == 0
