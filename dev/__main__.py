@@ -43,6 +43,9 @@ TOOLS = {
     "sinks": Tool(
         "dev.campaigns.sinks", "fill SQLite under faults, with our consumer and confluent-kafka"
     ),
+    "imports": Tool(
+        "dev.campaigns.imports", "end imports in every way, with a slow, paused or dead broker"
+    ),
     "small-site": Tool(
         "dev.campaigns.small_site", "write 10 GB through a node with 256 MB and a disk of 1 GB"
     ),
