@@ -111,7 +111,7 @@ def add(
 
     try:
         home.mkdir(exist_ok=True)
-        certify(directory, node_id)
+        certify(directory, node_id, layout.advertised)
         secret = secrets_in(properties_file.parse(text))
         write_durably(home / "server.properties", text, mode=0o600 if secret else 0o644)
         # Until the node holds the lock itself, this shows others that it is being started.

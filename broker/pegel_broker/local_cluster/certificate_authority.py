@@ -50,8 +50,10 @@ def make_authority(directory: Path) -> None:
     write_durably(directory / AUTHORITY_FILE, authority)
 
 
-def certify(directory: Path, node_id: int) -> None:
+def certify(directory: Path, node_id: int, advertised: str = "") -> None:
     """Make sure that a node of a cluster with TLS has a certificate with sufficient validity.
+
+    With an ``advertised`` host, the node always gets a new one, which has that name too.
 
     Raises:
         click.ClickException: it has none, and none can be created.
@@ -59,9 +61,11 @@ def certify(directory: Path, node_id: int) -> None:
     if not (directory / AUTHORITY_FILE).exists():
         return
     file = directory / f"node-{node_id}" / CERTIFICATE_FILE
-    if file.exists() and not needs_renewal(file.read_text()):
+    if file.exists() and not advertised and not needs_renewal(file.read_text()):
         return
     hosts = ["localhost", platform.node() or "localhost", "127.0.0.1", "::1"]
+    if advertised:
+        hosts.append(advertised)
     authority, key = (directory / name for name in (AUTHORITY_FILE, KEY_FILE))
     try:
         text = new_certificate(authority.read_text(), key.read_text(), f"node-{node_id}", hosts)

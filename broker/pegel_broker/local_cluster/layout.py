@@ -15,12 +15,14 @@ import click
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.disk_retry import lacks_room
 from pegel.runtime.free_ports import HOST, RANGE, Ports
+from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import counted
 from pegel_broker.local_cluster.directory_lock import NODE_LOCK, holder, last_holder
 from pegel_broker.local_cluster.raft_files import has_entries, was_heard_of
 from pegel_broker.membership.local_nodes import joined_controllers, removed_brokers
 
 FIRST_PORT, LAST_PORT = 9092, 65_535
+_REMOTE_OFFSET = 10_000
 # Default ports that Debian's monitoring packages take as soon as they are installed.
 _MONITORING_PORTS = {9093: "Alertmanager", 9094: "Alertmanager", 9100: "Prometheus' node exporter"}
 FILE = "cluster.json"
@@ -38,6 +40,7 @@ MAX_REPLICAS = 3
 REPLICAS = "default.replication.factor"
 IN_SYNC = "default.min.insync.replicas"
 MIN_ISR = "min.insync.replicas"
+_PROTOCOL_MAP = "listener.security.protocol.map"
 
 BOTH = "broker,controller"
 ARBITER = "controller"  # votes, but stores no data
@@ -94,10 +97,32 @@ class Layout:
     # before, they would vote from the next start on, and two nodes without any data could form a
     # majority with a third.
     joining: list[int] = field(default_factory=list)
+    # The --advertise of the last start, if any, and each broker's port for other hosts.
+    advertised: str = ""
+    remote_ports: dict[int, int] = field(default_factory=dict)
 
     @property
     def bootstrap(self) -> str:
         return ",".join(f"{HOST}:{p.client}" for _, p in sorted(self.nodes.items()) if p.is_broker)
+
+    @property
+    def remote_bootstrap(self) -> str:
+        """The addresses for other hosts; "" if they cannot connect."""
+        ports = [port for i, port in sorted(self.remote_ports.items()) if i in self.nodes]
+        return ",".join(write_address(self.advertised, port) for port in ports)
+
+    def advertise(self, host: str, ports: Ports) -> None:
+        """Give each broker a port for other hosts, which reach it as ``host``; "" takes them away.
+
+        A broker keeps its port if that is free. Otherwise 9092 gets 19092, and so on.
+        """
+        before, self.advertised, self.remote_ports = self.remote_ports, host, {}
+        for node_id, place in sorted(self.nodes.items()):
+            if host and place.is_broker:
+                port = before.get(node_id, place.client + _REMOTE_OFFSET)
+                taken = {self.page, *self.ports, *self.remote_ports.values()}
+                is_free = port <= LAST_PORT and port not in taken and ports.hold(port)
+                self.remote_ports[node_id] = port if is_free else _find(ports, 1)[0]
 
     @property
     def ports(self) -> list[int]:
@@ -125,6 +150,8 @@ class Layout:
             "page": self.page,
             "removed": self.removed,
             "joining": self.joining,
+            "advertised": self.advertised,
+            "remote_ports": self.remote_ports,
         }
         write_durably(directory / FILE, json.dumps(document, indent=1))
 
@@ -135,6 +162,8 @@ class Layout:
         self.nodes[node_id] = NodeLayout((client, controller, http), roles)
         if roles != OBSERVER:
             self.joining.append(node_id)
+        if self.advertised and roles != ARBITER:
+            self.remote_ports[node_id] = _find(ports, 1)[0]
         return node_id
 
     def take_back(self, directory: Path, node_id: int) -> None:
@@ -197,13 +226,15 @@ class Layout:
         if with_tls:
             found["ssl.keystore.location"] = str(directory / f"node-{node_id}" / CERTIFICATE_FILE)
             found["ssl.truststore.location"] = str(directory / AUTHORITY_FILE)
-            found["listener.security.protocol.map"] = "CONTROLLER:SSL"
+            found[_PROTOCOL_MAP] = "CONTROLLER:SSL"
         if (directory / SECRET_FILE).exists():
             found["node.secret.file"] = str(directory / SECRET_FILE)
         if place.is_broker:
             with_login = (directory / USERS_FILE).exists()
             protocol = PROTOCOLS[2 * with_tls + with_login]
             found["listeners"] = f"{protocol}://{HOST}:{place.client}"
+            if node_id in self.remote_ports:
+                found |= self._remote_listener(self.remote_ports[node_id], protocol, found)
             if with_login:
                 found["sasl.bootstrap.users.file"] = str(directory / USERS_FILE)
             if with_login and self.rights:
@@ -215,6 +246,19 @@ class Layout:
         if MIN_ISR not in found:
             found.setdefault(IN_SYNC, "2")
         return properties_file.write(found)
+
+    def _remote_listener(
+        self, port: int, protocol: str, local: Mapping[str, str]
+    ) -> dict[str, str]:
+        """The settings that add a listener for other hosts, which is secured like the local one."""
+        protocols = filter(None, [local.get(_PROTOCOL_MAP), f"REMOTE:{protocol}"])
+        address = write_address(self.advertised, port)
+        return {
+            "listeners": f"{local['listeners']},REMOTE://0.0.0.0:{port}",
+            "advertised.listeners": f"{local['listeners']},REMOTE://{address}",
+            "inter.broker.listener.name": protocol,
+            _PROTOCOL_MAP: ",".join(protocols),
+        }
 
 
 def settings_before(directory: Path, layout: Layout) -> dict[str, str]:
@@ -302,6 +346,8 @@ def load(directory: Path) -> Layout | None:
             page=int(saved.get("page", 0)),
             removed=[int(i) for i in saved.get("removed", [])],
             joining=[int(i) for i in saved.get("joining", [])],
+            advertised=str(saved.get("advertised", "")),
+            remote_ports={int(i): int(port) for i, port in saved.get("remote_ports", {}).items()},
         )
     except (ValueError, KeyError, TypeError, AttributeError):
         raise click.ClickException(f"{file} is damaged; the data itself is untouched") from None

@@ -31,6 +31,7 @@ def document(
         "data_dir": str(directory),
         "ready_seconds": round(seconds, 3),
         "page": page or None,
+        **({"remote_bootstrap": layout.remote_bootstrap} if layout.advertised else {}),
         **({"registry": registry} if registry else {}),
     }
 
@@ -56,6 +57,8 @@ def lines(
             else f"your browser has to trust {authority}"
         )
     found = [ready, f"see it in a browser: {where}" + (f" ({'; '.join(remarks)})" * bool(remarks))]
+    if layout.advertised:
+        found.append(f"from other hosts and containers: bootstrap {layout.remote_bootstrap}")
     if registry:
         found.append(f"schema registry: {registry}" + " (https:// works as well)" * encrypts)
     if not _is_found_by_default(layout):

@@ -30,6 +30,7 @@ from pegel_broker.local_cluster.layout import (
     write_durably,
 )
 from pegel_broker.local_cluster.lost_voters import require_majority
+from pegel_broker.local_cluster.remote_access import advertised_host, check_own_listeners
 from pegel_broker.local_cluster.supervisor import Supervisor
 from pegel_broker.node.server_command import (
     declaring,
@@ -45,6 +46,12 @@ from pegel_tools.cli.value_types import Directory
 
 if TYPE_CHECKING:
     from pegel_broker.config.node_config import NodeConfig
+
+_OPEN_TO_ALL = (
+    "there is no authentication, so anyone who can reach this machine can read, write and delete "
+    "everything; to require a password, start a new cluster with --sasl"
+)
+_LOCAL_AGAIN = "the last start had --advertise, but this time only this machine can connect"
 
 
 @click.command(short_help="Start a local cluster and run it until Ctrl-C.")
@@ -84,6 +91,14 @@ if TYPE_CHECKING:
     type=click.IntRange(0, 65_535),
     help="Port of the live page; 0 picks a free one. [default: as in the data directory; for a new "
     "one, the port after the others, or a free one if they are between 10000 and 32000]",
+)
+@click.option(
+    "--advertise",
+    metavar="HOST",
+    callback=advertised_host,
+    help="Also accept clients from other hosts and containers, which reach this machine as HOST. "
+    "Each broker gets a second port for them, by default from 19092. Add --sasl unless you trust "
+    "the whole network. [default: only this machine can connect]",
 )
 @click.option(
     "--racks",
@@ -160,6 +175,7 @@ def up(
     registry: bool = False,
     registry_port: int | None = None,
     topics: tuple[str, ...] = (),
+    advertise: str = "",
 ) -> None:
     """Start a cluster of real processes on this machine and run it until Ctrl-C or SIGTERM.
 
@@ -206,6 +222,13 @@ def up(
             if not schema_registry:
                 settings = (*registry_settings(own_registry.url, own_registry.user_info), *settings)
         before = settings_before(directory, layout)
+        if advertise or layout.advertised:
+            if not advertise:
+                click.echo(f"pegel up: {_LOCAL_AGAIN}", err=True)
+            before = {key: value for key, value in before.items() if "listener" not in key}
+            layout.advertise(advertise, ports)
+            layout.save(directory)
+        check_own_listeners(layout, dict(map(key_and_value, settings)))
         if before.get(REPLICAS, str(layout.replicas)) != str(layout.replicas):
             settings = (f"{REPLICAS}={before[REPLICAS]}", *settings)  # it was set by the user
         require_majority(directory, layout)
@@ -216,7 +239,7 @@ def up(
                 directory, node_id, [*own, *settings], joins=node_id in layout.joining
             )
             (directory / f"node-{node_id}").mkdir(exist_ok=True)
-            certify(directory, node_id)
+            certify(directory, node_id, layout.advertised)
             found = properties_file.parse(text)
             write_durably(
                 directory / f"node-{node_id}" / "server.properties",
@@ -237,6 +260,8 @@ def up(
         raise (
             click.UsageError(str(error)) if isinstance(error, NodeConfigError) else error
         ) from None
+    if advertise and not (directory / USERS_FILE).exists():
+        click.echo(f"pegel up: warning: {_OPEN_TO_ALL}", err=True)
     cluster = Supervisor(directory, claimed, ports, log_level, log_format, registry=own_registry)
     cluster.is_breakable = breakable
     if until_eof:

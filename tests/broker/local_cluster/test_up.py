@@ -108,3 +108,27 @@ def test_a_secured_cluster_stays_secured_and_keeps_its_secrets(data):
     assert expected.items() <= settings_of(data).items()
     start(data, "--no-rights")
     assert expected.keys() - settings_of(data).keys() == {"authorizer.class.name", "super.users"}
+
+
+def test_advertise_opens_only_a_second_listener_and_only_for_one_start(data):
+    assert "no authentication" in start(data, "--advertise=my-host").stderr
+    node = settings_of(data, 2)
+    assert node["listeners"] == "PLAINTEXT://127.0.0.1:9093,REMOTE://0.0.0.0:19093"
+    assert node["advertised.listeners"] == "PLAINTEXT://127.0.0.1:9093,REMOTE://my-host:19093"
+    assert [key for key, value in node.items() if "0.0.0.0" in value] == ["listeners"]
+    assert "only this machine" in start(data).stderr
+    assert settings_of(data, 2)["listeners"] == "PLAINTEXT://127.0.0.1:9093"
+
+
+def test_the_second_listener_is_secured_like_the_first(data):
+    assert start(data, "--advertise=fd00::1", "--sasl", "--tls").stderr == ""
+    assert settings_of(data)["listener.security.protocol.map"] == "CONTROLLER:SSL,REMOTE:SASL_SSL"
+    assert load(data).remote_bootstrap.startswith("[fd00::1]:19092,")
+
+
+def test_addresses_that_cannot_work_are_refused(data):
+    for host in "0.0.0.0", "host:9092", "9092", "":
+        assert "cannot connect" in start(data, f"--advertise={host}", code=2).output
+    listeners = "--set=listeners=PLAINTEXT://0.0.0.0:9092"
+    assert "--advertise HOST" in start(data, listeners, code=2).output
+    start(data, listeners, "--brokers=1")
