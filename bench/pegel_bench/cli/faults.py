@@ -7,6 +7,7 @@ from typing import Any
 import click
 
 from pegel_bench.cli.arguments import (
+    ACKS,
     check_processes,
     load_spec,
     refuse_costs,
@@ -51,6 +52,12 @@ from pegel_tools.cli.value_types import Number
     "[default: all that are installed]",
 )
 @click.option(
+    "--acks",
+    default="all",
+    show_default=True,
+    help="Values of acks to measure: any of 0, 1 and all. The client raw leaves out 0.",
+)
+@click.option(
     "--rate",
     type=Number(1, 1000),
     default=100.0,
@@ -75,7 +82,8 @@ from pegel_tools.cli.value_types import Number
 def failover(**options: Any) -> None:
     """Make a partition's leader fail, and measure how long nothing is acknowledged.
 
-    Afterwards, the command checks that no acknowledged record is missing.
+    Afterwards, the command checks that no acknowledged record is missing. With acks=1, a leader
+    that dies may take some with it. With acks=0, a record counts as acknowledged once it is sent.
     """
     shared, setup = split_options(options)
     shared["picture_file"] = setup.pop("picture_file")
@@ -86,12 +94,15 @@ def failover(**options: Any) -> None:
         _installed() if setup["drivers"] is None else choices(setup["drivers"], DRIVERS, "--client")
     )
     check_drivers(drivers)
+    acks = choices(setup["acks"], ACKS, "--acks")
+    if "0" in acks and set(drivers) == {"raw"}:
+        raise click.UsageError("the client raw needs responses: for --acks 0, use --client pegel")
     spec = load_spec(setup, shared["seed"], rate=setup["rate"])
     setup["first_warm_up"] = 0.0
 
     from pegel_bench.workloads.failover import failover
 
-    run(shared, setup, lambda bench: failover(bench, spec, hows, drivers, whoms))
+    run(shared, setup, lambda bench: failover(bench, spec, hows, drivers, whoms, acks))
 
 
 def _installed() -> list[str]:

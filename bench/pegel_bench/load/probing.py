@@ -38,6 +38,8 @@ from pegel_bench.load.wire import (
 _TIMEOUT = 0.02
 _FETCH_BYTES = 4 * 1024 * 1024
 _READ_WAIT = 30.0
+# Without acks=all, the last records can be read only some time after their acknowledgement.
+_REPLICATION_WAIT = 1.0
 
 
 def run(spec: LoadSpec, control: Control) -> LoadResult:
@@ -54,6 +56,8 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
     probe.work()
     probe.result.interrupted = control.stopped
     if not control.stopped:
+        if spec.client_acks != "all":
+            time.sleep(_REPLICATION_WAIT)
         probe.compare(asker)
     asker.close()
     return probe.result
@@ -122,7 +126,7 @@ class _Probe:
                         seen[int(value[len(self._mark) :])] += 1
         self.result.lost = sum(1 for n in self.acknowledged if not seen[n])
         doubled = sum(count - 1 for count in seen.values() if count > 1)
-        if self.may_double:
+        if self.may_double or self.spec.client_acks != "all":
             if doubled:
                 self.result.notes.append(
                     f"{doubled} records were written twice by retries without idempotence"
@@ -233,7 +237,7 @@ class _EveryNodeProbe(_Probe):
         data = [PartitionProduceData(index=0, records=batch)]
         request = ProduceRequest(
             transactional_id=None,
-            acks=-1,
+            acks=self.spec.acks,
             timeout_ms=30_000,
             topic_data=[TopicProduceData(name=self.spec.topic, partition_data=data)],
         )
@@ -241,7 +245,7 @@ class _EveryNodeProbe(_Probe):
 
 
 class _OwnProbe(_Probe):
-    """Pegel's producer: acks=all, idempotent."""
+    """Pegel's producer, which is idempotent with acks=all."""
 
     def work(self) -> None:
         asyncio.run(self._work())
@@ -250,7 +254,7 @@ class _OwnProbe(_Probe):
         spec = self.spec
         async with (
             pegel.AsyncClient(spec.bootstrap, **access()) as client,
-            client.producer(delivery_timeout=60.0) as producer,
+            client.producer(acks=spec.client_acks, delivery_timeout=60.0) as producer,
         ):
             tasks: set[asyncio.Task[None]] = set()
             end = time.monotonic() + spec.seconds
@@ -275,14 +279,19 @@ class _OwnProbe(_Probe):
 
 
 class _LibrdkafkaProbe(_Probe):
-    """librdkafka with its defaults (acks=all), idempotent so that duplicates are its fault."""
+    """librdkafka with its defaults; with acks=all idempotent, so that duplicates are its fault."""
 
     def work(self) -> None:
         from confluent_kafka import Producer
 
         spec = self.spec
         producer = Producer(
-            {"bootstrap.servers": spec.bootstrap, "enable.idempotence": True, **of_librdkafka()}
+            {
+                "bootstrap.servers": spec.bootstrap,
+                "acks": spec.acks,
+                "enable.idempotence": spec.client_acks == "all",
+                **of_librdkafka(),
+            }
         )
         end = time.monotonic() + spec.seconds
         number = 0

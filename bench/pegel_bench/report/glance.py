@@ -49,6 +49,9 @@ def show(console: Console, report: Report) -> None:
     for mode, risk in _RISKS.items():
         risks.add_row(f"acks={mode}", risk)
     console.print(risks)
+    console.print(
+        Text("`pegel bench failover --acks 0,1,all` kills a leader and counts the losses.")
+    )
     console.print(Text(f"\n{_method(report)} --details shows all figures."))
     show_findings(console, report)
 

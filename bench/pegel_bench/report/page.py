@@ -218,6 +218,7 @@ def _failover(rows: Sequence[Row]) -> str:
             row = group[0]
             if row.series:
                 name = f"{target}, {row.case['how']}, seen by {row.case['client']}"
+                name += f", acks={row.case['acks']}" if "acks" in row.case else ""
                 lanes.append((name, [t for t, _ in row.series], row.events, len(lanes) % 8))
     text = '<p class="dim">Each stroke is an acknowledged record; first round of each.</p>'
     return text + "".join(svg.timeline([lane]) for lane in lanes)

@@ -16,6 +16,7 @@ from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.spec import LoadSpec
 from pegel_bench.result import Row
 from pegel_bench.targets import Target, check_own
+from pegel_bench.workloads.throughput import ACKS
 
 _BEFORE = 1.5
 _MARGIN = 0.5  # seconds that must be left at the end of the run, to see a gap end
@@ -29,8 +30,9 @@ def failover(
     hows: Sequence[str],
     drivers: Sequence[str],
     whoms: Sequence[str] = ("any",),
+    acks: Sequence[str] = ("all",),
 ) -> None:
-    """A row for each kind of failure, each victim and each observer; all observers run together.
+    """A row for each kind of failure, victim, ack mode and observer; observers run together.
 
     Victims: ``any`` leader, or one that is also the active ``controller``.
 
@@ -39,13 +41,16 @@ def failover(
         PegelError.
     """
     check_own(bench.targets, "failover kills brokers")
-    for how, whom in itertools.product(hows, whoms):
+    for how, whom, mode in itertools.product(hows, whoms, acks):
+        observers = [driver for driver in drivers if mode != "0" or driver != "raw"]
         for number, target in bench.turns():
             with bench.topic(target, 1, led_by_controller=whom == "controller") as topic:
-                of_topic = replace(spec, topic=topic)
+                of_topic = replace(spec, topic=topic, acks=ACKS[mode])
                 for row in _once(
-                    bench, target, of_topic, how=how, whom=whom, drivers=drivers, number=number
+                    bench, target, of_topic, how=how, whom=whom, drivers=observers, number=number
                 ):
+                    if list(acks) != ["all"]:  # the default keeps the label of saved results
+                        row.case["acks"] = mode
                     bench.add(row)
 
 
@@ -95,6 +100,8 @@ def _once(
     for driver, result in zip(drivers, results, strict=True):
         case = {"how": how, "leader": whom, "client": _NAMES[driver]}
         row = to_row(result, target, case, "failover", number)
+        if result.lost and spec.client_acks != "all":
+            row.notes.append(f"with acks={spec.acks}, such losses are expected; acks=all has none")
         row.client = driver
         if failure.at:
             end = max(result.watched_until, failure.at)
