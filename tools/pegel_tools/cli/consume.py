@@ -16,6 +16,7 @@ import click
 from pegel.runtime.plurals import counted
 from pegel.runtime.untrusted_text import visible_json
 from pegel_tools.addons.schemas.decoding import add_decoder_option
+from pegel_tools.cli.last_records import find_last_records
 from pegel_tools.cli.options import (
     arguments_checked,
     cluster_options,
@@ -70,7 +71,13 @@ class Decoder(Protocol):
     is_flag=True,
     help="Start at the first record, not at the end; with --group, only where it has no offset.",
 )
-@click.option("--offset", type=int, help="Start at this offset; -5 is five before the end.")
+@click.option(
+    "--offset",
+    type=int,
+    metavar="N",
+    help="Start at this offset in each partition; -5 starts with the last five records in each "
+    "partition.",
+)
 @click.option(
     "--since",
     type=TIME,
@@ -171,16 +178,21 @@ async def _check_match(client: AsyncClient, topic: str) -> None:
 
 
 async def _seek(consumer: Consumer, offset: int | None, timestamp: int | None) -> None:
+    from pegel.errors import PegelError
+
     if timestamp is not None:
         await consumer.seek_to_time(timestamp)
     if offset is None:
         return
     starts, ends = await consumer.beginning_offsets(), await consumer.end_offsets()
+    wanted = {tp: offset if offset >= 0 else end + offset for tp, end in ends.items()}
     if offset >= 0:
         _check_range(offset, starts, ends)
+    else:
+        with suppress(PegelError):  # printing gets as far as it can, and then meets the same error
+            wanted = await find_last_records(consumer, -offset, starts, ends)
     for tp, end in ends.items():
-        wanted = offset if offset >= 0 else end + offset
-        consumer.seek(tp, min(max(starts[tp], wanted), end))
+        consumer.seek(tp, min(max(starts[tp], wanted[tp]), end))
 
 
 def _check_range(
@@ -373,38 +385,50 @@ async def _commit_after(
     printing: Awaitable[bool], consumer: Consumer, output: PipedRecords
 ) -> None:
     """Print until the end or an interrupt, and commit what the output's reader has got."""
-    is_complete = False
+    is_complete = is_normal_end = False
     try:
         with suppress(asyncio.CancelledError):
             is_complete = await printing
+            is_normal_end = True
         if consumer.has_group and not is_complete:
             await output.finish()
     except BrokenPipeError:
         if consumer.has_group and (unread := output.in_doubt()):
             for tp, offset in unread.items():
                 consumer.seek(tp, offset)
-            await _commit_printed(consumer)
+            await _commit_printed(consumer, is_normal_end=False)
             echo(
                 "pegel: the output was closed, so the group will read the last records again; "
                 "--max-records takes an exact number",
                 err=True,
             )
         raise
-    await _commit_printed(consumer)
+    await _commit_printed(consumer, is_normal_end=is_normal_end)
 
 
-async def _commit_printed(consumer: Consumer) -> None:
-    from pegel.errors import PegelError
+async def _commit_printed(consumer: Consumer, *, is_normal_end: bool) -> None:
+    """Commit; at a normal end, a failure fails the command, unless a rebalance has caused it."""
+    from pegel.errors import CommitFailedError, PegelError
+    from pegel.protocol.errors import ErrorCode
+    from pegel.runtime.ending import SHORT_WAIT
 
-    if consumer.has_group:
-        try:
-            await consumer.commit()
-        except PegelError as error:
-            echo(
-                "pegel: offsets were not committed, so the records printed last will be read "
-                f"again: {error}",
-                err=True,
-            )
+    if not consumer.has_group:
+        return
+    try:
+        await consumer.commit()
+    except PegelError as error:
+        text = (
+            f"offsets were not committed, so the records printed last will be read again: {error}"
+        )
+        is_rebalance = (
+            isinstance(error, CommitFailedError) and error.code is not ErrorCode.REQUEST_TIMED_OUT
+        )
+        if is_normal_end and not is_rebalance:
+            raise PegelError(text) from None
+        echo(f"pegel: {text}", err=True)
+    finally:
+        if not is_normal_end:
+            await consumer.close(SHORT_WAIT)
 
 
 async def _at_end(consumer: Consumer, ends: dict[TopicPartition, int]) -> bool:

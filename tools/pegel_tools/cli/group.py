@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from functools import cached_property
 from importlib.metadata import EntryPoint, entry_points
 from sys import maxsize
@@ -11,7 +12,24 @@ import click
 
 
 class Group(click.Group):
-    """Describes each command with a whole sentence, on two lines if necessary."""
+    """Describes each command with a whole sentence, on two lines if necessary.
+
+    Args:
+        hints: what to do instead, for commands that people expect but that do not exist.
+    """
+
+    def __init__(self, *args: Any, hints: Mapping[str, str] = {}, **attributes: Any) -> None:
+        super().__init__(*args, **attributes)
+        self._hints = hints
+
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        name = args[0]
+        is_missing = name in self._hints and self.get_command(ctx, name) is None
+        if is_missing and not ctx.resilient_parsing:
+            raise click.UsageError(f"No such command {name!r}. {self._hints[name]}", ctx)
+        return super().resolve_command(ctx, args)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         commands = [(name, self.get_command(ctx, name)) for name in self.list_commands(ctx)]

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from pegel.errors import BrokerError, DeliveryTimeoutError, PegelError, RecordTooLargeError
 from pegel.producer.batch import failed_parts
-from pegel.producer.lines import Columns, Split, WrongLineError
+from pegel.producer.lines import ONE_PER_LINE, Columns, Split, WrongLineError, begins_indented_json
 from pegel.runtime.plurals import counted, joined, span
 from pegel_tools.cli.input_lines import InputLines
 from pegel_tools.cli.options import arguments_checked
@@ -145,6 +145,12 @@ class Import:
                 break
             only = chunk[0] if lines.count == 1 else b""
             wrong = await self._write_chunk(chunk, lines.count - len(chunk))
+            if wrong is None and lines.count == len(chunk) and begins_indented_json(chunk[0]):
+                echo(
+                    "pegel: the input looks like indented JSON, but each of its lines becomes a "
+                    f"record; {ONE_PER_LINE}",
+                    err=True,
+                )
             while self._unchecked and (
                 self._unchecked[0].delivery.done or len(self._unchecked) > _UNCHECKED_CALLS
             ):

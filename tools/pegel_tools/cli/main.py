@@ -35,6 +35,11 @@ _ORDER = (
     "monitor",
     "explain",
 )
+_HINTS = dict.fromkeys(
+    ("down", "stop"),
+    "To stop `pegel up`, press Ctrl-C in its terminal, or send it SIGTERM. The data stays in its "
+    "--data-dir (by default pegel-data) until you delete that.",
+)
 
 
 class _Commands(OpenGroup):
@@ -54,7 +59,7 @@ class _Commands(OpenGroup):
             import difflib
 
             near = difflib.get_close_matches(args[0], self.list_commands(ctx), n=1)
-            if not near:
+            if not near or args[0] in _HINTS:
                 raise
             raise click.UsageError(f"{error.message} Did you mean {near[0]!r}?", ctx) from None
 
@@ -70,7 +75,10 @@ def _tell_version(context: click.Context, _option: click.Parameter, wanted: bool
 
 
 @click.group(
-    cls=_Commands, entry_point_group=GROUP, context_settings={"help_option_names": ["-h", "--help"]}
+    cls=_Commands,
+    entry_point_group=GROUP,
+    hints=_HINTS,
+    context_settings={"help_option_names": ["-h", "--help"]},
 )
 @click.option(
     "--version",

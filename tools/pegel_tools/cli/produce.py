@@ -63,7 +63,8 @@ def _known_encoding(
     "--json-lines",
     is_flag=True,
     help="Each line is a record as printed by `pegel consume --json`: key, value, headers, "
-    "timestamp, and partition (which --partition overrides).",
+    "timestamp, and partition (which --partition overrides). To write JSON Lines of your own as "
+    "values, leave this option out.",
 )
 @click.option(
     "--encoding",

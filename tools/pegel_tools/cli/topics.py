@@ -32,7 +32,17 @@ if TYPE_CHECKING:
     from pegel.types import TopicPartition
 
 
-@click.group(cls=Group)
+_HINTS = dict.fromkeys(
+    ("purge", "truncate", "clear", "empty"),
+    "To delete all records and keep the topic, run `pegel topics trim NAME --all --execute`.",
+) | dict.fromkeys(
+    ("count", "size", "offsets"),
+    "`pegel topics describe NAME` shows where each partition starts and ends. To count the records "
+    "exactly, run `pegel consume NAME --from-beginning --exit-at-end --json | wc -l`.",
+)
+
+
+@click.group(cls=Group, hints=_HINTS)
 def topics() -> None:
     """Create, inspect and change topics.
 

@@ -205,7 +205,7 @@ async def _fetch_once(
     found: dict[TopicPartition, Batch | PegelError | None] = {}
     error: PegelError | None = None
     for tp, (offset, size) in places.items():
-        await cluster.metadata.topic(tp.topic, needs="read")
+        await cluster.metadata.topic(tp.topic, needs="read", partition=tp.partition)
         if (leader := cluster.metadata.view.leader(*tp)) is None:
             error = broker_error(ErrorCode.LEADER_NOT_AVAILABLE, str(tp))
         else:
