@@ -118,6 +118,7 @@ class Consumer(Generic[K, V]):
         self._stats = clients.watch_consumer(self)
         self._closed = False
         self._departing = False
+        self._closing: asyncio.Task[None] | None = None  # after ``_on_dropped``
         self._request_timeout = cluster.options.request_timeout
         self._stopped = False
         self._warned_of: set[str] = set()
@@ -290,6 +291,8 @@ class Consumer(Generic[K, V]):
                 rebalance, that is only logged.
         """
         if self._closed:
+            if self._closing is not None and self._closing is not asyncio.current_task():
+                await asyncio.wait([self._closing])  # the client's connections have to outlast it
             return
         self._on_closing()
         self._closed = True
@@ -325,11 +328,17 @@ class Consumer(Generic[K, V]):
 
     # -- for the synchronous client, if the program does not close the consumer
 
-    async def _close_dropped(self) -> None:
-        """Leave the group without callbacks, which have no thread of the program to run in."""
-        if isinstance(self._group, GroupSession):
-            self._group.drop_hooks()
-        await self.close(SHORT_WAIT)
+    def _on_dropped(self) -> None:
+        """Start to close a consumer that the program can no longer reach.
+
+        One with ``on_revoked`` or ``on_lost`` stays open until its client is closed: those may have
+        records to store, and can run only inside a call of the program.
+        """
+        if self._closed or self._hooks.revoked or self._hooks.lost:
+            return
+        if self._is_member:
+            _log.info("group %r: closing a consumer that was dropped", self._options.group)
+        self._closing = asyncio.create_task(self.close(SHORT_WAIT), name="close a consumer")
 
     async def _commit_at_exit(self) -> None:
         """Wait for the automatic commits, but stay open for other ``atexit`` functions."""

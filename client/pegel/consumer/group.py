@@ -251,10 +251,6 @@ class GroupSession:
 
     # -- leaving
 
-    def drop_hooks(self) -> None:
-        """Call no more rebalance callbacks."""
-        self._hooks = RebalanceCallbacks()
-
     async def close(self, timeout: float) -> None:
         """Commit what was processed, revoke all partitions, and leave.
 

@@ -126,9 +126,8 @@ class JsonLines:
                 values.append(_field(record, "value"))
                 headers.append((*_headers(record.get("headers")), *self._headers))
             except (ValueError, TypeError, binascii.Error) as error:
-                raise WrongLineError(
-                    number, f"is not a record in JSON: {error}{_advice(line)}"
-                ) from None
+                advice = "" if before or values else _advice(line)  # only for the first record
+                raise WrongLineError(number, f"is not a record in JSON: {error}{advice}") from None
         return Columns(
             values,
             keys if any(key is not None for key in keys) else None,

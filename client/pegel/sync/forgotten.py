@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-import logging
 import weakref
 from typing import TYPE_CHECKING, Any
 
@@ -12,11 +10,7 @@ from pegel.consumer.consumer import Consumer
 if TYPE_CHECKING:
     from pegel.sync.portal import Portal
 
-_log = logging.getLogger("pegel.consumer")
-
 _watches: weakref.WeakSet[ConsumerWatch] = weakref.WeakSet()
-# An event loop keeps only weak references to its tasks.
-_closing: set[asyncio.Task[None]] = set()
 
 
 class ConsumerWatch:
@@ -32,8 +26,7 @@ class ConsumerWatch:
 
     def __del__(self) -> None:
         if self._is_open and self._portal.has_thread:
-            consumer = self._consumer
-            self._portal.soon(lambda: _close(consumer))
+            self._portal.soon(self._consumer._on_dropped)
 
     @property
     def _is_open(self) -> bool:
@@ -43,20 +36,6 @@ class ConsumerWatch:
         """Wait briefly for the commits of what has been processed."""
         if self._is_open and self._consumer.has_group:
             self._portal.call(self._consumer._commit_at_exit())
-
-
-def _close(consumer: Consumer[Any, Any]) -> None:
-    if consumer._closed:
-        return
-    if consumer.assignment and consumer._is_member:
-        _log.warning(
-            "group %r: a consumer was dropped without being closed, and now leaves the group; the "
-            "records that it returned last are read again. Use `with`, or close()",
-            consumer._options.group,
-        )
-    task = asyncio.get_running_loop().create_task(consumer._close_dropped())
-    _closing.add(task)
-    task.add_done_callback(_closing.discard)
 
 
 def commit_at_exit() -> None:

@@ -249,6 +249,13 @@ def test_the_synchronous_client_says_what_it_could_not_send() -> None:
 
 
 @pytest.mark.ci
+def test_the_end_reports_a_failure_that_nobody_asked_for() -> None:
+    script = _SYNC.replace("linger_ms=60_000", "delivery_timeout=0.2")
+    _, err, _ = _run(f"{script}import time; time.sleep(1)", silent=True)
+    assert "1 record that nobody awaited" in err
+
+
+@pytest.mark.ci
 def test_a_loop_that_ends_with_unsent_records_says_so() -> None:
     _, err, values = _run(_ASYNC)
     assert values == []

@@ -13,16 +13,11 @@ from tests.client.consumer.simulated import read, simulated
 from tests.client.sync.served import served
 
 
-def test_a_dropped_consumer_leaves_without_callbacks_and_commits_nothing_unfinished(caplog):
-    revoked = []
+def test_a_dropped_consumer_leaves_and_commits_nothing_unfinished():
     with served() as cluster, pegel.Client(cluster.bootstrap) as client:
         client.create_topic("t")
         client.send("t", b"first")
-        consumer = client.consumer(
-            "t", group="g", offset_reset="earliest", on_revoked=revoked.append
-        )
-        records = iter(consumer)
-        del consumer
+        records = iter(client.consumer("t", group="g", offset_reset="earliest"))
         gc.collect()
         assert next(records).value == b"first"  # the loop still refers to the consumer
         del records
@@ -30,8 +25,18 @@ def test_a_dropped_consumer_leaves_without_callbacks_and_commits_nothing_unfinis
         wait_until(lambda: not cluster.group("g").members, "the consumer has left")
         with client.consumer("t", group="g", offset_reset="earliest") as second:
             assert next(second).value == b"first"
-    assert revoked == []
-    assert caplog.text.count("dropped without being closed") == 1
+
+
+@pytest.mark.parametrize("has_callback", [False, True])
+def test_closing_the_client_still_finishes_for_a_dropped_consumer(has_callback):
+    revoked = []
+    with served() as cluster:
+        with pegel.Client(cluster.bootstrap) as client:
+            client.create_topic("t")
+            on_revoked = revoked.append if has_callback else None
+            client.consumer("t", group="g", on_revoked=on_revoked).wait_for_assignment(60)
+            gc.collect()
+        assert (len(revoked), len(cluster.group("g").members)) == (has_callback, 0)
 
 
 @pytest.mark.parametrize("is_read", [False, True])
