@@ -29,6 +29,7 @@ from pegel.addons.queues.worker import StopEvent
 from pegel.admin.admin import Admin
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.ending import ending, is_hurried, leave_block, raise_first
 from pegel.cluster.keep_alive import HeartbeatRunner, HeartbeatTasks, HeartbeatThread
 from pegel.cluster.outage import Outage
 from pegel.config import (
@@ -60,7 +61,6 @@ from pegel.producer.producer import Producer
 from pegel.producer.serializers import Serializer, Serializers
 from pegel.runtime import Clock, Network
 from pegel.runtime.clock import RealClock
-from pegel.runtime.ending import ending, is_hurried, leave_block, raise_first
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import write_address
 from pegel.security.credentials import Credentials

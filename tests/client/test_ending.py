@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager, suppress
 import pytest
 
 import pegel
-from pegel.runtime.ending import is_failure
+from pegel.cluster.ending import is_failure
 from tests.client.consumer.simulated import protocols, read, simulated
 
 WAYS = ["producer's block", "producer.close", "client's block", "dropped", "sys.exit(0)"]

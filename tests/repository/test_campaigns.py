@@ -11,6 +11,7 @@ RUN_BY_TESTS = {
     "bit_flips": "system/campaigns/test_bit_flips.py",
     "crash_points": "system/campaigns/test_crash_points.py",
     "exactly_once": "system/campaigns/test_exactly_once.py",
+    "imports": "system/campaigns/test_imports.py",
     "jobs": "system/campaigns/test_jobs.py",
     "mirror.verdicts": "tools/addons/mirror/test_campaign.py",
     "schema_changes": "tools/addons/registry/test_sameness.py",
@@ -20,6 +21,7 @@ RUN_BY_TESTS = {
 }
 STARTED_BY_CAMPAIGNS = {
     "exactly_once.loops",
+    "imports.program",
     "one_of_many.worker",
     "ordinary_life.consumer",
     "sinks.loops",

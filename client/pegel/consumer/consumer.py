@@ -13,6 +13,7 @@ from typing import Generic, SupportsIndex, cast
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
+from pegel.cluster.ending import SHORT_WAIT, is_hurried, leave_block
 from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.cluster.list_offsets import EARLIEST, LATEST, find_offsets
 from pegel.config import ConsumerOptions
@@ -44,7 +45,6 @@ from pegel.errors import (
 )
 from pegel.metrics import clients
 from pegel.runtime.deprecation import deprecated_plumbing
-from pegel.runtime.ending import SHORT_WAIT, is_hurried, leave_block
 from pegel.runtime.parsing.times import to_milliseconds
 from pegel.runtime.plurals import span
 from pegel.types import (

@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
+from pegel.cluster.ending import explained_wait
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.config import ConsumerOptions
 from pegel.consumer.beginning import decode, without_notes
@@ -33,7 +34,6 @@ from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.consumer.topic_ids import SendCommit, TopicIds, commit_unless_deleted, is_deleted
 from pegel.errors import NoOffsetError, PegelError
 from pegel.runtime.caller import has_failed, has_finished
-from pegel.runtime.ending import explained_wait
 from pegel.runtime.limited_log import LimitedLog, some
 from pegel.types import CommittedOffset, TopicPartition
 

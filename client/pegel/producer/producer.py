@@ -22,6 +22,7 @@ from types import TracebackType
 from typing import Any, Generic
 
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.ending import SHORT_WAIT, explained_wait, is_hurried, leave_block
 from pegel.cluster.metadata import Metadata
 from pegel.cluster.network.pool import other_loop
 from pegel.config import ProducerOptions
@@ -58,7 +59,6 @@ from pegel.producer.transaction import Transaction
 from pegel.producer.transactor import Transactor
 from pegel.runtime.caller import is_caller_failing
 from pegel.runtime.deprecation import deprecated, deprecated_plumbing
-from pegel.runtime.ending import SHORT_WAIT, explained_wait, is_hurried, leave_block
 from pegel.runtime.plurals import span
 from pegel.types import Headers, K, RecordMetadata, SendResult, V
 

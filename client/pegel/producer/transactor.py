@@ -11,6 +11,7 @@ from typing import Any
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator, Kind
+from pegel.cluster.ending import is_hurried
 from pegel.cluster.request_splitting import in_portions
 from pegel.config import ProducerOptions
 from pegel.consumer.classic_heartbeats import Identity
@@ -45,7 +46,6 @@ from pegel.protocol.messages.txn_offset_commit import (
     TxnOffsetCommitRequestTopic,
     TxnOffsetCommitResponse,
 )
-from pegel.runtime.ending import is_hurried
 from pegel.types import CommittedOffset, TopicPartition
 
 _log = logging.getLogger("pegel.producer")

@@ -16,7 +16,7 @@ from contextlib import suppress
 from functools import cache, partial
 from typing import TYPE_CHECKING
 
-from pegel.runtime.ending import (
+from pegel.cluster.ending import (
     SHORT_WAIT,
     explained_wait,
     is_exit_hurried,

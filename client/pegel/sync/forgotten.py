@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+import atexit
 import weakref
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from pegel.consumer.consumer import Consumer
-
-if TYPE_CHECKING:
-    from pegel.sync.portal import Portal
+from pegel.producer import unclosed
+from pegel.sync.portal import Portal
 
 _watches: weakref.WeakSet[ConsumerWatch] = weakref.WeakSet()
 
@@ -38,7 +38,9 @@ class ConsumerWatch:
             self._portal.call(self._consumer._commit_at_exit())
 
 
-def commit_at_exit() -> None:
+@atexit.register
+def _commit_at_exit() -> None:
     """At the end of the process, commit what the open consumers have processed."""
+    unclosed.at_exit()  # the results of those records come first
     for watch in list(_watches):
         watch.commit()

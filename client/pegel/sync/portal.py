@@ -27,15 +27,14 @@ from typing import Any, Generic, TypeVar
 
 import uvloop
 
+from pegel.cluster.ending import hurried, is_hurried
 from pegel.cluster.network.pool import forked
 from pegel.consumer.hooks import Hook
 from pegel.errors import ClosedError, RequestTimeoutError
 from pegel.producer import unclosed
 from pegel.runtime.caller import caller_fails, calling_thread
-from pegel.runtime.ending import hurried, is_hurried
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import refuse
-from pegel.sync import forgotten
 from pegel.types import TopicPartition
 
 T = TypeVar("T")
@@ -59,7 +58,6 @@ def _end_threads() -> None:
     """End the threads at exit, because uvloop crashes if it wakes after the interpreter ends."""
     try:
         unclosed.at_exit()  # needs the threads, and is registered earlier, so it would run later
-        forgotten.commit_at_exit()
     finally:  # also after Ctrl-C
         for portal in list(_portals):
             portal.end_thread()

@@ -120,6 +120,16 @@ child = multiprocessing.get_context("fork").Process(target=work)
 child.start()
 child.join()
 """
+_UNCLOSED_CONSUMER = """
+import atexit, sys
+atexit.register(lambda: print([one.offset for one in consumer.committed().values()]))
+import pegel
+client = pegel.Client(sys.argv[1])
+client.send_many("t", [b"1"] * 10)
+consumer = client.consumer("t", group="g", offset_reset="earliest")
+for _ in range(5):
+    next(consumer)
+"""
 _DROPPED = """
 import gc, pegel, sys
 client = pegel.Client(sys.argv[1])
@@ -253,6 +263,12 @@ def test_the_end_reports_a_failure_that_nobody_asked_for() -> None:
     script = _SYNC.replace("linger_ms=60_000", "delivery_timeout=0.2")
     _, err, _ = _run(f"{script}import time; time.sleep(1)", silent=True)
     assert "1 record that nobody awaited" in err
+
+
+@pytest.mark.ci
+def test_the_end_commits_what_an_unclosed_consumer_has_processed() -> None:
+    out, err, _ = _run(_UNCLOSED_CONSUMER)
+    assert (out, err) == ("[4]\n", "")
 
 
 @pytest.mark.ci

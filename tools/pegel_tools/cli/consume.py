@@ -408,9 +408,9 @@ async def _commit_after(
 
 async def _commit_printed(consumer: Consumer, *, is_normal_end: bool) -> None:
     """Commit; at a normal end, a failure fails the command, unless a rebalance has caused it."""
+    from pegel.cluster.ending import SHORT_WAIT
     from pegel.errors import CommitFailedError, PegelError
     from pegel.protocol.errors import ErrorCode
-    from pegel.runtime.ending import SHORT_WAIT
 
     if not consumer.has_group:
         return

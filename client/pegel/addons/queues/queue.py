@@ -18,8 +18,8 @@ from pegel.addons.queues.job import Job, Outcome, describe_outcome
 from pegel.addons.queues.lock_keeper import AcquiredJob
 from pegel.addons.queues.loop import AsyncJobIterator, Loop, Progress
 from pegel.addons.queues.supply import JobSupply
+from pegel.cluster.ending import is_hurried, leave_block
 from pegel.errors import ClosedError, ConcurrentReadError, PegelError
-from pegel.runtime.ending import is_hurried, leave_block
 from pegel.runtime.timeouts import retrieve
 
 _log = logging.getLogger("pegel.consumer")

@@ -20,8 +20,8 @@ from pegel.addons.queues.member import Place, ShareMember
 from pegel.addons.queues.offsets import share_positions
 from pegel.addons.queues.share_session import Acknowledgement, ShareSession
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.ending import SHORT_WAIT, ending, explained_wait
 from pegel.errors import ClosedError, PegelError, in_words
-from pegel.runtime.ending import SHORT_WAIT, ending, explained_wait
 from pegel.runtime.plurals import counted
 from pegel.runtime.timeouts import end_tasks
 from pegel.types import TopicPartition

@@ -26,8 +26,8 @@ from pegel.addons.queues.ledger import Ledger, Stage, Step, Work
 from pegel.addons.queues.lock_keeper import AcquiredJob
 from pegel.addons.queues.supply import JobSupply
 from pegel.addons.queues.work_options import WorkOptions
+from pegel.cluster.ending import is_failure
 from pegel.errors import ClosedError, PegelError, TopicNotFoundError
-from pegel.runtime.ending import is_failure
 from pegel.runtime.plurals import counted, span
 from pegel.runtime.sigterm import SIGTERM
 from pegel.runtime.timeouts import BroadcastEvent, end_tasks
