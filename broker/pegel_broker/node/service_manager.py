@@ -75,7 +75,7 @@ def service_manager(environment: Mapping[str, str]) -> ServiceManager | None:
         address = "\0" + address[1:]
     watched = environment.get("WATCHDOG_PID", str(os.getpid())) == str(os.getpid())
     timeout = environment.get("WATCHDOG_USEC", "") if watched else ""
-    notifications = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_CLOEXEC)
+    notifications = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
     notifications.setblocking(False)
 
     def send(message: str) -> None:

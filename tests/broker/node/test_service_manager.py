@@ -18,6 +18,8 @@ from dev.support.node import free_port
 from pegel_broker.node import service_manager as module
 from pegel_broker.node.service_manager import ServiceManager, service_manager
 
+pytestmark = pytest.mark.linux("systemd runs only there")
+
 
 async def test_watchdog_messages_come_from_the_event_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     sent: list[str] = []

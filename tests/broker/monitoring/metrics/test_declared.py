@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
 from click.testing import CliRunner
 
 import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
@@ -28,6 +29,7 @@ def test_metrics_use_base_units_and_no_forbidden_labels() -> None:
         assert not metric.name.endswith(("_ms", "_kb", "_mb", "_percent", "_minutes")), metric.name
 
 
+@pytest.mark.linux("the page lists the process metrics of Linux")
 def test_the_document_matches_the_declarations() -> None:
     """``make docs`` writes it."""
     assert (ROOT / "docs/reference/metrics.md").read_text() == document()

@@ -9,6 +9,7 @@ from itertools import accumulate
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from kafka.codec import has_lz4
 from kafka.record.default_records import DefaultRecordBatch, DefaultRecordBatchBuilder
 
 from pegel.protocol.errors import ErrorCode
@@ -29,9 +30,13 @@ HEADERS = [[], [("trace", b"1")], [("a", None), ("b", b"")], [], [("ü", b"\xff"
 TIMES = [1_000, 1_500, 900, 1_000_000, 1_000]
 
 CODECS = list(Codec)
+CODECS_OF_KAFKA_PYTHON = [
+    *(codec for codec in Codec if codec is not Codec.LZ4),
+    pytest.param(Codec.LZ4, marks=pytest.mark.skipif(not has_lz4(), reason="needs lz4")),
+]
 
 
-@pytest.mark.parametrize("codec", CODECS)
+@pytest.mark.parametrize("codec", CODECS_OF_KAFKA_PYTHON)
 def test_kafka_python_reads_our_batches(codec: Codec) -> None:
     data = encode_batch(
         VALUES,
@@ -54,7 +59,7 @@ def test_kafka_python_reads_our_batches(codec: Codec) -> None:
     assert [r.offset for r in records] == [0, 1, 2, 3, 4]
 
 
-@pytest.mark.parametrize("codec", CODECS)
+@pytest.mark.parametrize("codec", CODECS_OF_KAFKA_PYTHON)
 def test_we_read_batches_of_kafka_python(codec: Codec) -> None:
     builder = DefaultRecordBatchBuilder(
         magic=2,
