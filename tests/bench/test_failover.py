@@ -3,6 +3,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Sequence
 from typing import Any
+from unittest.mock import MagicMock, Mock
 
 import pytest
 
@@ -105,3 +106,22 @@ def _row_of(run: Callable[..., Any], monkeypatch: pytest.MonkeyPatch, interrupt:
     spec = LoadSpec(bootstrap="", topic="t", seconds=10_000.0)
     (row,) = failover._once(bench, target, spec, "kill", "any", ["raw"], 1)
     return row
+
+
+@pytest.mark.parametrize(
+    ("acks", "expected"),
+    [
+        (["all"], [(-1, "raw", None), (-1, "pegel", None)]),
+        (["0", "1"], [(0, "pegel", "0"), (1, "raw", "1"), (1, "pegel", "1")]),
+    ],
+)
+def test_each_ack_mode_is_measured_by_the_clients_that_can(monkeypatch, acks, expected) -> None:
+    def once(bench, target, spec, drivers, **_):
+        return [Mock(case={}, acks=spec.acks, client=driver) for driver in drivers]
+
+    monkeypatch.setattr(failover, "_once", once)
+    bench = MagicMock(targets=[], **{"turns.return_value": [(1, None)]})
+    spec = LoadSpec(bootstrap="", topic="")
+    failover.failover(bench, spec, ["kill"], ["raw", "pegel"], acks=acks)
+    rows = [call.args[0] for call in bench.add.call_args_list]
+    assert [(row.acks, row.client, row.case.get("acks")) for row in rows] == expected
