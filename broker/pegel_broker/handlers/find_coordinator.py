@@ -17,6 +17,7 @@ from pegel.protocol.messages.find_coordinator import (
 )
 from pegel.protocol.schema import Message
 from pegel.runtime.steps import Steps, listed
+from pegel.runtime.timeouts import shielded
 from pegel.runtime.turns import completed, in_turns
 from pegel_broker.coordinator.manager import internal_topic
 from pegel_broker.coordinator.runtime.kinds import FOR_CLIENTS, TRANSACTIONS, CoordinatorKind
@@ -60,7 +61,7 @@ async def ensure_topic(broker: Broker, name: str) -> None:
     if creating is None:
         creating = broker.creating[name] = asyncio.ensure_future(_create(broker, name))
         creating.add_done_callback(lambda _: broker.creating.pop(name))
-    await asyncio.shield(creating)
+    await shielded(creating)
 
 
 async def _create(broker: Broker, name: str) -> None:

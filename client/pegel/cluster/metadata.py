@@ -46,6 +46,7 @@ from pegel.protocol.messages.metadata import (
 )
 from pegel.runtime import Clock
 from pegel.runtime.plurals import CREATE_TOPIC, span
+from pegel.runtime.timeouts import shielded
 from pegel.types import check_topic_name
 
 T = TypeVar("T")
@@ -292,7 +293,7 @@ class Metadata:
             wait = self._options.request_timeout if timeout is None else timeout
             try:
                 async with asyncio.timeout(wait):
-                    await asyncio.shield(task)
+                    await shielded(task)
             except TimeoutError:
                 raise self.no_answer(total_timeout or wait) from None
             except asyncio.CancelledError:

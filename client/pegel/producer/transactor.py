@@ -46,6 +46,7 @@ from pegel.protocol.messages.txn_offset_commit import (
     TxnOffsetCommitRequestTopic,
     TxnOffsetCommitResponse,
 )
+from pegel.runtime.timeouts import shielded
 from pegel.types import CommittedOffset, TopicPartition
 
 _log = logging.getLogger("pegel.producer")
@@ -258,7 +259,7 @@ class Transactor:
         """Runs to completion even if its caller stops waiting."""
         self._ending = task = self._loop.create_task(work)
         task.add_done_callback(lambda done: done.cancelled() or done.exception())
-        await asyncio.shield(task)
+        await shielded(task)
 
     async def _commit(self) -> None:
         core = self._core

@@ -52,6 +52,31 @@ async def unless(
             await asyncio.wait([task])
 
 
+def shielded(work: asyncio.Future[T]) -> asyncio.Future[T]:
+    """Return a future with the outcome of ``work``. Cancelling that future does not stop the work.
+
+    From Python 3.14 on, ``asyncio.shield`` logs the work's error with a traceback once any waiter
+    has given up, even if the error is expected and other code handles it.
+    """
+    if work.done():
+        return work
+    waiter: asyncio.Future[T] = work.get_loop().create_future()
+
+    def pass_on(_work: asyncio.Future[T]) -> None:
+        if waiter.done():
+            retrieve(work)
+        elif work.cancelled():
+            waiter.cancel()
+        elif (error := work.exception()) is not None:
+            waiter.set_exception(error)
+        else:
+            waiter.set_result(work.result())
+
+    work.add_done_callback(pass_on)
+    waiter.add_done_callback(lambda _waiter: work.remove_done_callback(pass_on))
+    return waiter
+
+
 async def end_tasks(tasks: Iterable[asyncio.Future[Any]]) -> None:
     """Cancel these tasks, and wait until they have ended. Their errors do not matter."""
     ended = list(tasks)

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 
+from pegel.runtime.timeouts import shielded
+
 
 class HashingLimiter:
     """Runs a limited number of checks at a time, off the event loop; others wait for a place.
@@ -28,4 +30,4 @@ class HashingLimiter:
 
         running = loop.run_in_executor(None, check)
         running.add_done_callback(done)
-        return await asyncio.shield(running)
+        return await shielded(running)

@@ -9,6 +9,7 @@ from functools import partial
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
+from pegel.runtime.timeouts import shielded
 from pegel.runtime.turns import completed
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.options import ControllerResult
@@ -91,7 +92,7 @@ class ControllerRequests:
             raise RpcRefusedError(ErrorCode.INVALID_REQUEST, "the id of the request is too long")
         under_way = self._under_way.get(request_id)
         if under_way is not None:
-            return await asyncio.shield(under_way)
+            return await shielded(under_way)
         answer = self._without_effect.get(request_id)
         if answer is not None:
             return response_to(request, answer, self._methods)

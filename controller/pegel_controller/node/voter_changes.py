@@ -17,7 +17,7 @@ from collections.abc import Sequence
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
 from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.timeouts import end_tasks, shielded
 from pegel_controller.control.controller import Controller
 from pegel_controller.metadata import records as r
 from pegel_controller.node.controller_addresses import ControllerAddresses
@@ -91,7 +91,7 @@ class VoterChanges:
         elif request != self._asked:
             message = "Another change of the voters is in progress; wait until it has finished."
             return ChangeVoterResponse(ErrorCode.REQUEST_TIMED_OUT, message)
-        return await asyncio.shield(self._task)
+        return await shielded(self._task)
 
     async def _change(self, request: Change, request_id: bytes) -> ChangeVoterResponse:
         ours = self._controller.committed.cluster_id

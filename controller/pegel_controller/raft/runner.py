@@ -10,6 +10,7 @@ from random import Random
 from pegel.runtime import World
 from pegel.runtime.disk import DiskResult
 from pegel.runtime.pauses import Pauses
+from pegel.runtime.timeouts import shielded
 from pegel_controller.raft import views
 from pegel_controller.raft.errors import RaftClosedError, RaftError
 from pegel_controller.raft.interfaces import RaftStateMachine, RaftStatus, RaftTransport
@@ -290,7 +291,7 @@ class RaftRunner:
         token = self._require().read_index(self._world.clock.monotonic())
         future = self._waiting.read(token)
         self._schedule_pump()
-        await asyncio.shield(future)
+        await shielded(future)
 
     async def transfer_leadership(self, to: int | None = None) -> None:
         """Transfer the leadership to the node ``to``, or by default to the most advanced voter.

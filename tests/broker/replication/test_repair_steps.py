@@ -3,7 +3,6 @@
 Broker 1 has the damaged replica. The old files of another partition must survive every test.
 """
 
-import asyncio
 import errno
 from dataclasses import replace
 from types import SimpleNamespace as Fake
@@ -188,7 +187,7 @@ class Broker:
 
 @pytest.fixture
 def broker(monkeypatch):
-    pausing = Fake(sleep=AsyncMock(side_effect=PausedError), shield=asyncio.shield)
+    pausing = Fake(sleep=AsyncMock(side_effect=PausedError))
     monkeypatch.setattr(replica_repair, "asyncio", pausing)
     broker = Broker()
     yield broker

@@ -7,7 +7,7 @@ import gc
 
 import pytest
 
-from pegel.runtime.timeouts import BroadcastEvent, unless, within
+from pegel.runtime.timeouts import BroadcastEvent, shielded, unless, within
 
 
 async def test_a_result_in_time_is_returned_and_leaves_no_timer() -> None:
@@ -66,3 +66,22 @@ def test_a_task_cancelled_twice_leaves_no_error_behind() -> None:
 
     asyncio.run(main())
     assert told == []
+
+
+@pytest.mark.parametrize("outcome", ["result", "error", "cancelled"])
+async def test_shielded_work_outlives_a_waiter_and_its_error_is_not_logged(outcome: str) -> None:
+    loop, logged = asyncio.get_running_loop(), []
+    loop.set_exception_handler(lambda _loop, context: logged.append(context))
+    work = loop.create_future()
+    impatient, patient = shielded(work), shielded(work)
+    impatient.cancel()
+    await asyncio.sleep(0)
+    assert not work.done()
+    if outcome == "result":
+        work.set_result(7)
+        assert await patient == await shielded(work) == 7
+    else:
+        work.cancel() if outcome == "cancelled" else work.set_exception(OSError())
+        with pytest.raises(asyncio.CancelledError if outcome == "cancelled" else OSError):
+            await patient
+    assert logged == []

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import closing
 from functools import partial
@@ -11,6 +10,7 @@ from typing import Protocol, TypeVar
 from pegel.protocol.record_batch.batch import iter_batches, read_header
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.runtime.disk_retry import is_temporary
+from pegel.runtime.timeouts import shielded
 from pegel_broker.log.compaction import decisions
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.partition_log import PartitionLog
@@ -232,7 +232,7 @@ class CompactionPass:
         self._stats.compaction_removed_bytes += max(0, removed)
         # The replacement must finish even if the pass is cancelled, because a truncation may be
         # waiting for the replacement.
-        await asyncio.shield(self._log.replace_segments(old, writer, aborted))
+        await shielded(self._log.replace_segments(old, writer, aborted))
 
 
 def _note(keys: decisions.KeyMap, chunk: bytes, reader: SegmentReader) -> bool:

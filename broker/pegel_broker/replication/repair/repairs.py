@@ -8,7 +8,7 @@ from collections.abc import Coroutine
 from itertools import islice
 
 from pegel.runtime import Clock
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.timeouts import end_tasks, shielded
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.replication.leader.authority import Authority
 from pegel_broker.replication.leader.succession import Succession
@@ -92,7 +92,7 @@ class Repairs:
 
     async def _repair(self, key: Key, repair: ReplicaRepair, checks_first: bool) -> None:
         if checks_first and repair.replica is not None:
-            await asyncio.shield(self.checks.start(repair.replica.log))
+            await shielded(self.checks.start(repair.replica.log))
         self.journal.damaged[key] = None
         self._spawn(self.journal.save())
         while True:

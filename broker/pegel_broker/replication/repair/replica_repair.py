@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pegel.protocol.messages.check_replica import CheckReplicaResponse, Verdict
 from pegel.runtime import Clock
 from pegel.runtime.log_events import Event
+from pegel.runtime.timeouts import shielded
 from pegel_broker.log.errors import LogError
 from pegel_broker.replication.leader.authority import Authority
 from pegel_broker.replication.leader.succession import Succession
@@ -109,7 +110,7 @@ class ReplicaRepair:
             return False
         log = replica.log
         if log.may_be_rid_of_damage:
-            await asyncio.shield(self._context.checks.start(log))
+            await shielded(self._context.checks.start(log))
         elif log.finding is not None:
             await self._step_while_damaged(replica)
         else:

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from math import inf
 
 from pegel.runtime.clock import Clock
+from pegel.runtime.timeouts import shielded
 from pegel.runtime.web import WebError
 from pegel_broker.security.sasl.tokens import (
     IssuerKey,
@@ -92,7 +93,7 @@ class Issuer:
         if self._loading is None or self._loading.done():
             self._began_at = self._clock.monotonic()
             self._loading = asyncio.create_task(self._fetch(), name="keys of tokens")
-        return await asyncio.shield(self._loading)
+        return await shielded(self._loading)
 
     async def _fetch(self) -> str:
         try:

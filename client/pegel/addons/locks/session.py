@@ -19,6 +19,7 @@ from pegel.protocol.messages.state_session import StateSessionRequest, StateSess
 from pegel.protocol.shared_state import SessionRequestKind
 from pegel.runtime.alarm import Alarm
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import shielded
 
 _log = logging.getLogger("pegel.state")
 
@@ -191,7 +192,7 @@ class Sessions:
             opening = asyncio.create_task(self._begin(ttl_ms), name="open a session")
             opening.add_done_callback(lambda task: self._on_opened(ttl_ms, task))
             self._opening[ttl_ms] = opening
-        return await asyncio.shield(opening)
+        return await shielded(opening)
 
     def _on_opened(self, ttl_ms: int, task: asyncio.Task[Session]) -> None:
         del self._opening[ttl_ms]

@@ -27,7 +27,7 @@ from pegel.protocol.messages.watch_state import StateRange, WatchStateResponse
 from pegel.runtime.arguments import check_number
 from pegel.runtime.caller import calling_task, calling_thread
 from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.timeouts import end_tasks, shielded
 
 _log = logging.getLogger("pegel.state")
 
@@ -136,7 +136,7 @@ class Contender:
             joining = asyncio.create_task(self._join(contest, session, key), name="join a queue")
             place: Place | None = None
             try:
-                place = await asyncio.shield(joining)
+                place = await shielded(joining)
                 if place is not None and place.before:
                     left = None if ends is None else ends - now()
                     if left is not None and left <= 0:

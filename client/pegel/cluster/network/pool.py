@@ -23,7 +23,7 @@ from pegel.runtime import Clock, Network
 from pegel.runtime.limited_log import LimitedLog
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import retrieve
+from pegel.runtime.timeouts import retrieve, shielded
 from pegel.security.credentials import PasswordCredentials
 
 M = TypeVar("M", bound=Message)
@@ -228,7 +228,7 @@ class ConnectionPool:
             task.add_done_callback(retrieve)
             self._opening[key] = opening = (endpoint, task)
         try:
-            return await asyncio.shield(opening[1])
+            return await shielded(opening[1])
         except asyncio.CancelledError:
             if not opening[1].cancelled():
                 raise

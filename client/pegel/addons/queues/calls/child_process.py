@@ -24,6 +24,7 @@ from pegel.addons.queues.calls.child import WORKER_SIGNALS
 from pegel.addons.queues.calls.messages import LENGTH, LogLine, Result, encode
 from pegel.addons.queues.calls.threads import Threads
 from pegel.runtime.process_family import Guard, ProcessFamily
+from pegel.runtime.timeouts import shielded
 
 _CHILD = (
     "import sys; sys.path[:] = sys.argv[2:]; "
@@ -107,7 +108,7 @@ class ChildProcess:
         finally:
             if self._process.returncode is None:
                 await self._threads.call(self._kill_family)
-        await asyncio.shield(self._life)
+        await shielded(self._life)
         self._socket.close()
 
     async def _live(self) -> None:

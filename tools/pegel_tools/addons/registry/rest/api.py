@@ -12,6 +12,7 @@ from urllib.parse import unquote
 from pegel.metrics.histogram import SECONDS, Histogram
 from pegel.metrics.http_types import HttpRequest, Page
 from pegel.metrics.site import SiteRequest
+from pegel.runtime.timeouts import shielded
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
 from pegel_tools.addons.registry.core.rights import Rights
 from pegel_tools.addons.registry.rest import schemas, settings, subjects
@@ -80,7 +81,7 @@ class RestApi:
         task = asyncio.create_task(self._answer(asked))
         self._answering.add(task)
         task.add_done_callback(self._answering.discard)
-        return await asyncio.shield(task)
+        return await shielded(task)
 
     def close(self) -> None:
         for task in self._answering:
