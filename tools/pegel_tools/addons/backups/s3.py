@@ -95,7 +95,7 @@ class Lease:
         self._client, self._clock = client, clock
         self._name = f"{_LEASES}/{uuid.uuid4().hex}"
         self._released = threading.Event()
-        self._renewed_ms = clock.wall_ms()  # unlike monotonic time, it goes on while a host sleeps
+        self._renewed_ms = clock.wall_ms()  # it also counts a pause of a virtual machine
         self._renewing = threading.Thread(target=self._renew, name="pegel-lease", daemon=True)
         client.put(self._name, b"")
         try:
