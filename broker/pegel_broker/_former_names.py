@@ -81,6 +81,7 @@ MOVED = {
     "pegel_broker.log.aborted": "pegel_broker.log.producers.aborted_transactions",
     "pegel_broker.log.admission": "pegel_broker.log.producers.verification",
     "pegel_broker.log.beginning": "pegel_broker.log.write.beginning",
+    "pegel_broker.log.checking.log_check": "pegel_broker.log.log_check",
     "pegel_broker.log.checkpointing": "pegel_broker.log.directory.checkpointing",
     "pegel_broker.log.checkpoints": "pegel_broker.log.checkpoint_files",
     "pegel_broker.log.cleaner": "pegel_broker.log.compaction.cleaner",

@@ -17,8 +17,8 @@ from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime.disk import RealDisk
 from pegel_broker.log import CorruptLogError, LogError, PartitionLog, ReadResult
 from pegel_broker.log.checking import segment_check
-from pegel_broker.log.checking.log_check import LogCheck
 from pegel_broker.log.compaction.cleaner import Cleaner
+from pegel_broker.log.log_check import LogCheck
 from pegel_broker.log.read.file_slice import SliceLostError
 from pegel_broker.replication.repair.requested_checks import RequestedChecks
 

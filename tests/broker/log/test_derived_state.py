@@ -12,9 +12,9 @@ from dev.support.logs import PATH, TOPIC_ID, Harness, admit, config, drain, read
 from dev.support.tiers import quick_first
 from pegel.protocol.record_batch.control import EndMarker
 from pegel_broker.log import LogConfig, LogError, PartitionLog
-from pegel_broker.log.checking.log_check import LogCheck
 from pegel_broker.log.checking.segment_check import at_full_speed
 from pegel_broker.log.config import BROKER_SETTINGS
+from pegel_broker.log.log_check import LogCheck
 
 PLAIN, IDEMPOTENT, TRANSACTIONAL = -1, 1, (2, 3)
 

@@ -11,9 +11,9 @@ from dev.support.tiers import marked
 from pegel.protocol.record_batch import encode_batch
 from pegel_broker.log import LogManager, PartitionLog
 from pegel_broker.log.checking import index_check
-from pegel_broker.log.checking.log_check import LogCheck
 from pegel_broker.log.checking.segment_check import at_full_speed
 from pegel_broker.log.compaction.cleaner import Cleaner
+from pegel_broker.log.log_check import LogCheck
 from pegel_broker.log.segments.index import TIME_ENTRY
 
 HOUR = 3_600_000

@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from pegel.runtime import Clock
 from pegel.runtime.log_events import Event
-from pegel_broker.log.checking.log_check import LogCheck
+from pegel_broker.log.log_check import LogCheck
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.replication.repair.journal import Journal, Progress
 

@@ -6,8 +6,8 @@ import asyncio
 
 from pegel.protocol.messages.check_replica import Verdict
 from pegel.runtime.timeouts import end_tasks
-from pegel_broker.log.checking.log_check import LogCheck
 from pegel_broker.log.checking.segment_check import at_full_speed
+from pegel_broker.log.log_check import LogCheck
 from pegel_broker.log.partition_log import PartitionLog
 
 CHECKS_AT_ONCE = 4
