@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import json
 import re
+import struct
 import uuid
 from collections.abc import Iterable, Mapping
 
@@ -44,6 +45,8 @@ _VERSION = "0"
 # A checkpoint's last entry has the checksum of the others. No topic can have this name, so Kafka
 # and earlier releases take it for the entry of a deleted log, and drop it when they write the file.
 _CHECKSUM_ENTRY = "#crc32c", 0
+# The number of bytes of a transaction index that its checksum covers, and their CRC-32C.
+_INDEX_CHECKSUM = struct.Struct(">QI")
 _MAX_DIRECTORY_NAME = 255
 _DIRECTORY = re.compile(r"([a-zA-Z0-9._-]+)(?:-|\++)(\d+)\Z")
 _RENAMED_DIRECTORY = re.compile(r".+-\d+\.[0-9a-f]{32}(-[a-z]+)\Z")
@@ -62,7 +65,7 @@ def encode_offsets(offsets: Iterable[tuple[str, int, int]]) -> bytes:
     The file has the version, then the number of entries, and then one line for each entry.
     """
     lines = [f"{topic} {partition} {offset}" for topic, partition, offset in offsets]
-    lines.append("{} {} {}".format(*_CHECKSUM_ENTRY, _checksum_of(lines)))
+    lines.append("{} {} {}".format(*_CHECKSUM_ENTRY, _lines_checksum(lines)))
     return "\n".join((_VERSION, str(len(lines)), *lines, "")).encode()
 
 
@@ -74,12 +77,12 @@ def decode_offsets(data: bytes) -> dict[tuple[str, int], int]:
     rows = _rows(data, 3)
     offsets = {(row[0], _integer(row[1])): _integer(row[2]) for row in rows}
     checksum = offsets.pop(_CHECKSUM_ENTRY, None)
-    if checksum is not None and checksum != _checksum_of(map(" ".join, rows[:-1])):
+    if checksum is not None and checksum != _lines_checksum(map(" ".join, rows[:-1])):
         raise CheckpointError("the checksum is wrong")
     return offsets
 
 
-def _checksum_of(lines: Iterable[str]) -> int:
+def _lines_checksum(lines: Iterable[str]) -> int:
     return int(crc32c.crc32c("\n".join(lines).encode()))
 
 
@@ -97,6 +100,22 @@ def decode_epochs(data: bytes) -> list[tuple[int, int]]:
 def encode_checksum(data: bytes) -> bytes:
     """The CRC-32C of a file's content, as text."""
     return b"%08x\n" % crc32c.crc32c(data)
+
+
+def checksum_of(data: bytes) -> bytes:
+    """Return the content of the checksum file for a ``.txnindex`` file with this content."""
+    return _INDEX_CHECKSUM.pack(len(data), crc32c.crc32c(data))
+
+
+def matches_checksum(data: bytes, checksum: bytes) -> bool:
+    """Whether a ``.txnindex`` file begins with the bytes that its checksum file describes.
+
+    The index may be longer, because it is written first.
+    """
+    if len(checksum) != _INDEX_CHECKSUM.size:
+        return False
+    size, _ = _INDEX_CHECKSUM.unpack(checksum)
+    return checksum_of(data[:size]) == checksum
 
 
 def _rows(data: bytes, width: int) -> list[list[str]]:

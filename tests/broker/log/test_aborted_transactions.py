@@ -10,10 +10,10 @@ from dev.support.compaction_history import marker
 from dev.support.damage import damaged_versions
 from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, config, drain, reopen, settle
 from pegel.protocol.record_batch import encode_batch
+from pegel_broker.log.checkpoint_files import checksum_of
 from pegel_broker.log.compaction.cleaner import Cleaner
 from pegel_broker.log.producers.aborted_transactions import (
     aborted_within,
-    checksum_of,
     entries_below,
 )
 

@@ -14,13 +14,16 @@ from collections.abc import Callable, Container, Sequence
 
 from pegel.runtime.disk import Disk
 from pegel.runtime.disk_retry import unless_full
-from pegel_broker.log.checkpoint_files import TRANSACTION_CHECKSUM_SUFFIX, TRANSACTION_INDEX_SUFFIX
-from pegel_broker.log.producers.aborted_transactions import (
+from pegel_broker.log.checkpoint_files import (
+    TRANSACTION_CHECKSUM_SUFFIX,
+    TRANSACTION_INDEX_SUFFIX,
     checksum_of,
+    matches_checksum,
+)
+from pegel_broker.log.producers.aborted_transactions import (
     entries_below,
     entries_between,
     intact_entries,
-    matches_checksum,
 )
 from pegel_broker.log.producers.replay import ProducerReplay
 from pegel_broker.log.segments.indexing import log_rebuilt

@@ -14,8 +14,6 @@ from collections.abc import Collection, Iterator
 from struct import Struct
 from typing import NamedTuple
 
-from crc32c import crc32c
-
 from pegel_broker.log.columns import column, ordered_prefix
 from pegel_broker.log.segments.index import last_at_most
 
@@ -26,8 +24,6 @@ Entries = bytes | bytearray
 # the marker.
 _ENTRY = Struct(">hqqqq")
 _MARKER_AT = 18
-# A checksum file has the number of bytes that it covers, and their CRC-32C.
-_CHECKSUM = Struct(">QI")
 
 
 class AbortedTransaction(NamedTuple):
@@ -51,22 +47,6 @@ def intact_entries(data: bytes, base_offset: int) -> bytes:
     if markers and markers[0] < max(base_offset, 1):
         return b""
     return data[: _ENTRY.size * ordered_prefix(markers, operator.ge)]
-
-
-def checksum_of(data: bytes) -> bytes:
-    """Return the content of the checksum file for a ``.txnindex`` file with this content."""
-    return _CHECKSUM.pack(len(data), crc32c(data))
-
-
-def matches_checksum(data: bytes, checksum: bytes) -> bool:
-    """Whether a ``.txnindex`` file begins with the bytes that its checksum file describes.
-
-    The index may be longer, because it is written first.
-    """
-    if len(checksum) != _CHECKSUM.size:
-        return False
-    size, _ = _CHECKSUM.unpack(checksum)
-    return checksum_of(data[:size]) == checksum
 
 
 def entries_below(entries: Entries, end_offset: int) -> bytes:

@@ -18,9 +18,9 @@ from pegel_broker.log.checkpoint_files import (
     TIME_INDEX_SUFFIX,
     TRANSACTION_CHECKSUM_SUFFIX,
     TRANSACTION_INDEX_SUFFIX,
+    checksum_of,
 )
 from pegel_broker.log.errors import CorruptLogError
-from pegel_broker.log.producers.aborted_transactions import checksum_of
 from pegel_broker.log.segments.index import SegmentIndex
 from pegel_broker.log.segments.index_lookup import (
     indexed_position,
