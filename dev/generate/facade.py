@@ -148,11 +148,7 @@ BODIES = {
             DOC
             if self._portal.foreign:
                 return
-            try:
-                with suppress(ClosedError):
-                    self._portal.call(self._inner.close())
-            finally:
-                self._portal.stop()
+            self._portal.call_last(self._inner.close())
     ''',
     "Producer.send_soon": '''
         def send_soon(
@@ -342,11 +338,7 @@ BODIES = {
         ) -> None:
             if self._portal.foreign:  # the block goes on in a fork's child: it is the parent's
                 return
-            try:
-                with suppress(ClosedError):  # it may be closed already
-                    self._portal.call(self._inner.__aexit__(kind, error, traceback))
-            finally:
-                self._portal.stop()
+            self._portal.call_last(self._inner.__aexit__(kind, error, traceback))
     ''',
     "__aenter__": '''
         def __enter__(self) -> NAME:
@@ -519,10 +511,8 @@ def generate(facade: Facade) -> str:
             "from __future__ import annotations",
             "",
             "from abc import ABC",
-            "from contextlib import suppress",
             _imports(facade),
             f"from pegel.{module} import {inner}{alias}",
-            "from pegel.errors import ClosedError",
             "from pegel.sync.portal import Caller, Portal",
             facade.extra_imports,
             "",

@@ -222,13 +222,15 @@ def up(
             if not schema_registry:
                 settings = (*registry_settings(own_registry.url, own_registry.user_info), *settings)
         before = settings_before(directory, layout)
-        if advertise or layout.advertised:
+        changes_access = bool(advertise or layout.advertised)
+        if changes_access:
             if not advertise:
                 click.echo(f"pegel up: {_LOCAL_AGAIN}", err=True)
             before = {key: value for key, value in before.items() if "listener" not in key}
             layout.advertise(advertise, ports)
-            layout.save(directory)
         check_own_listeners(layout, dict(map(key_and_value, settings)))
+        if changes_access:
+            layout.save(directory)
         if before.get(REPLICAS, str(layout.replicas)) != str(layout.replicas):
             settings = (f"{REPLICAS}={before[REPLICAS]}", *settings)  # it was set by the user
         require_majority(directory, layout)

@@ -342,7 +342,9 @@ class Consumer(Generic[K, V]):
 
     async def _commit_at_exit(self) -> None:
         """Wait for the automatic commits, but stay open for other ``atexit`` functions."""
-        if self._group is not None and not self._closed:
+        if self._closing is not None:
+            await asyncio.wait([self._closing])
+        elif self._group is not None and not self._closed:
             self._on_processed(self._progress.finished())
             await self._group.offsets.flush_or_warn(SHORT_WAIT)
 

@@ -121,7 +121,9 @@ class GroupSession:
         self.is_in_hook = False
         self._has_parting_failed = False  # ``on_revoked`` or ``on_lost``, since the last read
         self._is_cancellation_unreported = False  # of ``on_revoked``
-        self.reader_work = ReaderWork(self._wake_reader, options.max_poll_interval)
+        self.reader_work = ReaderWork(
+            self._wake_reader, self._fetcher.fail, options.max_poll_interval
+        )
         self._unannounced: list[TopicPartition] = []  # assigned, and waiting for ``on_assigned``
         self._task: asyncio.Task[None] | None = None
         self._has_begun = False

@@ -7,9 +7,12 @@ import inspect
 import logging
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
+from contextvars import copy_context
 from dataclasses import dataclass
 
+from pegel.cluster.ending import SHORT_WAIT
 from pegel.runtime.caller import Caller, acting_for, current_caller
+from pegel.runtime.plurals import span
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
@@ -31,11 +34,14 @@ class ReaderWork:
 
     Args:
         wake: wakes a reader that is waiting in a call.
+        report: passes an error to the reader's next call.
         patience: seconds for which a cancelled reader waits for the hook that it has begun.
     """
 
-    def __init__(self, wake: Callable[[], None], patience: float) -> None:
-        self._wake, self._patience = wake, patience
+    def __init__(
+        self, wake: Callable[[], None], report: Callable[[Exception], None], patience: float
+    ) -> None:
+        self._wake, self._report, self._patience = wake, report, patience
         self._cancellation: asyncio.CancelledError | None = None
         self._ended = asyncio.Event()
         self._runner: Caller = None
@@ -58,6 +64,12 @@ class ReaderWork:
         self._runner = current_caller()
         try:
             await work()
+        except Exception as error:
+            if self._cancellation is None:
+                raise
+            # A reader that handles this error would never learn that it was cancelled.
+            _log.warning("a rebalance callback failed after its read was cancelled: %r", error)
+            self._report(error)
         finally:
             self._runner = None
             self._ended.set()
@@ -82,7 +94,7 @@ class ReaderWork:
             if inspect.isawaitable(result):
                 # A thread that Ctrl-C has interrupted goes on at once, so its hook has to stop.
                 is_read = isinstance(self._runner, asyncio.Task)
-                await (self._to_its_end(result) if is_read else result)
+                await (self._to_its_end(name, result) if is_read else result)
         except (asyncio.CancelledError, StopIteration, StopAsyncIteration) as error:
             if task.cancelling() > cancellations:
                 _log.warning("%s was cancelled with the call that ran it", name)
@@ -92,26 +104,36 @@ class ReaderWork:
                 f"{name} raised {type(error).__name__}; catch that in the callback"
             ) from error
 
-    async def _to_its_end(self, hook: Awaitable[None]) -> None:
+    async def _to_its_end(self, name: str, hook: Awaitable[None]) -> None:
         """Await a hook even if the reader is cancelled, as by ``asyncio.wait_for``.
 
         The hook needs a task of its own for that: in the reader's task, its own timeouts could not
         be told from the reader's. The reader waits, so that the hook never runs beside it.
         """
-        loop = asyncio.get_running_loop()
-        task = loop.create_task(_failure_of(hook), name="rebalance callback")
-        limit: asyncio.TimerHandle | None = None
+        loop, context = asyncio.get_running_loop(), copy_context()
+        task = loop.create_task(_failure_of(hook), name="rebalance callback", context=context)
+        timers: list[asyncio.TimerHandle] = []
         with acting_for(self._runner, task):
             while not task.done():
                 try:
                     await asyncio.wait([task])
                 except asyncio.CancelledError as cancellation:
                     self._cancellation = cancellation
-                    limit = limit or loop.call_later(self._patience, task.cancel)
-        if limit is not None:
-            limit.cancel()
+                    timers = timers or [
+                        loop.call_later(SHORT_WAIT, self._explain_wait, name),
+                        loop.call_later(self._patience, task.cancel),
+                    ]
+        for timer in timers:
+            timer.cancel()
+        # The reader sees the context variables that the hook has set, as if it had run the hook.
+        for variable, value in context.items():
+            variable.set(value)
         if (failure := task.result()) is not None:
             raise failure
+
+    def _explain_wait(self, name: str) -> None:
+        limit = span(self._patience)
+        _log.warning("a cancelled read waits for %s to end, for %s at most", name, limit)
 
 
 async def _failure_of(hook: Awaitable[None]) -> BaseException | None:

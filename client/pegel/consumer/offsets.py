@@ -294,7 +294,7 @@ class AutoCommit:
         self._is_awaited = asyncio.Event()
         self._closed = False
         # Why the latest commit has failed, if it has.
-        self._failure: PegelError | None = None
+        self.failure: PegelError | None = None
         self._attempted = BroadcastEvent()
 
     def finished(self, tp: TopicPartition, committed: CommittedOffset) -> None:
@@ -340,12 +340,12 @@ class AutoCommit:
         self._is_awaited.set()
         try:
             async with asyncio.timeout(timeout):
-                while self._task is not None and not isinstance(self._failure, CommitFailedError):
+                while self._task is not None and not isinstance(self.failure, CommitFailedError):
                     await self._attempted.wait()
         except TimeoutError:
-            raise not_in_time(timeout) from self._failure
-        if self._failure is not None and not isinstance(self._failure, CommitFailedError):
-            raise self._failure
+            raise not_in_time(timeout) from self.failure
+        if self.failure is not None and not isinstance(self.failure, CommitFailedError):
+            raise self.failure
 
     async def close(self) -> None:
         self._closed = True
@@ -355,7 +355,7 @@ class AutoCommit:
 
     def _start(self) -> None:
         if self._finished and self._task is None and not self._closed:
-            self._failure = None
+            self.failure = None
             self._task = asyncio.get_running_loop().create_task(self._run())
 
     async def _run(self) -> None:
@@ -364,9 +364,9 @@ class AutoCommit:
                 await self._keep_gap()
                 try:
                     await self._commit_finished()
-                    self._failure = None
+                    self.failure = None
                 except PegelError as error:
-                    self._failure = error
+                    self.failure = error
                     self._attempted.notify_all()
                     if not error.retriable:
                         self._give_up(error)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 import uuid
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from types import TracebackType
 
@@ -29,7 +28,6 @@ from pegel.config import (
 )
 from pegel.consumer.hooks import Hook
 from pegel.consumer.interceptors import ConsumerInterceptor
-from pegel.errors import ClosedError
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.serializers import Serializer
 from pegel.runtime.sigterm import SIGTERM
@@ -76,11 +74,7 @@ class Client:
     ) -> None:
         if self._portal.foreign:  # the block goes on in a fork's child: it is the parent's
             return
-        try:
-            with suppress(ClosedError):  # it may be closed already
-                self._portal.call(self._inner.__aexit__(kind, error, traceback))
-        finally:
-            self._portal.stop()
+        self._portal.call_last(self._inner.__aexit__(kind, error, traceback))
 
     def close(self) -> None:
         """Close the client's producers, consumers and queues, and then all connections.
@@ -95,11 +89,7 @@ class Client:
         """
         if self._portal.foreign:
             return
-        try:
-            with suppress(ClosedError):
-                self._portal.call(self._inner.close())
-        finally:
-            self._portal.stop()
+        self._portal.call_last(self._inner.close())
 
     def create_topic(
         self,

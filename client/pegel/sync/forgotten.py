@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import atexit
 import weakref
+from contextlib import suppress
 from typing import Any
 
 from pegel.consumer.consumer import Consumer
+from pegel.errors import ClosedError
 from pegel.producer import unclosed
 from pegel.sync.portal import Portal
 
-_watches: weakref.WeakSet[ConsumerWatch] = weakref.WeakSet()
+# Every consumer that is still alive. One that was dropped stays until it has closed.
+_consumers: weakref.WeakKeyDictionary[Consumer[Any, Any], Portal] = weakref.WeakKeyDictionary()
 
 
 class ConsumerWatch:
@@ -22,25 +25,18 @@ class ConsumerWatch:
 
     def __init__(self, portal: Portal, consumer: Consumer[Any, Any]) -> None:
         self._portal, self._consumer = portal, consumer
-        _watches.add(self)
+        _consumers[consumer] = portal
 
     def __del__(self) -> None:
-        if self._is_open and self._portal.has_thread:
+        if not (self._consumer._closed or self._portal.foreign) and self._portal.has_thread:
             self._portal.soon(self._consumer._on_dropped)
-
-    @property
-    def _is_open(self) -> bool:
-        return not (self._consumer._closed or self._portal.foreign)
-
-    def commit(self) -> None:
-        """Wait briefly for the commits of what has been processed."""
-        if self._is_open and self._consumer.has_group:
-            self._portal.call(self._consumer._commit_at_exit())
 
 
 @atexit.register
 def _commit_at_exit() -> None:
-    """At the end of the process, commit what the open consumers have processed."""
+    """At the end of the process, commit what unclosed consumers have processed."""
     unclosed.at_exit()  # the results of those records come first
-    for watch in list(_watches):
-        watch.commit()
+    for consumer, portal in list(_consumers.items()):
+        if consumer.has_group:
+            with suppress(ClosedError):  # The client is closed, or belongs to a parent process.
+                portal.call(consumer._commit_at_exit())

@@ -208,6 +208,17 @@ class Portal(Caller):
         finally:
             del call  # otherwise an error would refer to itself, through its traceback
 
+    def call_last(self, closing: Coroutine[Any, Any, None]) -> None:
+        """Close the client with ``closing``, unless it is closed already, and stop the thread."""
+        try:
+            self.call(closing)
+        except ClosedError as error:
+            # Records that closing has given up on fail with this type of error too.
+            if not self._closed and error.args != (_CLOSED_MEANWHILE,):
+                raise
+        finally:
+            self.stop()
+
     def _wait(self, inbox: _Inbox) -> Callable[[], None] | None:
         """Return the inbox's next item; raise ClosedError if the client's thread ends first."""
         is_served = True

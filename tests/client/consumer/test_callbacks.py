@@ -6,6 +6,7 @@ import asyncio
 import sqlite3
 import threading
 from contextlib import closing, suppress
+from contextvars import ContextVar
 
 import pytest
 
@@ -204,14 +205,29 @@ async def test_a_cancelled_read_lets_its_callbacks_finish(site, protocol):
 
 
 @simulated
-async def test_the_error_of_a_callback_is_not_lost_with_its_cancelled_read(site):
+async def test_the_error_of_a_callback_is_not_lost_with_its_cancelled_read(site, caplog):
     async def broken(partitions):
         await asyncio.sleep(10.0)
         raise LookupError
 
     async with site.member(on_assigned=broken) as consumer:
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(anext(consumer), 4.0)
+        assert "a cancelled read waits for on_assigned" in caplog.text
         with pytest.raises(LookupError):
-            await asyncio.wait_for(anext(consumer), 5.0)
+            await asyncio.wait_for(anext(consumer), 1.0)
+
+
+@simulated
+async def test_the_reader_sees_the_context_variables_that_a_callback_sets(site):
+    owned = ContextVar("owned")
+
+    async def note(partitions):
+        owned.set(len(partitions))
+
+    async with site.member(on_assigned=note) as consumer:
+        await consumer.wait_for_assignment(30.0)
+        assert owned.get() == 3
 
 
 @simulated

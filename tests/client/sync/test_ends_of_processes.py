@@ -130,6 +130,18 @@ consumer = client.consumer("t", group="g", offset_reset="earliest")
 for _ in range(5):
     next(consumer)
 """
+_CONSUMER_IN_A_FUNCTION = """
+import atexit, sys
+atexit.register(lambda: print([one.offset for one in client.admin.group_offsets("g").values()]))
+import pegel
+client = pegel.Client(sys.argv[1])
+client.send_many("t", [b"1"] * 10)
+def main():
+    consumer = client.consumer("t", group="g", offset_reset="earliest")
+    for _ in range(5):
+        next(consumer)
+main()
+"""
 _DROPPED = """
 import gc, pegel, sys
 client = pegel.Client(sys.argv[1])
@@ -266,8 +278,11 @@ def test_the_end_reports_a_failure_that_nobody_asked_for() -> None:
 
 
 @pytest.mark.ci
-def test_the_end_commits_what_an_unclosed_consumer_has_processed() -> None:
-    out, err, _ = _run(_UNCLOSED_CONSUMER)
+@pytest.mark.parametrize(
+    "script", [_UNCLOSED_CONSUMER, _CONSUMER_IN_A_FUNCTION], ids=["kept", "dropped"]
+)
+def test_the_end_commits_what_an_unclosed_consumer_has_processed(script: str) -> None:
+    out, err, _ = _run(script)
     assert (out, err) == ("[4]\n", "")
 
 
