@@ -143,6 +143,21 @@ async def test_a_queue_raises_if_its_last_job_is_not_confirmed(site):
         await queue.close()
 
 
+@simulated
+async def test_a_worker_raises_if_its_last_job_is_not_confirmed(site):
+    stop = asyncio.Event()
+
+    async def last_job(_job):
+        await _down_for(site, None)
+        stop.set()
+
+    working = asyncio.create_task(site.client.work("orders", last_job, group="workers", stop=stop))
+    await asyncio.sleep(10.0)
+    await site.write(b"job", 0)
+    with pytest.raises(pegel.PegelError, match="did not confirm 1 finished job"):
+        await working
+
+
 def test_what_counts_as_a_failure():
     normal = [None, SystemExit(), SystemExit(0), GeneratorExit()]
     failures = [SystemExit(1), SystemExit("why"), KeyboardInterrupt(), asyncio.CancelledError()]

@@ -110,11 +110,13 @@ class Worker:
                     for call in self._overdue:
                         call.cancel()
                     leaving = self._supply.close(in_a_hurry=in_a_hurry)
-                    await asyncio.gather(self._caller.close(), leaving)
+                    _, missing = await asyncio.gather(self._caller.close(), leaving)
                 finally:
                     self._ended.set()
         if self._error is not None:
             raise self._error
+        if missing:
+            raise self._supply.not_confirmed(missing)
 
     async def _close_with_client(self) -> None:
         """Give back the jobs in progress: without the client, their functions may fail."""
