@@ -691,7 +691,7 @@ class Sender:
             self._fail_everything(error)
         finally:
             self._initializing = None
-            self.wake()
+        self.wake()  # After a cancellation, this would start again while the event loop ends.
 
     def _fail_everything(self, error: PegelError) -> None:
         for queue in self._active:

@@ -142,6 +142,14 @@ def main():
         next(consumer)
 main()
 """
+_BEFORE_ANY_CONNECTION = """
+import asyncio, pegel, sys
+async def main():
+    producer = pegel.AsyncClient(sys.argv[1]).producer()
+    for _ in range(3000):
+        await producer.send_soon("t", b"lost")
+asyncio.run(main())
+"""
 _DROPPED = """
 import gc, pegel, sys
 client = pegel.Client(sys.argv[1])
@@ -284,6 +292,13 @@ def test_the_end_reports_a_failure_that_nobody_asked_for() -> None:
 def test_the_end_commits_what_an_unclosed_consumer_has_processed(script: str) -> None:
     out, err, _ = _run(script)
     assert (out, err) == ("[4]\n", "")
+
+
+@pytest.mark.ci
+def test_a_loop_that_ends_during_a_connection_attempt_prints_no_traceback() -> None:
+    _, err, _ = _run(_BEFORE_ANY_CONNECTION)
+    assert "records not acknowledged" in err
+    assert "Traceback" not in err
 
 
 @pytest.mark.ci

@@ -223,10 +223,11 @@ class ConnectionPool:
         if opening is not None and opening[0] != endpoint:
             opening[1].cancel()  # the broker has moved to a new address
             opening = None
-        if opening is None:
+        if opening is None or opening[1].cancelled():  # perhaps before it could remove its entry
             task = asyncio.get_running_loop().create_task(self._connect(endpoint, key))
             task.add_done_callback(retrieve)
             self._opening[key] = opening = (endpoint, task)
+        cancellations = _cancellations()
         try:
             return await shielded(opening[1])
         except asyncio.CancelledError:
@@ -234,6 +235,8 @@ class ConnectionPool:
                 raise
             if self._closed:
                 raise ClosedError("the client is closed") from None
+            if _cancellations() > cancellations:  # The end of the event loop cancels both.
+                raise
             # If the broker has moved, use the attempt at its new address; otherwise callers would
             # keep cancelling each other's attempts.
             instead = self._opening.get(key, opening)
@@ -418,3 +421,9 @@ class ConnectionPool:
         self._close_retired(lambda _: True)
         if tasks:
             await asyncio.wait(tasks)
+
+
+def _cancellations() -> int:
+    """Return how often the current task has been asked to stop."""
+    task = asyncio.current_task()
+    return 0 if task is None else task.cancelling()
