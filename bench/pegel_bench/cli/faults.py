@@ -55,7 +55,8 @@ from pegel_tools.cli.value_types import Number
     "--acks",
     default="all",
     show_default=True,
-    help="Values of acks to measure: any of 0, 1 and all. The client raw leaves out 0.",
+    help="Values of acks to measure, separated by commas: 0,1,all measures all three. The client "
+    "raw leaves out 0.",
 )
 @click.option(
     "--rate",

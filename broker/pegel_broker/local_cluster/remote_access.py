@@ -14,7 +14,7 @@ import click
 
 from pegel_broker.local_cluster.layout import Layout
 
-_HOST_NAME = re.compile(r"(?!\d+$)[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?")
+_HOST_NAME = re.compile(r"(?![\d.]+$)[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?")
 _ADDRESS_SETTINGS = ("listeners", "advertised.listeners")
 
 

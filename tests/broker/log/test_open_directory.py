@@ -180,9 +180,11 @@ def test_a_clean_shutdown_counts_once_and_not_for_logs_that_were_offline(disk):
     assert not start(disk).clean
 
 
-def test_a_folder_has_vanished_if_it_had_committed_records_and_the_power_has_not_failed(disk):
+def test_a_folder_has_vanished_if_it_had_records_and_the_power_has_not_failed(disk):
     checkpoint(disk, files.HIGH_WATERMARK_FILE, t=4, gone=3, empty=0)
     assert start(disk).vanished == {("gone", 0): {files.HIGH_WATERMARK_FILE: 3}}
+    checkpoint(disk, files.RECOVERY_POINT_FILE, synced=1)
+    assert start(disk).vanished.keys() == {("gone", 0), ("synced", 0)}
     assert not start(disk, rebooted=True).vanished
     assert not start(disk).vanished  # The run after the power cut was killed at once.
 

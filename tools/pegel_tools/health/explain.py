@@ -70,8 +70,8 @@ CAUSES: Mapping[str, str] = {
 }
 # What to do, in one line; docs/runbook.md has the steps (PegelLogCorruption).
 LAST_REPLICA_DAMAGED = (
-    "stop the broker and restore that file from a backup, or cut it at the damage and lose what "
-    "follows (docs/runbook.md, PegelLogCorruption)"
+    "stop the broker and restore that file from a backup, or accept the loss "
+    "(docs/runbook.md, PegelLogCorruption)"
 )
 # Causes with the same keyword for a broker and for the resulting partition changes.
 _OF_A_BROKER = {

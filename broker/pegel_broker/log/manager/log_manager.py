@@ -34,10 +34,6 @@ from pegel_broker.log.segments.segment import Segment
 from pegel_broker.log.segments.start_marker import mark_start
 
 _NO_ID = uuid.UUID(int=0)
-_VANISHED = (
-    "the folder is missing; if you have removed it on purpose, also remove "
-    f"{HIGH_WATERMARK_FILE} while the broker is stopped"
-)
 # At startup, the manager yields to other tasks each time it has registered this many logs.
 ADOPTED_AT_ONCE = 100
 
@@ -263,12 +259,12 @@ class LogManager:
         return [log for log in self.logs() if log.checkpoints is checkpoints]
 
     def refuse_if_vanished(self, topic: str, partition: int) -> None:
-        """Add an offline log, if the start found no folder for a log that had committed records."""
+        """Add an offline log, if the start found no folder for a log that had records."""
         key = topic, partition
         for checkpoints, opened in zip(self._checkpoints, self._opened, strict=True):
             if key in opened.vanished and key not in self._logs:
                 folder = self._folders[checkpoints].choose(topic, partition)
-                problem = CorruptLogError(folder, 0, _VANISHED)
+                problem = CorruptLogError(folder, 0, "the folder is missing")
                 damaged = open_directory.DamagedLog(problem, _NO_ID, opened.vanished.pop(key))
                 self._adopt(checkpoints, open_directory.FoundLog(*key, folder, damaged))
 

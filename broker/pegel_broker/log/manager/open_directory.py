@@ -111,7 +111,7 @@ class OpenedDirectory:
     ignored: list[str] = field(default_factory=list)
     # Whether the checkpoints may list logs that the previous run has deleted.
     was_deleting: bool = False
-    # The logs that had committed records but have no folder, with their offsets in the checkpoints.
+    # The logs that had records but have no folder, with their offsets in the checkpoints.
     vanished: dict[tuple[str, int], Mapping[str, int]] = field(default_factory=dict)
 
 
@@ -205,8 +205,13 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
             loaded = DamagedLog(error, read_topic_id(disk, folder), named)
         opened.logs.append(FoundLog(*parsed, folder, loaded))
         progress.logs_loaded = len(opened.logs)
-    committed = {key for key, offset in checkpoints[HIGH_WATERMARK_FILE].items() if offset}
-    gone = committed.difference((log.topic, log.partition) for log in opened.logs)
+    with_records = {
+        key
+        for name in (HIGH_WATERMARK_FILE, RECOVERY_POINT_FILE)
+        for key, offset in checkpoints[name].items()
+        if offset
+    }
+    gone = with_records.difference((log.topic, log.partition) for log in opened.logs)
     opened.was_deleting = DELETING_FILE in names
     if gone and page_cache_lost:
         # A power failure explains these logs too, even if this run ends before its next checkpoint.
