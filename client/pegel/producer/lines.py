@@ -127,7 +127,8 @@ class JsonLines:
                 headers.append((*_headers(record.get("headers")), *self._headers))
             except (ValueError, TypeError, binascii.Error) as error:
                 advice = "" if before or values else _advice(line)  # only for the first record
-                raise WrongLineError(number, f"is not a record in JSON: {error}{advice}") from None
+                why = str(error).partition("; ")[0] if advice else error  # without other advice
+                raise WrongLineError(number, f"is not a record in JSON: {why}{advice}") from None
         return Columns(
             values,
             keys if any(key is not None for key in keys) else None,
