@@ -12,7 +12,7 @@ import pytest
 from dev.simulation.cluster.checks import INTERVAL, Checker, _facts, _is_left_of
 from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.health import _out_of_reach
-from dev.simulation.cluster.kernel import Scheduler, SimLoop, Trace
+from dev.simulation.cluster.kernel import ROUNDING_MARGIN, Scheduler, SimLoop, Trace
 from dev.simulation.cluster.simulate import simulate
 from dev.simulation.cluster.story import story
 from dev.support.tiers import quick_first
@@ -165,9 +165,9 @@ def test_changes_by_timers_are_checked_like_changes_by_messages() -> None:
     scheduler = Scheduler(Trace())
     loop = SimLoop(scheduler, "n1.1")
     looked: list[float] = []
-    loop.call_at(1.0, id, None)
+    loop.call_at(loop.time() + 1.0, id, None)
     scheduler.run_until(2.0, lambda: looked.append(scheduler.now))
-    assert looked == [1.0]
+    assert looked == [1.0 + ROUNDING_MARGIN]
 
 
 @pytest.mark.parametrize("seed", quick_first([0, 7, 13], quick=0, ci=2))
