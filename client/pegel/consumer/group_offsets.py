@@ -373,9 +373,9 @@ class GroupOffsets:
             PegelError: not committed, for another reason than a rebalance.
         """
         if self._auto is not None:
-            unread = self._fetcher.error
-            if unread is not None and unread is self._auto.failure:  # No read has reported it.
-                raise unread
+            failure = self._auto.failure
+            if failure is not None and failure is self._fetcher.error:  # No read has reported it.
+                raise failure
             limit = self._cluster.options.request_timeout
             what = f"the last commit of group {self._coordinator.name!r}"
             with explained_wait(lambda: f"{what}: its coordinator does not respond", limit):
