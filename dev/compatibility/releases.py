@@ -143,6 +143,8 @@ def _settings(
         "transaction.state.log.num.partitions": 4,
         "group.initial.rebalance.delay.ms": 0,
         "delete.topic.enable": "true",  # the default since Kafka 1.0
+        # The default takes half of the heap in one piece, which is not always to be had.
+        "log.cleaner.dedupe.buffer.size": 16 * 1024 * 1024,
     }
     if release.has_zookeeper:
         settings |= {"broker.id": 1, "zookeeper.connect": f"127.0.0.1:{other}"}
