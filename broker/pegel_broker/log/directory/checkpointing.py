@@ -321,8 +321,7 @@ class DirectoryCheckpoints:
 
         def rename() -> list[bool]:
             if are_listed:  # After a crash, the folders must not look as if they had vanished.
-                with unless_full():
-                    disk.open(f"{path}/{DELETING_FILE}", create=True).close()
+                note_deleting(disk, path)
             for folder, target, _done in renames:
                 if disk.exists(folder):
                     disk.rename(folder, target)
@@ -377,3 +376,9 @@ def write_epoch_files(disk: Disk, folder: str, entries: list[tuple[int, int]]) -
     if len(entries) > FEW_EPOCHS:
         path = f"{folder}/{LEADER_EPOCH_CHECKSUM_FILE}"
         write_tail(disk, path, 0, encode_checksum(data), sync=False)
+
+
+def note_deleting(disk: Disk, path: str) -> None:
+    """Note that the checkpoints in the directory ``path`` may list deleted logs. Blocks."""
+    with unless_full():
+        disk.open(f"{path}/{DELETING_FILE}", create=True).close()

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from pegel.runtime.disk import Disk, Lock, LockedError
-from pegel.runtime.disk_retry import lacks_room, unless_full
+from pegel.runtime.disk_retry import lacks_room
 from pegel.runtime.log_events import Event
 from pegel.runtime.reserved_space import ReservedSpace
 from pegel_broker.log.checkpoint_files import (
@@ -34,6 +34,7 @@ from pegel_broker.log.checkpoint_files import (
     parse_directory_name,
     renamed_directory_ending,
 )
+from pegel_broker.log.directory.checkpointing import note_deleting
 from pegel_broker.log.errors import CorruptLogError, LogDirectoryError
 from pegel_broker.log.loading.load import (
     LoadedLog,
@@ -216,8 +217,7 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
     if gone and page_cache_lost:
         # A power failure explains these logs too, even if this run ends before its next checkpoint.
         opened.was_deleting = True
-        with unless_full():
-            disk.open(f"{path}/{DELETING_FILE}", create=True).close()
+        note_deleting(disk, path)
     elif opened.clean or not opened.was_deleting:
         opened.vanished = {key: offsets_of(key) for key in sorted(gone)}
     _lower_high_watermarks(disk, path, checkpoints[HIGH_WATERMARK_FILE], opened.logs)
