@@ -5,11 +5,16 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable, Coroutine, Sequence
+from contextvars import ContextVar
 from itertools import chain, zip_longest
 from typing import NamedTuple, Protocol, TypeVar
 
 # Seconds after which the next address is tried as well, as RFC 8305 recommends.
 ATTEMPT_DELAY = 0.25
+# How many of a name's addresses the current task tries last. An address may accept connections and
+# never respond, which only the protocol above can tell. That protocol then tries again with a
+# higher number.
+SKIPPED_ADDRESSES = ContextVar("skipped_addresses", default=0)
 
 
 class Address(NamedTuple):
@@ -48,6 +53,7 @@ async def first_to_connect(
             reasons.
     """
     left = deque(addresses)
+    left.rotate(-SKIPPED_ADDRESSES.get())
     running: dict[asyncio.Task[S], None] = {}
     errors: list[OSError] = []
     try:

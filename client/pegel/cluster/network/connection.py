@@ -187,6 +187,7 @@ class Connection:
         max_frame_bytes: int = DEFAULT_MAX_FRAME_BYTES,
         credentials: Credentials | None = None,
         greeting: int = NEWEST_GREETING,
+        on_greeted: Callable[[], None] = lambda: None,
     ) -> Connection:
         """Connect, negotiate versions and authenticate, within ``timeout`` seconds.
 
@@ -197,6 +198,7 @@ class Connection:
         Args:
             greeting: the version of ApiVersions to start with; using ``greeting`` of an earlier
                 connection avoids the second attempt.
+            on_greeted: called when the versions are known, before the authentication.
 
         Raises:
             ConnectionFailedError: refused, unreachable, or broken during the handshake.
@@ -230,6 +232,7 @@ class Connection:
                     connection.versions = {
                         i.key: (i.min_version, i.client_version) for i in APIS.values()
                     }
+                on_greeted()
                 if credentials is not None:
                     from pegel.cluster.network.sasl import authenticate
 

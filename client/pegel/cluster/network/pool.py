@@ -12,12 +12,16 @@ import os
 import random
 from collections import Counter
 from collections.abc import Callable, Coroutine, Mapping
+from functools import partial
 from typing import Any, NamedTuple, TypeVar
+from weakref import WeakKeyDictionary
 
+from pegel.cluster.network.attempts import first_to_answer
 from pegel.cluster.network.backoff import Backoff
 from pegel.cluster.network.connection import NEWEST_GREETING, Connection
 from pegel.config import ClientOptions
 from pegel.errors import ClosedError, PegelError, RequestTimeoutError, client_user
+from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
 from pegel.runtime.limited_log import LimitedLog
@@ -41,6 +45,10 @@ _SESSION_SHARE = 0.85
 _NEVER = float("inf")
 # After so many seconds without an attempt, a broker may have been back in the meantime.
 _NEW_SERIES_AFTER = 5.0
+# With these errors, a broker says that a request was meant for another broker.
+_DENIALS = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NOT_COORDINATOR)
+# Seconds of such errors after which a connection is replaced. A failover takes less time.
+_DENIED_MAX = 2.0
 
 
 class Endpoint(NamedTuple):
@@ -111,6 +119,8 @@ class ConnectionPool:
         self._backoffs: dict[tuple[str, int], Backoff] = {}
         self._not_before: dict[tuple[str, int], float] = {}
         self._failures: dict[tuple[str, int], ConnectFailure] = {}
+        # The times of the first and the latest of a series of ``_DENIALS``.
+        self._denied: WeakKeyDictionary[Connection, tuple[float, float]] = WeakKeyDictionary()
         self._log = LimitedLog(_log, clock)
         # The ApiVersions version for brokers that reject the newest one; forgotten when connecting
         # fails.
@@ -252,15 +262,10 @@ class ConnectionPool:
                 await asyncio.sleep(pause)
             began = self._clock.monotonic()
             try:
-                connection = await Connection.open(
-                    self._network,
+                connection = await first_to_answer(
+                    partial(self._attempt, endpoint),
                     self._clock,
-                    endpoint.host,
-                    endpoint.port,
-                    client_id=self._options.client_id,
                     timeout=self._options.connect_timeout,
-                    credentials=self._options.credentials,
-                    greeting=self._greetings.get(address, NEWEST_GREETING),
                 )
             except PegelError as error:
                 self._note_failure(endpoint, began, error)
@@ -294,6 +299,21 @@ class ConnectionPool:
             opening = self._opening.get(key)
             if opening is not None and opening[1] is task:
                 del self._opening[key]
+
+    async def _attempt(
+        self, endpoint: Endpoint, timeout: float, on_greeted: Callable[[], None]
+    ) -> Connection:
+        return await Connection.open(
+            self._network,
+            self._clock,
+            endpoint.host,
+            endpoint.port,
+            client_id=self._options.client_id,
+            timeout=timeout,
+            credentials=self._options.credentials,
+            greeting=self._greetings.get((endpoint.host, endpoint.port), NEWEST_GREETING),
+            on_greeted=on_greeted,
+        )
 
     async def reach(
         self, endpoint: Endpoint, purpose: str = CONTROL, *, timeout: float
@@ -367,6 +387,24 @@ class ConnectionPool:
         response = await connection.transfer(request, version=version, timeout=timeout)
         assert isinstance(response, response_type)
         return response
+
+    def on_error(self, endpoint: Endpoint, code: int, purpose: str = CONTROL) -> None:
+        """Replace a connection whose peer keeps denying that it is the leader or the coordinator.
+
+        The broker's name may have led to another broker, as when a DNS cache is out of date. Only
+        a new connection looks the name up again. The old one must be idle, so that no request
+        overtakes another.
+        """
+        connection = self._open.get((endpoint.node_id, purpose))
+        if connection is None or code not in _DENIALS:
+            return
+        now = self._clock.monotonic()
+        first, latest = self._denied.get(connection, (now, now))
+        if now - latest > _NEW_SERIES_AFTER + self._options.retry_backoff_max:
+            first = now
+        self._denied[connection] = first, now
+        if now - first >= _DENIED_MAX and not connection.in_flight:
+            self.retire(endpoint.node_id, purpose)
 
     def retire(self, node_id: int, purpose: str) -> None:
         """Send nothing more on a connection, and close it when its requests are answered."""

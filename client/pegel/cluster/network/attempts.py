@@ -1,0 +1,87 @@
+"""Opens a connection although its address may lead to a dead broker.
+
+A name can have several addresses, and a load balancer or a Kubernetes Service chooses a broker for
+each connection. So when one attempt meets silence, the next may well succeed. Kafka's clients give
+up an attempt after a time that grows (KIP-601). Here, the next attempt begins after such a time,
+but the earlier ones go on, so that a slow or distant broker is reached as soon as it would be
+otherwise.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine
+from functools import partial
+
+from pegel.cluster.network.connection import Connection
+from pegel.errors import PegelError
+from pegel.runtime import Clock
+from pegel.runtime.addresses import SKIPPED_ADDRESSES
+
+# Seconds of silence before the second attempt, and the factor for each further pause. Six attempts
+# begin within 10 seconds, which is the default time-out of connections and of commands.
+_PAUSE_FIRST, _GROWTH = 1.0, 1.3
+
+# Gets its time-out in seconds, and a function to call when a broker has responded.
+Attempt = Callable[[float, Callable[[], None]], Coroutine[None, None, Connection]]
+
+
+async def first_to_answer(attempt: Attempt, clock: Clock, *, timeout: float) -> Connection:
+    """Begin attempts until a broker responds to one, and return that attempt's connection.
+
+    Only that attempt goes on to authenticate. A passing failure of a later attempt does not count,
+    because a broker that limits its connections may still respond to the first.
+
+    Raises:
+        PegelError: the error of the first attempt, of the one that got a response, or of any that
+            cannot be retried.
+    """
+    deadline = clock.monotonic() + timeout
+    attempts: list[asyncio.Task[Connection]] = []
+    chosen: asyncio.Future[int] = asyncio.get_running_loop().create_future()
+
+    def choose(number: int) -> None:
+        if not chosen.done():
+            chosen.set_result(number)
+
+    async def run(number: int, seconds: float) -> Connection:
+        SKIPPED_ADDRESSES.set(number)
+        is_decisive = True
+        try:
+            return await attempt(seconds, partial(choose, number))
+        except PegelError as error:
+            is_decisive = not number or not error.retriable
+            raise
+        finally:
+            if is_decisive:
+                choose(number)
+
+    winner, pause = None, _PAUSE_FIRST
+    try:
+        while not chosen.done():
+            left = deadline - clock.monotonic() if attempts else timeout
+            if left > 0:
+                attempts.append(asyncio.create_task(run(len(attempts), left)))
+            await asyncio.wait([chosen], timeout=pause)
+            pause *= _GROWTH
+        winner = attempts[chosen.result()]
+    finally:
+        for task in attempts:
+            if task is not winner:
+                _abandon(task)
+    try:
+        return await winner
+    except asyncio.CancelledError:
+        _abandon(winner)
+        raise
+
+
+def _abandon(attempt: asyncio.Task[Connection]) -> None:
+    attempt.add_done_callback(_close)
+    attempt.cancel()
+
+
+def _close(attempt: asyncio.Task[Connection]) -> None:
+    """Close a connection that was opened just before its attempt was cancelled."""
+    if not attempt.cancelled() and attempt.exception() is None:
+        attempt.result().close()
