@@ -248,8 +248,10 @@ BROKER_CONFIGS = table([
               "The listener that brokers use among themselves, if there are several."),
     ConfigKey("leader.imbalance.check.interval.seconds", _T.LONG, "5",
               "How often the controller looks for partitions that are not led by their preferred "
-              "replica. A broker that crashes again within a minute leads none until it has stayed "
-              "up for at least 10 seconds.", minimum=1),
+              "replica. A broker that has restarted waits this long for its partitions, so choose "
+              "more than the lifetime of DNS caches if its address can change. A broker that "
+              "crashes again within a minute leads none until it has stayed up for at least 10 "
+              "seconds.", minimum=1),
     ConfigKey("leader.replication.throttled.rate", _T.LONG, str(LONG_MAX),
               "Bytes per second that throttled replicas may copy from this broker.",
               dynamic=True, minimum=1,

@@ -93,6 +93,9 @@ class BrokerControl:
         self.shutdowns = Shutdowns()
         self.slowness = SlowBrokers()
         self.sessions: dict[int, Session] = {}
+        # Until when each broker that has restarted leads only where no other replica can. It may
+        # have a new address, and clients and followers may still get the old one for its name.
+        self.restarted: dict[int, float] = {}
         self._gaps: dict[int, HeartbeatGaps] = {}
         # The brokers whose latest heartbeat reported some broker as slow. The set is usually empty,
         # in which case the controller can skip the search for slow brokers when it handles a
@@ -110,6 +113,7 @@ class BrokerControl:
         """
         image = proposed.image
         self._gaps.clear()
+        self.restarted.clear()
         self.slowness = SlowBrokers()
         self.shutdowns.take_over(image)
         self.deferred_changes.take_over(proposed)
@@ -174,6 +178,7 @@ class BrokerControl:
                 )
                 proposed.apply(lost)
                 records += lost
+            self.restarted[request.broker_id] = now + self.options.balance_interval
         epoch = proposed.image.last_broker_epoch + 1
         registered = BrokerRegisteredRecord(
             node_id=request.broker_id,
@@ -368,7 +373,14 @@ class BrokerControl:
             full=self.full(),
             slow=frozenset(self.slowness.slow),
             loading=self.loading(),
+            restarted=frozenset(self.restarted),
         )
+
+    def end_restarts(self, now: float) -> bool:
+        """Forget the restarts that are long enough ago; return whether there were any."""
+        before = len(self.restarted)
+        self.restarted = {b: until for b, until in self.restarted.items() if now < until}
+        return len(self.restarted) < before
 
     def stopping(self) -> frozenset[int]:
         """Brokers that have asked to shut down, and so accept no more writes."""
@@ -415,7 +427,8 @@ class BrokerControl:
         return {i: s.applied_index for i, s in sorted(self.sessions.items())}
 
     def next_deadline(self) -> float | None:
-        return min((s.deadline for s in self.sessions.values()), default=None)
+        deadlines = [s.deadline for s in self.sessions.values()]
+        return min([*deadlines, *self.restarted.values()], default=None)
 
 
 def check_epoch(proposed: ProposedState, broker_id: int, broker_epoch: int) -> int:

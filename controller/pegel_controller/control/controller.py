@@ -19,7 +19,7 @@ from pegel_controller.control.drafts import current_plan
 from pegel_controller.control.extension import NewControlExtension
 from pegel_controller.control.move_limit import MoveLimit
 from pegel_controller.control.mutations import Mutations
-from pegel_controller.control.options import ControllerOptions, ControllerResult
+from pegel_controller.control.options import UPKEEP_INTERVAL, ControllerOptions, ControllerResult
 from pegel_controller.control.proposed_state import ProposedState
 from pegel_controller.control.quotas import plan_quotas
 from pegel_controller.control.rack_return import RackReturn
@@ -111,6 +111,7 @@ class Controller:
         self._random = random
         self._proposed: ProposedState | None = None
         self._next_balance = 0.0
+        self._next_upkeep = 0.0
         self._next_advance = 0.0
 
     @property
@@ -161,7 +162,9 @@ class Controller:
         self.mutations.clear()
         if self.extension is not None:
             self.extension.take_over(now, image)
+        # The wait covers the brokers that have restarted under the previous controller.
         self._next_balance = now + self.options.balance_interval
+        self._next_upkeep = min(self._next_balance, now + UPKEEP_INTERVAL)
         self._next_advance = now
 
     def on_leadership_lost(self) -> None:
@@ -528,15 +531,17 @@ class Controller:
             records += self.replacements.plan(now, self.proposed, self.handovers)
             records += self.rack_return.plan(self.proposed, self.handovers, self._unfit(now))
             records += self.move_limit.expire(now, self.proposed)
-        if now >= self._next_balance:
-            self._next_balance = now + self.options.balance_interval
+        if now >= self._next_upkeep:
+            self._next_upkeep = now + min(self.options.balance_interval, UPKEEP_INTERVAL)
             # Check the feature levels again. A controller with an older release may have prevented
             # a higher level, and may have left the cluster since.
             records += self._settle()
             self._relieve()
+        if self.brokers.end_restarts(now) or now >= self._next_balance:
+            self._next_balance = now + self.options.balance_interval
             if elections.balances(self.proposed):
-                most = self.options.balance_batch_max
-                unfit, loading = self._unfit(now), self.brokers.loading()
+                most, loading = self.options.balance_batch_max, self.brokers.loading()
+                unfit = self._unfit(now).union(self.brokers.restarted)
                 elections.balance(self.proposed, most, self.handovers, unfit, loading)
         return ControllerResult(tuple(records))
 
@@ -557,7 +562,7 @@ class Controller:
     def next_deadline(self) -> float | None:
         if self._proposed is None:
             return None
-        deadlines = [self._next_balance, self.brokers.next_deadline()]
+        deadlines = [self._next_balance, self._next_upkeep, self.brokers.next_deadline()]
         if self.extension is not None:
             deadlines.append(self.extension.next_deadline())
         unfinished = self._proposed.moving or self._proposed.absent or self._proposed.leaderless

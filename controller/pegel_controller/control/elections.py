@@ -340,9 +340,9 @@ def balance(
     """Ask leaders to hand over partitions to the preferred replicas, where those are eligible.
 
     At most ``limit`` handovers are requested. A broker does not get its partitions back while it is
-    unfit to lead (``unfit``), for example because it is slow or has a full disk. Replicas that are
-    still loading a coordinator's state (``loading``) are skipped too, because clients would have to
-    wait for them.
+    unfit to lead (``unfit``), for example because it is slow or has just restarted. Replicas that
+    are still loading a coordinator's state (``loading``) are skipped too, because clients would
+    have to wait for them.
     """
     asked = 0
     for topic_id, topic in proposed.image.topics_by_id.items():

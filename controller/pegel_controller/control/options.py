@@ -14,6 +14,8 @@ TAKEOVER_GRACE = 1.4
 # If a controller hangs, it has been silent for at least this many seconds when another takes over,
 # and so has the broker on its node. This time counts towards the session timeout.
 ELECTION_SILENCE = 0.6
+# Impaired leaders and feature levels are checked at least this often, in seconds.
+UPKEEP_INTERVAL = 5.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +33,7 @@ class ControllerOptions:
     # with the return of the replica that was the last to hold all records (see the module
     # ``recovery``).
     recovery_timeout: float = 10.0
+    # Seconds between preferred elections. A broker that has restarted waits this long for them.
     balance_interval: float = 5.0
     balance_batch_max: int = 1000
     reassignment_check_interval: float = 1.0

@@ -24,15 +24,18 @@ class Handicaps:
         full: the brokers whose disk is full.
         slow: the brokers that keep holding up writes.
         loading: the replicas that are still loading a coordinator's state, or await a repair.
+        restarted: the brokers that have just restarted, perhaps at an address that DNS caches do
+            not have yet.
     """
 
     missing: Mapping[Replica, int] = field(default_factory=dict)
     full: frozenset[int] = frozenset()
     slow: frozenset[int] = frozenset()
     loading: frozenset[Replica] = frozenset()
+    restarted: frozenset[int] = frozenset()
 
     def __bool__(self) -> bool:
-        return bool(self.missing or self.full or self.slow or self.loading)
+        return bool(self.missing or self.full or self.slow or self.loading or self.restarted)
 
     @property
     def impaired(self) -> frozenset[int]:
@@ -50,9 +53,14 @@ class Handicaps:
     def best(self, key: tuple[UUID, int], candidates: Iterable[int]) -> int:
         """Return the first candidate with the smallest handicap, or ``NO_LEADER``."""
 
-        def handicap(broker: int) -> tuple[int, int, bool]:
+        def handicap(broker: int) -> tuple[int, int, bool, bool]:
             replica = key, broker
-            return self.missing.get(replica, 0), self.impairment(broker), replica in self.loading
+            return (
+                self.missing.get(replica, 0),
+                self.impairment(broker),
+                replica in self.loading,
+                broker in self.restarted,
+            )
 
         return min(candidates, key=handicap, default=NO_LEADER)
 

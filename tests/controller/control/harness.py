@@ -34,10 +34,11 @@ class Harness:
         seed: int = 1,
         static: Mapping[str, str] | None = None,
         extension: ControllerExtension | None = None,
+        **timings: float,
     ) -> None:
         """``static``: the controller's properties file."""
         self.random = Random(seed)
-        options = ControllerOptions(static_configs=static or {})
+        options = ControllerOptions(static_configs=static or {}, **timings)
         self.controller = Controller(self.random, options, extension and extension.control)
         self._extension_types = extension and extension.metadata.record_types
         self.controller.on_leadership(0.0, MetadataImage())
