@@ -546,7 +546,7 @@ class PartitionLog:
             if header.attributes & CONTROL:
                 self._end_transaction(header, batch, base_offset)
             else:
-                state.producers.update(header, base_offset)
+                state.producers.update(header, base_offset, now_ms)
             if state.config.flush_transactions and header.is_transactional:
                 self._writer.sync_soon()
         self._writer.append(segment, base_offset, batch, size)

@@ -101,7 +101,7 @@ def why_unlisted(
         elif may_omit_more and not 0 <= producer.last_written_ms < timed_out_before_ms:
             reasons[tp] = (
                 "these brokers may not list all transactions, so it counts as hanging only "
-                f"{_LONGEST_TRANSACTION_MINUTES} minutes after its last record"
+                f"{_LONGEST_TRANSACTION_MINUTES} minutes after its last write"
             )
     return reasons
 

@@ -584,8 +584,9 @@ OPEN_STATES = ("Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence")
 class ProducerDescription:
     """A producer that writes to a partition, idempotently or in transactions.
 
-    ``open_since_offset`` is where its open transaction starts, ``None`` if there is none. Times are
-    wall clock milliseconds, -1 if unknown.
+    ``open_since_offset`` is where its open transaction starts, ``None`` if there is none.
+    ``last_written_ms`` is the timestamp of its last record or marker, -1 if unknown; in a
+    ``HeldBack``, it is the broker's time instead.
     """
 
     producer_id: int
@@ -606,6 +607,9 @@ class HeldBack:
 
     ``transaction`` is ``None`` too if a coordinator may know the transaction but has not listed it,
     for example because the coordinator is offline. ``why_unknown`` then has the reason.
+
+    ``producer.last_written_ms`` is the time of the transaction's latest write, by the leader's
+    clock. Apache Kafka and brokers before 0.5.0 report only the timestamp of its last record.
     """
 
     partition: TopicPartition

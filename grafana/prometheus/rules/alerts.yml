@@ -408,8 +408,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'A transaction has blocked read_committed consumers in {{ $labels.cluster }} for {{ $value | humanizeDuration }} since its last record'
-          description: 'It has been open for longer than any transaction may be, so it will not end by itself.'
+          summary: 'A transaction has blocked read_committed consumers in {{ $labels.cluster }} for {{ $value | humanizeDuration }} since its last write'
+          description: 'That is longer than a transaction may be open by default, so it may never end by itself.'
           runbook: docs/runbook.md#pegelhangingtransaction
 
       - alert: PegelFileDescriptors

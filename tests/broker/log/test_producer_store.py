@@ -30,6 +30,8 @@ def _change(producer, rng, offset):
     timestamp, delta = rng.randrange(1000), rng.randrange(3)
     producer.last_timestamp = max(producer.last_timestamp, timestamp)
     producer.transaction_first_offset = rng.choice([-1, -1, offset])
+    is_open = producer.transaction_first_offset >= 0
+    producer.transaction_written_ms = rng.choice([-1, rng.randrange(1000)]) if is_open else -1
     if rng.random() < 0.2:
         producer.epoch += 1
         producer.coordinator_epoch += 1
@@ -57,6 +59,8 @@ def test_the_store_matches_a_dictionary_in_whatever_order_it_is_packed(seed):
             earlier, then = frozen.pop(rng.randrange(len(frozen)))
             packed = earlier.packed()
             assert dict(packed.items()) == then
+            for one in (earlier, packed):
+                assert sorted(one.summaries()) == [then[key].summary(key) for key in sorted(then)]
             store.adopt(packed)
         elif kind == "reload":
             snapshot = Snapshot.decode(store.freeze().packed().snapshot.encode())
@@ -94,9 +98,11 @@ def test_a_change_copies_only_its_own_part_of_a_snapshot():
 
 def test_the_last_entry_of_a_producer_is_the_one_that_kafka_writes():
     batches = [ProducedBatch(0, 1, 10, 11, 500), ProducedBatch(2, 4, 20, 22, 600)]
-    data = EMPTY_SNAPSHOT.updated({7: Producer(3, batches, 700, 9, 10)}).encode()
+    data = EMPTY_SNAPSHOT.updated({7: Producer(3, batches, 700, 9, 10, 800)}).encode()
     last = {entry[0]: entry for entry in ENTRY.iter_unpack(data[10:])}
     assert last == {7: (7, 3, 4, 22, 2, 700, 9, 10)}
+    # Earlier releases take every entry with an offset for a batch.
+    assert [entry[3] for entry in ENTRY.iter_unpack(data[10:])] == [-1, 11, 22, 22]
 
 
 def test_a_snapshot_of_kafka_need_not_be_sorted():

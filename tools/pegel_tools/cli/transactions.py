@@ -173,7 +173,7 @@ async def hanging(
             ]
             for held in found
         ]
-        columns = ["topic", "partition", "offset", "last record", "holds back", "producer"]
+        columns = ["topic", "partition", "offset", "last write", "holds back", "producer"]
         print_table(columns, rows, right=(1, 2, 4, 5), keys=2)
         if aborts:
             echo(f"{counted(len(found), 'transaction')} aborted")

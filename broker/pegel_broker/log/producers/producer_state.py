@@ -8,7 +8,7 @@ coordinator; see ``verification.py``.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import TRANSACTIONAL, BatchHeader
@@ -91,14 +91,20 @@ class ProducerTable:
             if (producer := self.store.get(producer_id)) is not None and not producer.batches
         }
 
+    def in_transaction(self) -> list[tuple[int, Producer]]:
+        """Return the producers that have an open transaction, with their ids, oldest first."""
+        found = ((one, self.store.get(one)) for _, one in self.unstable.without_marker())
+        return [(one, producer) for one, producer in found if producer is not None]
+
     def oldest_open_ms(self) -> int | None:
-        """Return the time of the latest write by the producer that blocks the last stable offset.
+        """Return when the transaction that blocks the last stable offset was last written to.
 
         Safe to call from another thread.
         """
         producer_id = self.unstable.blocking_producer
         producer = None if producer_id is None else self.store.get(producer_id)
-        return None if producer is None else producer.last_timestamp
+        written_ms = -1 if producer is None else producer.transaction_written_ms
+        return None if written_ms < 0 else written_ms  # The transaction may have just ended.
 
     # --- may it be appended? ---
 
@@ -248,11 +254,15 @@ class ProducerTable:
 
     # --- what was appended ---
 
-    def update(self, header: BatchHeader, first_offset: int) -> None:
-        """Record a validated or replicated batch that was appended at ``first_offset``."""
+    def update(self, header: BatchHeader, first_offset: int, now_ms: int = -1) -> None:
+        """Record a validated or replicated batch that was appended at ``first_offset``.
+
+        A replay does not know the time of the append, and calls ``date_transactions`` at its end.
+        """
         producer = self._take_epoch(header)
         if header.attributes & TRANSACTIONAL:
             self._verification.pop(header.producer_id, None)
+            producer.transaction_written_ms = now_ms
             if producer.transaction_first_offset < 0:
                 producer.transaction_first_offset = first_offset
                 self.unstable.begin(first_offset, header.producer_id)
@@ -280,6 +290,7 @@ class ProducerTable:
         if verification is not None and not verification.outlives(header.producer_epoch):
             del self._verification[producer_id]
         first_offset, producer.transaction_first_offset = producer.transaction_first_offset, -1
+        producer.transaction_written_ms = -1
         if first_offset < 0:
             return None
         self.unstable.end(first_offset, offset)
@@ -318,6 +329,18 @@ class ProducerTable:
         if earlier:
             batches = [*earlier, *producer.batches][-KEPT_BATCHES:]
             self.store.to_change(producer_id, producer.epoch).batches = batches
+
+    def date_transactions(self, written_by: Callable[[int], int]) -> None:
+        """Give a time to each open transaction whose latest write has none.
+
+        ``written_by`` returns a time by which the batch at an offset had been written.
+        """
+        for producer_id, producer in self.in_transaction():
+            if producer.transaction_written_ms < 0:
+                offsets = [batch.last_offset for batch in producer.batches]
+                written_ms = written_by(max([producer.transaction_first_offset, *offsets]))
+                dated = self.store.to_change(producer_id, producer.epoch)
+                dated.transaction_written_ms = written_ms
 
     def expire_verifications(self, until_ms: int) -> None:
         """Forget the unused verifications that were requested at or before this time."""

@@ -154,6 +154,7 @@ class ProducerReplay:
         self.catch_up(log_end_offset)
         if self._may_lack_batches:
             self._refill()
+        self._table.date_transactions(self._written_by)
         return self._table
 
     def remove_unusable(self) -> None:
@@ -165,6 +166,16 @@ class ProducerReplay:
             folder = self._segments[0].folder
             remove_snapshots(self._disk, folder, self.unusable)
             self._disk.sync_directory(folder)
+
+    def _written_by(self, offset: int) -> int:
+        """Return when the segment with this offset last changed, or the first one if it is gone.
+
+        The batch is at least that old, so no transaction appears to have waited longer than it has.
+        """
+        earlier = [segment for segment in self._segments if segment.base_offset <= offset]
+        segment = earlier[-1] if earlier else self._segments[0]
+        path = segment.path()
+        return self._disk.modified_ms(path) if self._disk.exists(path) else segment.created_ms
 
     def _refill(self) -> None:
         """Read the log to restore the producers' earlier batches, which the snapshot lacks.

@@ -21,7 +21,7 @@ from itertools import chain, groupby
 import crc32c
 
 from pegel_broker.log.columns import column, positions_after
-from pegel_broker.log.producers.producer import Producer
+from pegel_broker.log.producers.producer import Producer, ProducerSummary
 from pegel_broker.log.producers.snapshot_part import ENTRY, SnapshotPart, encode_producer, split
 
 _VERSION = 1
@@ -109,6 +109,9 @@ class Snapshot:
 
     def get(self, producer_id: int) -> Producer | None:
         return self._parts[bisect_left(self._last_ids, producer_id)].get(producer_id)
+
+    def summaries(self) -> Iterator[ProducerSummary]:
+        return chain.from_iterable(part.summaries() for part in self._parts)
 
     def open_transactions(self) -> dict[int, int]:
         """Map the first offset of each open transaction to its producer id."""

@@ -4,6 +4,9 @@ Kafka writes one entry for each producer, with its last batch. Pegel writes an e
 producer's batches that it remembers, oldest first, so that all retries are recognized after a
 restart or a truncation. A reader that expects one entry per producer ends up with the producer's
 last entry, which is the one that Kafka would have written.
+
+A producer with an open transaction begins with one more entry, which has no batch. Its timestamp is
+the broker's time of the transaction's latest write. Kafka and earlier releases skip that entry.
 """
 
 from __future__ import annotations
@@ -15,6 +18,7 @@ from array import array
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
 from functools import partial
+from itertools import chain, compress, islice
 
 from pegel_broker.log.columns import column, positions_where
 from pegel_broker.log.producers.producer import (
@@ -22,6 +26,7 @@ from pegel_broker.log.producers.producer import (
     NO_SEQUENCE,
     ProducedBatch,
     Producer,
+    ProducerSummary,
 )
 
 # An entry has the producer id, the epoch, the last sequence number, the last offset, the offset
@@ -31,6 +36,7 @@ ENTRY = struct.Struct(">qhiqiqiq")
 # have a few more entries, because one producer's entries are never split.
 PART_ENTRIES = 1 << 15
 _TIMESTAMP_AT, _TRANSACTION_AT = 26, 38
+_SUMMARY = operator.itemgetter(0, 1, 2, 5, 6, 7)
 _NOT_NEGATIVE = re.compile(rb"[\x00-\x7f]")
 _NO_BATCH = ProducedBatch(NO_SEQUENCE, NO_SEQUENCE, -1, -1, -1)
 
@@ -58,6 +64,11 @@ class SnapshotPart:
         if start == end:
             return None
         return _decode_producer(self.entries[start * ENTRY.size : end * ENTRY.size])
+
+    def summaries(self) -> Iterator[ProducerSummary]:
+        """Yield each producer's last entry, which is much quicker than decoding the producer."""
+        is_last = map(operator.ne, self.ids, chain(islice(self.ids, 1, None), [None]))
+        return map(_SUMMARY, compress(ENTRY.iter_unpack(self.entries), is_last))
 
     def open_transactions(self) -> dict[int, int]:
         """Map the first offset of each open transaction to its producer id."""
@@ -117,6 +128,8 @@ def encode_producer(producer_id: int, producer: Producer) -> bytes:
     if not batches or batches[-1].timestamp != producer.last_timestamp:
         last = batches[-1] if batches else _NO_BATCH
         batches = [*batches, last._replace(timestamp=producer.last_timestamp)]
+    if producer.transaction_written_ms >= 0:
+        batches = [_NO_BATCH._replace(timestamp=producer.transaction_written_ms), *batches]
     return b"".join(
         ENTRY.pack(
             producer_id,
@@ -141,4 +154,9 @@ def _decode_producer(entries: bytes) -> Producer:
             # sequence numbers may wrap around.
             first = NO_SEQUENCE if sequence == NO_SEQUENCE else (sequence - delta) & LAST_SEQUENCE
             batches.append(ProducedBatch(first, sequence, offset - delta, offset, timestamp))
-    return Producer(epoch, batches, timestamp, coordinator_epoch, transaction)
+    written_ms = -1
+    if transaction >= 0 and len(entries) > ENTRY.size:
+        _, _, _, offset, _, first_timestamp, _, _ = ENTRY.unpack_from(entries)
+        if offset == _NO_BATCH.last_offset:
+            written_ms = first_timestamp
+    return Producer(epoch, batches, timestamp, coordinator_epoch, transaction, written_ms)

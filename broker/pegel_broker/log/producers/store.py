@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import groupby
 
-from pegel_broker.log.producers.producer import Producer
+from pegel_broker.log.producers.producer import Producer, ProducerSummary
 from pegel_broker.log.producers.snapshot import EMPTY_SNAPSHOT, Snapshot
 
 
@@ -43,16 +43,26 @@ class FrozenProducers:
             assert producer is not None
             yield producer_id, producer
 
+    def summaries(self) -> Iterator[ProducerSummary]:
+        """Yield one summary for each producer; those of changed producers come last."""
+        changed = self._changed()
+        yield from (one for one in self.snapshot.summaries() if one[0] not in changed)
+        for producer_id in sorted(changed):
+            yield changed[producer_id].summary(producer_id)
+
+    def _changed(self) -> dict[int, Producer]:
+        changed: dict[int, Producer] = {}
+        for one in self.changes:
+            changed.update(one)
+        return changed
+
     def packed(self, *, expire_until_ms: int | None = None) -> FrozenProducers:
         """Encode these producers as one snapshot. This takes time, so call it in a disk queue.
 
         Args:
             expire_until_ms: leave out producers that wrote nothing after this time.
         """
-        changed: dict[int, Producer] = {}
-        for one in self.changes:
-            changed.update(one)
-        snapshot = self.snapshot.updated(changed)
+        snapshot = self.snapshot.updated(self._changed())
         if expire_until_ms is not None:
             snapshot = snapshot.without(snapshot.silent_since(expire_until_ms))
         return FrozenProducers(snapshot, (), self.version)

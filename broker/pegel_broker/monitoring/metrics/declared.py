@@ -221,7 +221,8 @@ open_transactions = BROKER.gauge(
 )
 oldest_transaction = BROKER.gauge(
     "oldest_transaction_seconds",
-    "Time since the last record of the oldest transaction that blocks read_committed consumers.",
+    "Time since the latest write of the oldest transaction that blocks read_committed consumers, "
+    "by the broker's clock.",
 )
 
 BROKER.begin("partition")

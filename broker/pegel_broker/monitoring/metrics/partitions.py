@@ -171,7 +171,7 @@ def _replication(replicas: ReplicaManager, columns: ReplicaColumns) -> Iterator[
 
 
 def _age(replicas: ReplicaManager, written_ms: int | None) -> float:
-    """In seconds; the timestamp is from another clock, which may be ahead."""
+    """In seconds; the clock may have been set back since the write."""
     return 0 if written_ms is None else max(0, replicas.clock.wall_ms() - written_ms) / 1000
 
 

@@ -84,9 +84,9 @@ def test_led_and_followed_partitions() -> None:
 
 def test_transactions_that_delay_read_committed_consumers() -> None:
     local_replicas = [_replicas("t0", n, _leader((1, 2, 3), b2=10, b3=10)) for n in range(2)]
-    for offset, (one, producer, timestamp) in enumerate([(0, 7, 40), (0, 8, 20), (1, 7, 30)]):
-        header = BatchHeader(offset, 61, 0, 2, 0, 0x10, 0, 0, timestamp * 1000, producer, 0, 0, 1)
-        local_replicas[one].log.producers.update(header, offset)
+    for offset, (one, producer, written) in enumerate([(0, 7, 40), (0, 8, 20), (1, 7, 30)]):
+        header = BatchHeader(offset, 61, 0, 2, 0, 0x10, 0, 0, 1, producer, 0, 0, 1)
+        local_replicas[one].log.producers.update(header, offset, written * 1000)
     manager = _manager(local_replicas)
     manager.clock = SimpleNamespace(wall_ms=lambda: 100_000)  # type: ignore[assignment]
     page = _page(manager)
