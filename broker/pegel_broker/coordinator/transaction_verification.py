@@ -34,6 +34,9 @@ TIMEOUT = 10.0
 # This is the first version of AddPartitionsToTxn that brokers use. From this version on, one
 # request can contain many transactions.
 _BROKERS_FROM = 4
+# The most partitions in one request. Each may add three array elements, and brokers before 0.5.0
+# accept 10,000. All subtasks of a stream processor begin their transactions at the same moment.
+MAX_PARTITIONS = 3_000
 
 
 class TransactionalProducer(NamedTuple):
@@ -175,12 +178,15 @@ def split_into_requests(
 
     If a request had two producers with the same transactional id, their results could not be told
     apart: a response names the transactional id, but not the producer id or epoch.
+
+    No request has more than ``MAX_PARTITIONS`` partitions.
     """
     found: list[tuple[dict[str, TransactionalProducer], list[_PendingVerification]]] = []
     for question in questions:
         producer = question.producer
         for producers, portion in found:
-            if producers.setdefault(producer.transactional_id, producer) == producer:
+            has_room = len(portion) < MAX_PARTITIONS
+            if has_room and producers.setdefault(producer.transactional_id, producer) == producer:
                 portion.append(question)
                 break
         else:

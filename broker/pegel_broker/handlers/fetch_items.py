@@ -13,7 +13,7 @@ from pegel.protocol.codec import skip_tagged_fields
 from pegel.protocol.errors import ProtocolError
 from pegel.protocol.messages.fetch import FetchRequest
 from pegel.protocol.schema import NULL_UUID
-from pegel.protocol.wire import read_unsigned_varint, uuid_of
+from pegel.protocol.wire import read_unsigned_varint, refuse_elements, uuid_of
 from pegel_broker.replication.leader.fetch_session import FINAL_EPOCH
 from pegel_broker.replication.results import FetchItem
 
@@ -64,7 +64,7 @@ class FetchItems:
             partitions, at = _length(frame, at + size, 4, is_flexible)
             elements_left -= 1 + partitions
             if elements_left < 0:
-                raise ProtocolError("more array elements than one message may have")
+                refuse_elements()
             known: dict[bytes, FetchItem] = {}
             if repeats and partitions:
                 known = self._known.setdefault((name, topic_id.int), known)

@@ -7,7 +7,9 @@ own log.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator, Sequence, Set
+from functools import partial
+from typing import cast
 
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -30,6 +32,7 @@ from pegel.protocol.messages.list_transactions import (
     ListTransactionsResponse,
 )
 from pegel.protocol.messages.list_transactions import TransactionState as ListedTransaction
+from pegel.protocol.pre_encoded import StreamedStructs
 from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel.runtime.steps import Steps
@@ -39,13 +42,21 @@ from pegel_broker.coordinator.transaction.level import transactions_offered
 from pegel_broker.coordinator.transaction.metadata import TransactionMetadata
 from pegel_broker.coordinator.transaction.records import by_topic
 from pegel_broker.coordinator.transaction.shard import TransactionShard
-from pegel_broker.coordinator.transaction.states import BY_NAME, NAMES
+from pegel_broker.coordinator.transaction.states import BY_NAME, IDLE, NAMES
+from pegel_broker.coordinator.transaction.table import TransactionTable
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.turns import stepwise
+from pegel_broker.log.producers.producer_state import ProducerTable
+from pegel_broker.log.producers.store import FrozenProducers
 
 # After this many, other tasks get a turn: a partition may have a hundred thousand.
 TOLD_PER_TURN = 1_000
+# Flink filters by all producer ids that its topics know. A set of a million would take 65 MB.
+PRODUCER_IDS_AT_ONCE = 16_000
+# A partition with more producers has them encoded only as the client reads the response. A day of
+# a Flink job leaves tens of thousands in each partition, and every subtask asks for all of them.
+LISTED_PRODUCERS_MAX = 20
 
 
 @handles(ApiKey.LIST_TRANSACTIONS)
@@ -74,37 +85,58 @@ async def list_transactions(request: Request) -> ListTransactionsResponse:
 
 async def _listed(request: Request, shards: Iterable[TransactionShard]) -> list[ListedTransaction]:
     """Raises PatternError."""
-    assert isinstance(request.message, ListTransactionsRequest)
-    is_wanted = _filter(request.message, request.broker.world)
-    found: list[ListedTransaction] = []
+    message = request.message
+    assert isinstance(message, ListTransactionsRequest)
+    is_wanted = _filter(message, request.broker.world)
+    states = {BY_NAME.get(name) for name in message.state_filters}
+    only_open = bool(states) and states.isdisjoint(IDLE)
     # Take all tables before the first pause: a shard that is unloaded gets an empty one.
-    for table in [shard.known for shard in shards]:
-        for number, name in enumerate(list(table), 1):
-            if number % TOLD_PER_TURN == 0:
-                await asyncio.sleep(0)
-            known = table.get(name)
-            if known is not None and is_wanted(name, known):
-                found.append(
-                    ListedTransaction(
+    tables = [shard.known for shard in shards]
+    found: dict[str, ListedTransaction] = {}
+    looked_at = 0
+    for producer_ids in _in_slices(message.producer_id_filters):
+        for table in tables:
+            for name in _candidates(table, producer_ids, only_open=only_open):
+                if (looked_at := looked_at + 1) % TOLD_PER_TURN == 0:
+                    await asyncio.sleep(0)
+                known = table.get(name)
+                if known is not None and is_wanted(name, known, producer_ids):
+                    found[name] = ListedTransaction(
                         transactional_id=name,
                         producer_id=known.producer_id,
                         transaction_state=NAMES[known.state],
                     )
-                )
-    return found
+            if len(producer_ids) > TOLD_PER_TURN:
+                await asyncio.sleep(0)
+    return list(found.values())
+
+
+def _in_slices(producer_ids: Sequence[int]) -> Iterator[Set[int]]:
+    """Yield the filter's producer ids in sets of bounded size; one empty set if it has none."""
+    for begin in range(0, max(1, len(producer_ids)), PRODUCER_IDS_AT_ONCE):
+        yield set(producer_ids[begin : begin + PRODUCER_IDS_AT_ONCE])
+
+
+def _candidates(table: TransactionTable, producer_ids: Set[int], *, only_open: bool) -> list[str]:
+    """Return the ids that may match, without looking at the ids of a whole week if possible."""
+    if only_open:
+        return table.unfinished()
+    return table.of_producers(producer_ids) if producer_ids else list(table)
 
 
 def _filter(
     message: ListTransactionsRequest, world: World
-) -> Callable[[str, TransactionMetadata], bool]:
+) -> Callable[[str, TransactionMetadata, Set[int]], bool]:
     """Raises PatternError."""
-    states, producer_ids = set(message.state_filters), set(message.producer_id_filters)
+    states = set(message.state_filters)
     text = message.transactional_id_pattern
     pattern = Pattern(text, world.thread_time) if text else None
     now_ms = world.clock.wall_ms()
     began_before = now_ms - message.duration_filter if message.duration_filter >= 0 else None
 
-    def is_wanted(transactional_id: str, known: TransactionMetadata) -> bool:
+    def is_wanted(
+        transactional_id: str, known: TransactionMetadata, producer_ids: Set[int]
+    ) -> bool:
         return (
             (not states or NAMES[known.state] in states)
             and (not producer_ids or known.producer_id in producer_ids)
@@ -182,34 +214,62 @@ def describe_producers(request: Request) -> Steps[Message]:
     for topic in message.topics:
         wanted.setdefault(topic.name, {}).update(dict.fromkeys(topic.partition_indexes))
     topics = [TopicResponse(name=name) for name in wanted]
+    describe = _in_transaction if message.only_open else _all_producers
     for found in topics:
         for partition in wanted[found.name]:
-            found.partitions.append((yield from _producers(request.broker, found.name, partition)))
-            yield 1
+            steps = _producers(request.broker, found.name, partition, describe)
+            found.partitions.append((yield from steps))
     return DescribeProducersResponse(topics=topics)
 
 
-def _producers(broker: Broker, topic: str, partition: int) -> Steps[PartitionResponse]:
+def _producers(
+    broker: Broker,
+    topic: str,
+    partition: int,
+    describe: Callable[[ProducerTable], list[ProducerState]],
+) -> Steps[PartitionResponse]:
     replica = broker.replicas.replica(topic, partition)
     if replica is None or replica.log.offline is not None:
         error = ErrorCode.KAFKA_STORAGE_ERROR
         if replica is None:
             error = broker.replicas.missing_replica_error(topic, partition)
+        yield 1
         return PartitionResponse(
             partition_index=partition, error_code=error, error_message=error.message
         )
-    states, producers = [], replica.log.producers.store.freeze()
-    for producer_id, producer in producers.items():
-        last = producer.batches[-1].last_sequence if producer.batches else -1
-        states.append(
-            ProducerState(
-                producer_id=producer_id,
-                producer_epoch=producer.epoch,
-                last_sequence=last,
-                last_timestamp=producer.last_timestamp,
-                coordinator_epoch=producer.coordinator_epoch,
-                current_txn_start_offset=producer.transaction_first_offset,
-            )
-        )
-        yield 1
+    states = describe(replica.log.producers)
+    yield 1 + len(states)
     return PartitionResponse(partition_index=partition, active_producers=states)
+
+
+def _in_transaction(producers: ProducerTable) -> list[ProducerState]:
+    return [
+        ProducerState(
+            producer_id=producer_id,
+            producer_epoch=producer.epoch,
+            last_sequence=producer.last_sequence,
+            last_timestamp=producer.transaction_written_ms,
+            coordinator_epoch=producer.coordinator_epoch,
+            current_txn_start_offset=producer.transaction_first_offset,
+        )
+        for producer_id, producer in producers.in_transaction()
+    ]
+
+
+def _all_producers(producers: ProducerTable) -> list[ProducerState]:
+    states = partial(_states, producers.store.freeze())
+    if len(producers) <= LISTED_PRODUCERS_MAX:
+        return sorted(states(), key=lambda state: state.producer_id)
+    return cast("list[ProducerState]", StreamedStructs(len(producers), states))
+
+
+def _states(producers: FrozenProducers) -> Iterator[ProducerState]:
+    for producer_id, epoch, sequence, timestamp, coordinator_epoch, first in producers.summaries():
+        yield ProducerState(
+            producer_id=producer_id,
+            producer_epoch=epoch,
+            last_sequence=sequence,
+            last_timestamp=timestamp,
+            coordinator_epoch=coordinator_epoch,
+            current_txn_start_offset=first,
+        )

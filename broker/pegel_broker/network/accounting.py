@@ -211,16 +211,18 @@ class Accounting:
                 stats.failed += failed
                 stats.errors[code] = stats.errors.get(code, 0) + 1
         client.refused += failed
-        host = sender.peer.rpartition(":")[0]
-        if (unlogged := self._due((client.name, host, str(error)), now)) is not None:
+        # A log handler that kept the error, instead of its text, would keep the request too.
+        self._warn("closing the connection", str(error), sender, now)
+
+    def on_oversized(self, reason: str, sender: Sender, now: float) -> None:
+        """A request is beyond a limit. Many responses have no room to name that limit."""
+        self._warn("refusing a request", reason, sender, now)
+
+    def _warn(self, action: str, reason: str, sender: Sender, now: float) -> None:
+        name, host = sender.client.name, sender.peer.rpartition(":")[0]
+        if (unlogged := self._due((name, host, reason), now)) is not None:
             more = f" not_logged={unlogged}" if unlogged else ""
-            _log.warning(
-                "closing the connection of %s: %s; client=%r%s",
-                sender.peer,
-                str(error),  # a log handler that kept the error would keep the request too
-                client.name,
-                more,
-            )
+            _log.warning("%s of %s: %s; client=%r%s", action, sender.peer, reason, name, more)
 
     def _on_refused(self, api: str, code: int, sender: Sender, now: float) -> None:
         client = sender.client

@@ -24,7 +24,7 @@ from pegel.protocol.codec import (
     read_request_header,
 )
 from pegel.protocol.compiler import STRUCTS_PER_STEP, ManyStructsError
-from pegel.protocol.errors import ErrorCode, ProtocolError
+from pegel.protocol.errors import ErrorCode, ProtocolError, TooManyElementsError
 from pegel.protocol.framing import FrameProtocol
 from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.schema import Buffer, Message, Stored
@@ -34,6 +34,7 @@ from pegel_broker.handlers.authorization.gate import answer as answer_within
 from pegel_broker.handlers.confirmed import UnconfirmedError
 from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.fetch_items import FetchItems
+from pegel_broker.handlers.oversized import refusal
 from pegel_broker.handlers.registry import advertised, handlers
 from pegel_broker.network.accounting import Accounting, ResponseSlot, Sender
 from pegel_broker.network.client_stats import ClientStats
@@ -285,7 +286,11 @@ class ClientConnection(FrameProtocol):
             if session is not None:
                 session.check_allowed(header.api_key, started)
             self.has_asked = True
-            message = decode_request(header, frame, self._read_fetch_items)
+            try:
+                message = decode_request(header, frame, self._read_fetch_items)
+            except TooManyElementsError as error:
+                self._refuse_oversized(header, str(error))
+                return
             if (
                 size > OWN_TURN_BYTES
                 and header.api_key != ApiKey.PRODUCE
@@ -512,12 +517,7 @@ class ClientConnection(FrameProtocol):
     def _refuse_version(self, header: RequestHeader) -> None:
         if header.api_key == ApiKey.API_VERSIONS:
             # The only request that a client sends before it knows the supported versions (KIP-511).
-            stats = self._accounting.by_api[header.api_key]
-            slot = ResponseSlot(header.correlation_id, 0, stats, self._read_at, self._now())
-            slot.message = refused()
-            self._slots.append(slot)
-            self._accounting.on_added(len(self._slots))
-            self._write_ready()
+            self._respond_at_once(header, 0, refused())
             return
         known = APIS.get(header.api_key)
         name = known.name if known is not None else f"API {header.api_key}"
@@ -525,6 +525,24 @@ class ClientConnection(FrameProtocol):
         if known is not None and header.api_version < known.min_version:
             reason += ": upgrade the client, or remove its setting for an old broker version"
         raise CloseConnectionError(reason, (header.api_key, ErrorCode.UNSUPPORTED_VERSION))
+
+    def _refuse_oversized(self, header: RequestHeader, reason: str) -> None:
+        response = refusal(header.api_key, header.api_version, reason)
+        if response is None:
+            raise CloseConnectionError(reason, (header.api_key, ErrorCode.INVALID_REQUEST))
+        self._accounting.on_oversized(reason, self._sender, self._now())
+        self._respond_at_once(header, header.api_version, response)
+
+    def _respond_at_once(self, header: RequestHeader, version: int, response: Message) -> None:
+        """Respond to a request that no handler has seen."""
+        stats = self._accounting.by_api[header.api_key]
+        slot = ResponseSlot(header.correlation_id, version, stats, self._read_at, self._now())
+        slot.message = response
+        self._slots.append(slot)
+        self._accounting.on_added(len(self._slots))
+        self._write_ready()
+        if len(self._slots) >= MAX_IN_FLIGHT:
+            self._hold()
 
     # -- responses
 

@@ -8,6 +8,7 @@ from collections import deque
 from collections.abc import Callable, Iterable
 
 from pegel.protocol.framing import FrameProtocol
+from pegel.protocol.pre_encoded import Chunks
 from pegel.protocol.schema import Buffer, Stored
 from pegel_broker.log.read.file_slice import FileSlice, SliceLostError
 from pegel_broker.replication.send_memory import SendMemory
@@ -44,10 +45,11 @@ class LargeResponse:
         self._taken = 0  # sent of the first piece, if that is a slice
         self._brought: Buffer | None = None  # read from a device, to be written next
         self._piece: memoryview | None = None  # borrowed buffer for the current write
+        self._has_made_chunk = False  # in this turn; making one is enough work for a turn
         self._waits = False
         self._timer: asyncio.TimerHandle | None = None
         # Bytes in memory: in the waiting pieces, and in total as counted in ``memory``.
-        self._waiting = sum(len(p) for p in self._pieces if not isinstance(p, FileSlice))
+        self._waiting = sum(len(p) for p in self._pieces if not isinstance(p, FileSlice | Chunks))
         self._held = 0
         assert connection.transport is not None
         connection.transport.set_write_buffer_limits(high=0)
@@ -58,8 +60,9 @@ class LargeResponse:
         if connection.transport is None or connection.transport.is_closing():
             return False
         sent = size = 0
+        self._has_made_chunk = False
         while self._pieces and not (connection.paused or self._waits):
-            if sent >= TURN_BYTES:
+            if sent >= TURN_BYTES or self._has_made_chunk:
                 self._waits = True
                 asyncio.get_running_loop().call_soon(self._resume)
                 break
@@ -103,8 +106,12 @@ class LargeResponse:
         buffers = self._next_in_memory()
         if self._pieces:
             stored = self._pieces[0]
-            assert isinstance(stored, FileSlice)
-            data = self._next_of_file(stored)
+            assert isinstance(stored, FileSlice | Chunks)
+            data = (
+                self._next_of_file(stored)
+                if isinstance(stored, FileSlice)
+                else self._next_chunk(stored)
+            )
             if data is not None:
                 buffers.append(data)
                 # Even a tiny write wakes the client, so combine them.
@@ -120,6 +127,12 @@ class LargeResponse:
             pieces.popleft()
         self._waiting -= sum(map(len, buffers))
         return buffers
+
+    def _next_chunk(self, chunks: Chunks) -> Buffer:
+        data, self._has_made_chunk = chunks.take(), True
+        if not chunks:
+            self._pieces.popleft()
+        return data
 
     def _next_of_file(self, stored: FileSlice) -> Buffer | None:
         data, self._brought = self._brought, None

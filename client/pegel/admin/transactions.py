@@ -194,7 +194,12 @@ class TransactionAdmin(AdminBase):
         Raises:
             TopicNotFoundError, PegelError: for the first partition that has no result.
         """
-        wait = self._timeout(timeout)
+        return await self._producers(partitions, self._timeout(timeout), only_open=False)
+
+    async def _producers(
+        self, partitions: Iterable[tuple[str, int]], wait: float, *, only_open: bool
+    ) -> dict[TopicPartition, tuple[ProducerDescription, ...]]:
+        """With ``only_open``, brokers may leave out the producers that are in no transaction."""
         wanted = [TopicPartition(*tp) for tp in partitions]
         found: dict[TopicPartition, tuple[ProducerDescription, ...]] = {}
         for leader, led in (await self._by_leader(wanted, wait)).items():
@@ -203,7 +208,8 @@ class TransactionAdmin(AdminBase):
                     topics=[
                         TopicRequest(name=name, partition_indexes=indexes)
                         for name, indexes in _by_topic(portion).items()
-                    ]
+                    ],
+                    only_open=only_open,
                 )
                 answer = await self._cluster.pool.ask(
                     leader, request, DescribeProducersResponse, timeout=wait
@@ -335,7 +341,7 @@ class TransactionAdmin(AdminBase):
     ) -> dict[TopicPartition, ProducerDescription]:
         """For each partition, the producer whose open transaction starts first."""
         found: dict[TopicPartition, ProducerDescription] = {}
-        for tp, producers in (await self.describe_producers(partitions, timeout=wait)).items():
+        for tp, producers in (await self._producers(partitions, wait, only_open=True)).items():
             first = min(
                 (p for p in producers if p.open_since_offset is not None),
                 key=lambda p: p.open_since_offset or 0,

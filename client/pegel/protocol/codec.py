@@ -19,7 +19,7 @@ from typing import Final, NamedTuple, TypeVar
 
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.compiler import MAX_TAGGED_FIELDS, ReadArray, stepwise_encoder, struct_codec
-from pegel.protocol.errors import ProtocolError
+from pegel.protocol.errors import ProtocolError, TooManyElementsError
 from pegel.protocol.messages import REQUESTS
 from pegel.protocol.schema import Buffer, Message, Stored
 from pegel.protocol.wire import Writer, read_unsigned_varint
@@ -36,6 +36,14 @@ MORE_REQUEST_ELEMENTS: dict[int, int] = {
     ApiKey.METADATA: 30_000,
     ApiKey.OFFSET_COMMIT: 30_000,
     ApiKey.OFFSET_FETCH: 30_000,
+    ApiKey.OFFSET_FOR_LEADER_EPOCH: 30_000,
+    ApiKey.ADD_PARTITIONS_TO_TXN: 30_000,
+    ApiKey.TXN_OFFSET_COMMIT: 30_000,
+    ApiKey.DESCRIBE_PRODUCERS: 30_000,
+    ApiKey.DESCRIBE_TOPIC_PARTITIONS: 30_000,
+    # A million producer ids, which count a sixteenth each. When a Flink sink with pooled ids
+    # starts, it sends every producer id that its topics know.
+    ApiKey.LIST_TRANSACTIONS: 64_000,
     ApiKey.CONSUMER_GROUP_HEARTBEAT: 30_000,  # the numbers of partitions hardly count
     ApiKey.WRITE_SHARE_GROUP_STATE: 30_000,
 }
@@ -141,6 +149,7 @@ def decode_request(
     """Decode the body of a request.
 
     Raises:
+        TooManyElementsError: the request is beyond the limit, which the error names.
         ProtocolError: unknown API or version, or bytes that are not a valid request.
     """
     api_key, version, _, _, position = header
@@ -151,6 +160,11 @@ def decode_request(
         # Extra bytes after a request are ignored, as in Kafka: when librdkafka requests the
         # metadata of all topics, it leaves three bytes of an array's length there.
         message: Message = decode(frame, position, max_elements, read)[0]
+    except TooManyElementsError:
+        raise TooManyElementsError(
+            f"{cls.__name__} v{version}: more array elements than the limit of {max_elements:,}; "
+            "send several smaller requests"
+        ) from None
     except DECODE_ERRORS as error:
         raise ProtocolError(f"{cls.__name__} v{version}: {error}") from None
     return message

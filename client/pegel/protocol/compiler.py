@@ -17,7 +17,7 @@ from pegel.protocol.api_keys import NEWEST
 from pegel.protocol.non_ignorable import NON_IGNORABLE, refuse
 from pegel.protocol.schema import Field, StructType
 from pegel.protocol.source import Source
-from pegel.protocol.wire import HELPERS, Writer, cheap_elements, unsigned_varint
+from pegel.protocol.wire import HELPERS, Writer, cheap_elements, read_int64s, unsigned_varint
 
 MAX_TAGGED_FIELDS = 64
 # The types of fixed size, for the module ``struct``.
@@ -340,7 +340,9 @@ class _Decoder(_Generator):
         with code.block(f"elif 0 < n * {smallest} <= size - p:"):
             counted = f"{code.name(cheap_elements)}(n)" if field.cheap else "n"
             code.add(f"elements_left -= {counted}", "if elements_left < 0: refuse_elements()")
-            if field.kind in _FORMATS and field.kind != "uuid":
+            if field.cheap and field.kind == "int64":
+                code.add(f"{target} = {code.name(read_int64s)}(b, p, n); p += n * {smallest}")
+            elif field.kind in _FORMATS and field.kind != "uuid":
                 code.add(f"{target} = list(unpack_from(f'>{{n}}{_FORMATS[field.kind]}', b, p))")
                 code.add(f"p += n * {smallest}")
             else:

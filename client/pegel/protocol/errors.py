@@ -11,6 +11,10 @@ class ProtocolError(ValueError):
     """A peer sent bytes that are not a valid message."""
 
 
+class TooManyElementsError(ProtocolError):
+    """A message has more array elements than its reader accepts."""
+
+
 class ErrorCode(IntEnum):
     """An error code of the protocol; equal to its number."""
 

@@ -1,8 +1,9 @@
-"""Lists of structs that are encoded ahead of their response: cached, or a few at a time."""
+"""Lists of structs that are encoded apart from their response: cached, or a few at a time."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import islice
 from typing import Any, Generic, Protocol, TypeVar
 
 from pegel.protocol.wire import Writer
@@ -14,6 +15,9 @@ class _Answer(Protocol):
 
 T = TypeVar("T", bound=_Answer)
 S = TypeVar("S")
+
+# Creating and encoding this many structs takes a few milliseconds.
+STRUCTS_PER_CHUNK = 2_000
 
 
 class CachedStructs(Generic[T]):
@@ -67,13 +71,65 @@ class EncodedList(list[S]):
         self._pieces: list[bytes] = []
 
     def add(self, structs: Sequence[S]) -> None:
-        writer = Writer()
-        for struct in structs:
-            self._encode(struct, writer)
-        self._pieces.append(writer.joined())
+        self._pieces.append(_encoded(structs, self._encode))
         self.extend(structs)
 
     def write(self, writer: Writer, encode: Callable[[Any, Writer], None]) -> None:
         assert encode is self._encode, "the response has another version"
         for piece in self._pieces:
             writer.put_large(piece)
+
+
+class Chunks:
+    """``size`` bytes of a response that are made only when they are sent; a kind of ``Stored``."""
+
+    __slots__ = ("_chunks", "_left")
+
+    def __init__(self, size: int, chunks: Iterator[bytes]) -> None:
+        self._left, self._chunks = size, chunks
+
+    def __len__(self) -> int:
+        """The number of bytes that have not been taken."""
+        return self._left
+
+    def take(self) -> bytes:
+        """Make the next chunk. Some bytes must be left."""
+        chunk = next(self._chunks)
+        assert 0 < len(chunk) <= self._left
+        self._left -= len(chunk)
+        return chunk
+
+
+class StreamedStructs(Generic[S]):
+    """A long list of structs that is never in memory as a whole.
+
+    Each call of ``make`` must yield the same ``count`` structs, at least one, and all of them must
+    have the same encoded size.
+    """
+
+    __slots__ = ("_count", "_make")
+
+    def __init__(self, count: int, make: Callable[[], Iterator[S]]) -> None:
+        self._count, self._make = count, make
+
+    def __len__(self) -> int:
+        return self._count
+
+    def __iter__(self) -> Iterator[S]:
+        return self._make()
+
+    def write(self, writer: Writer, encode: Callable[[Any, Writer], None]) -> None:
+        size = len(_encoded(islice(self, 1), encode)) * self._count
+        writer.put_large(Chunks(size, self._chunks(encode)))
+
+    def _chunks(self, encode: Callable[[Any, Writer], None]) -> Iterator[bytes]:
+        structs = self._make()
+        while chunk := _encoded(islice(structs, STRUCTS_PER_CHUNK), encode):
+            yield chunk
+
+
+def _encoded(structs: Iterable[object], encode: Callable[[Any, Writer], None]) -> bytes:
+    writer = Writer()
+    for struct in structs:
+        encode(struct, writer)
+    return writer.joined()

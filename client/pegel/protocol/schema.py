@@ -26,7 +26,7 @@ Buffer = bytes | bytearray | memoryview
 
 
 class Stored(Protocol):
-    """Record bytes that are read only when they are sent; their length is known in advance."""
+    """Bytes that are read or made only when they are sent; their length is known in advance."""
 
     def __len__(self) -> int: ...
 

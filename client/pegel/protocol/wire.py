@@ -6,14 +6,20 @@
 from __future__ import annotations
 
 import struct
+import sys
 import uuid
+from array import array
+from collections.abc import Sequence
 from typing import Any, Final, NoReturn, cast
 
-from pegel.protocol.errors import ProtocolError
+from pegel.protocol.errors import ProtocolError, TooManyElementsError
 from pegel.protocol.schema import NULL_UUID, Buffer, Records, Stored
 
 # Smaller record buffers are copied into the frame: an additional buffer costs more than the copy.
 COPY_BELOW: Final = 1024
+
+# More ``cheap`` 64-bit numbers than this stay packed: a list of them takes five times the memory.
+LISTED_NUMBERS_MAX: Final = 10_000
 
 _INT32: Final = struct.Struct(">i")
 _BUFFERS: Final = (bytearray, memoryview, bytes)  # a check is slow for each type that fails
@@ -22,6 +28,15 @@ _BUFFERS: Final = (bytearray, memoryview, bytes)  # a check is slow for each typ
 def cheap_elements(count: int) -> int:
     """As how many elements an array of so many ``cheap`` numbers counts."""
     return (count + 15) // 16
+
+
+def read_int64s(b: memoryview, p: int, count: int) -> Sequence[int]:
+    """Read an array of ``cheap`` 64-bit numbers, whose size has been checked."""
+    numbers = array("q")
+    numbers.frombytes(b[p : p + count * numbers.itemsize])
+    if sys.byteorder == "little":
+        numbers.byteswap()
+    return numbers if count > LISTED_NUMBERS_MAX else numbers.tolist()
 
 
 class Writer:
@@ -134,8 +149,8 @@ def _refuse_count(count: int, remaining: int) -> NoReturn:
     raise ProtocolError(f"an array of {count} elements, {remaining} bytes remain")
 
 
-def _refuse_elements() -> NoReturn:
-    raise ProtocolError("more array elements than one message may have")
+def refuse_elements() -> NoReturn:
+    raise TooManyElementsError("more array elements than one message may have")
 
 
 HELPERS: dict[str, Any] = {
@@ -148,5 +163,5 @@ HELPERS: dict[str, Any] = {
     "uuid_of": uuid_of,
     "refuse_size": _refuse_size,
     "refuse_count": _refuse_count,
-    "refuse_elements": _refuse_elements,
+    "refuse_elements": refuse_elements,
 }

@@ -197,3 +197,28 @@ def test_an_offline_coordinator_of_older_brokers_proves_nothing():
         assert refusals() == [True, True, True]
         hanging, unknown = told.run(search(client.admin, ["t", GROUPS.topic], 5.0))
         assert (hanging, {tp.topic for tp in unknown}) == ([], {"t", GROUPS.topic})
+
+
+@pytest.mark.usefixtures("older_brokers")
+def test_old_timestamps_permit_no_abort_while_lists_may_be_incomplete(monkeypatch):
+    monkeypatch.setattr(listings, "_LONGEST_TRANSACTION_MINUTES", 0.25)
+    with _in_use() as told:
+        _forget(told, OLDEST)
+        assert told.run(_hangs(told.client.admin)) == [False]
+        told.pass_time(16.0)
+        assert told.run(_hangs(told.client.admin)) == [True]
+
+
+def test_a_new_leader_knows_how_long_a_transaction_has_been_silent():
+    with _in_use() as told:
+        (before,) = told.run(told.client.admin.held_back([PLACE])).values()
+        told.pass_time(10.0)
+        leader = told.cluster.nodes[told.leader]
+        leader.down = 1
+        leader.kill()
+        told.pass_time(12.0)
+        (after,) = told.run(told.client.admin.held_back([PLACE])).values()
+        assert before.producer.last_written_ms > 1
+        assert after.producer.last_written_ms == pytest.approx(
+            before.producer.last_written_ms, abs=5_000
+        )

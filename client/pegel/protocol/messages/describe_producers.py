@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from pegel.protocol.schema import Message, Struct, array, int16, int32, int64, string
+from pegel.protocol.api_keys import FIRST_OWN_TAG
+from pegel.protocol.schema import Message, Struct, array, boolean, int16, int32, int64, string
 
 
 class TopicRequest(Struct):
@@ -12,6 +13,9 @@ class TopicRequest(Struct):
 
 class DescribeProducersRequest(Message):
     topics: list[TopicRequest] = array(TopicRequest, "0+")
+    # Pegel's own: only the producers with an open transaction, and as their ``last_timestamp`` the
+    # broker's time of their latest write. Apache Kafka and brokers before 0.5.0 ignore it.
+    only_open: bool = boolean("0+", tag=FIRST_OWN_TAG)
 
 
 class ProducerState(Struct):
@@ -27,7 +31,7 @@ class PartitionResponse(Struct):
     partition_index: int = int32("0+")
     error_code: int = int16("0+")
     error_message: str | None = string("0+", None, nullable="0+")
-    active_producers: list[ProducerState] = array(ProducerState, "0+")
+    active_producers: list[ProducerState] = array(ProducerState, "0+", pre_encoded=True)
 
 
 class TopicResponse(Struct):

@@ -6,13 +6,15 @@ The tagged fields are Pegel's own: they tell a client whether the brokers' lists
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from pegel.protocol.api_keys import FIRST_OWN_TAG
 from pegel.protocol.schema import Message, Struct, array, boolean, int16, int32, int64, string
 
 
 class ListTransactionsRequest(Message):
     state_filters: list[str] = array("string", "0+")
-    producer_id_filters: list[int] = array("int64", "0+")
+    producer_id_filters: Sequence[int] = array("int64", "0+", cheap=True)
     duration_filter: int = int64("1+", -1)
     transactional_id_pattern: str | None = string("2+", None, nullable="2+", names="transactions")
     wants_left_out: bool = boolean("0+", tag=FIRST_OWN_TAG)

@@ -53,6 +53,25 @@ def test_the_table_returns_what_it_was_given(
     assert (len(table), table.unfinished()) == (0, [])
 
 
+@given(
+    st.lists(st.tuples(st.integers(0, 60), st.none() | st.integers(0, 40)), max_size=150),
+    st.sets(st.integers(0, 40)),
+)
+def test_the_index_by_producer_id_follows_every_change(
+    changes: list[tuple[int, int | None]], wanted: set[int]
+) -> None:
+    table = TransactionTable()
+    for number, producer_id in changes:
+        if producer_id is None:
+            table.pop(f"id-{number}", None)
+        else:
+            state = State.ONGOING if number % 2 else State.EMPTY
+            table[f"id-{number}"] = TransactionMetadata(producer_id, state=state)
+    for some in (wanted, *({one} for one in wanted)):
+        expected = [name for name, known in table.items() if known.producer_id in some]
+        assert sorted(table.of_producers(some)) == sorted(expected)
+
+
 def test_the_garbage_collector_does_not_visit_idle_ids() -> None:
     assert not any(map(gc.is_tracked, with_ids(3).shard.known._all.values()))
 
