@@ -175,6 +175,7 @@ test-new-seeds: $(STAMP) $(VENV)/.compiled ## run the first tier, both simulatio
 	PEGEL_TEST_SEED=$(SEED) $(PYTEST) -n $(WORKERS) -m 'not (ci or nightly)' --hypothesis-seed $(SEED)
 	$(BIN)/python -m dev.simulation.raft --first $(SEED) --seeds 1000
 	$(BIN)/python -m dev.simulation.cluster --first $(SEED) --seeds 200
+	$(BIN)/python -m dev.simulation.cluster --first $(SEED)0 --seeds 50
 	$(BIN)/python -m dev.fuzz --seed $(SEED) --seconds 60 --unguided
 
 test-long: $(STAMP) $(VENV)/.compiled ## run the tests of the second and third tier that need no real program

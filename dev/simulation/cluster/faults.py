@@ -41,6 +41,7 @@ class FaultKind:
     is_latest = False
     is_of_site = False
     is_impairment = False
+    is_of_names = False
 
     def draw(self, r: Random, cluster: Cluster) -> Arguments:
         raise NotImplementedError

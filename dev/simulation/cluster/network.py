@@ -16,6 +16,7 @@ from random import Random
 from typing import Any
 
 from dev.simulation.cluster.kernel import Scheduler, SimLoop
+from dev.simulation.cluster.names import UNUSED_ADDRESS, Names, Resolver
 from dev.simulation.cluster.transport import ANY_PORT, Paths, Pipe, SimTransport
 from pegel.runtime.network import (
     KEEPALIVE_IDLE,
@@ -34,6 +35,7 @@ class Network(Paths):
     def __init__(self, scheduler: Scheduler, random: Random) -> None:
         super().__init__(scheduler, random)
         self.listeners: dict[tuple[str, int], SimListener] = {}
+        self.names = Names()
         self.made = 0
 
     # -- paths
@@ -125,8 +127,8 @@ class Network(Paths):
         number = self.made
         server = SimTransport(self, listener.loop, listener.host, number)
         client.number = number
-        client.join(server, (listener.host, port), port)
-        server.join(client, (client.host, 30_000 + number), port)
+        client.join(server, (self.names.address_of(listener.host), port), port)
+        server.join(client, (self.names.address_of(client.host), 30_000 + number), port)
         self.connections[number] = (client, server)
         listener.accept(server)
 
@@ -173,6 +175,7 @@ class ProcessNetwork:
         self._network = network
         self._loop = loop
         self._host = host
+        self._resolver = Resolver(network.names, network.scheduler, host)
 
     async def listen(
         self, factory: Callable[[], asyncio.BaseProtocol], host: str, port: int
@@ -189,7 +192,8 @@ class ProcessNetwork:
         return listener
 
     async def connect(self, factory: Callable[[], Any], host: str, port: int) -> tuple[Any, Any]:
-        attempt = _Connect(self._network, self._loop, self._host, (host, port))
+        target = await self._resolver.host_at(host)
+        attempt = _Connect(self._network, self._loop, self._host, (target, port))
         attempt.send_syn(0)
         try:
             transport = await attempt.future
@@ -228,7 +232,7 @@ class _Connect:
 
     def on_syn(self, _: None) -> None:
         network, target = self.network, self.address[0]
-        if self.over or self.loop.dead or target in network.off:
+        if self.over or self.loop.dead or target in network.off or target == UNUSED_ADDRESS:
             return
         if not network.is_cut(target, self.host, self.address[1]):
             network.scheduler.after(network.delay(target, self.host), self.on_answer)

@@ -12,6 +12,7 @@ from dev.simulation.cluster.cluster import Cluster, Shape
 from dev.simulation.cluster.disk import HANGS
 from dev.simulation.cluster.faults import FAULTS, Fault, later
 from dev.simulation.cluster.impairments import NoMajority, SlowBroker
+from dev.simulation.cluster.name_faults import StaleName, SwappedAddresses
 from dev.simulation.cluster.site_faults import LostMajority, RackFailure
 
 FAULTS_FROM = 2.0  # by then, the cluster is up and its topics exist
@@ -19,12 +20,17 @@ FAULTS_FOR = 16.0
 LATE_SHARE = 0.4  # of the seeds also have faults of kinds that were added later
 LATEST_SHARE = 0.1  # of the seeds also have each fault that was added last
 IMPAIRED_SHARE = 0.12  # of the seeds also have each of the impairments
+# Seeds with this remainder also have wrong names; no seed that found a bug before has it. All seeds
+# from ``WRONG_NAMES_FROM`` on have them too, for campaigns.
+NAMES_PERIOD, NAMES_REMAINDER = 29, 9
+WRONG_NAMES_FROM = 10**10
 # By a seed's remainder: its fault of several nodes. No seed that once found a bug has these.
 SITE_PERIOD = 25
 SITE_FAULTS = {22: RackFailure.name, 24: LostMajority.name}
 # Beside a lost majority: faults that lose nothing more, and leave the voters alone.
 LOSE_NOTHING = frozenset(
     {"cut-controllers", "cut-links", "flap", "isolate", "kill", "pause", "reset", "split", "stop"}
+    | {StaleName.name, SwappedAddresses.name}
 )
 
 
@@ -57,6 +63,7 @@ def draw_faults(seed: int, cluster: Cluster) -> list[Fault]:
         name
         for name, kind in FAULTS.items()
         if not (kind.is_late or kind.is_latest or kind.is_of_site or kind.is_impairment)
+        and not kind.is_of_names
     )
     chosen = r.sample(names, min(r.choice((1, 2, 3, 3, 5, 8)), len(names)))
     weights = [FAULTS[name].weight for name in chosen]
@@ -70,7 +77,7 @@ def draw_faults(seed: int, cluster: Cluster) -> list[Fault]:
         kind = r.choices(chosen, weights)[0]
         faults.append(Fault(round(at, 3), kind, FAULTS[kind].draw(r, cluster)))
     faults += [*_draw_late(seed, cluster), *_draw_latest(seed, cluster)]
-    faults += _draw_impairments(seed, cluster)
+    faults += [*_draw_impairments(seed, cluster), *_draw_wrong_names(seed, cluster)]
     return sorted(_with_site_fault(seed, cluster, faults), key=lambda fault: fault.at)
 
 
@@ -121,6 +128,21 @@ def _draw_impairments(seed: int, cluster: Cluster) -> list[Fault]:
     ]
 
 
+def has_wrong_names(seed: int) -> bool:
+    return seed % NAMES_PERIOD == NAMES_REMAINDER or seed >= WRONG_NAMES_FROM
+
+
+def _draw_wrong_names(seed: int, cluster: Cluster) -> list[Fault]:
+    if not has_wrong_names(seed):
+        return []
+    r = Random(f"{seed}-names")
+    names = r.choices((StaleName.name, SwappedAddresses.name), (3, 1), k=r.choice((1, 2, 4)))
+    return [
+        Fault(round(FAULTS_FROM + FAULTS_FOR * r.random(), 3), name, FAULTS[name].draw(r, cluster))
+        for name in names
+    ]
+
+
 def schedule(cluster: Cluster, faults: Sequence[Fault]) -> None:
     def apply(fault: Fault) -> None:
         cluster.note(f"FAULT {fault}")
@@ -139,6 +161,7 @@ def heal(cluster: Cluster) -> None:
         network.cuts[path] = 1
         network.mend(*path)
     network.slow.clear()
+    network.names.correct_all()
     for machine in cluster.nodes.values():
         machine.disk.crash_in, machine.disk.slow, machine.disk.failing = None, 0.0, False
         machine.disk.free()
