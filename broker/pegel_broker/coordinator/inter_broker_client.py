@@ -112,7 +112,8 @@ class InterBrokerClient:
                     del self._timeouts[key]
 
     def _connections(self) -> ConnectionPool:
-        secret = self._image().inter_broker_secret
+        image = self._image()
+        secret = image.inter_broker_secret
         if self._pool is not None and secret != self._secret:
             self._replaced.append(self._pool)
             self._pool = None
@@ -122,10 +123,11 @@ class InterBrokerClient:
                 client_id=f"broker-{self._node_id}",
                 connect_timeout=CONNECT_TIMEOUT,
                 reconnect_backoff_max=_RECONNECT_BACKOFF_MAX,
-                credentials=BrokerCredentials.of(self._image()),
+                credentials=BrokerCredentials.of(image),
             )
             rng = random.Random(self._world.random.getrandbits(64))
-            self._pool = ConnectionPool(self._world.network, self._world.clock, rng, options)
+            network, clock, cluster_id = self._world.network, self._world.clock, image.cluster_id
+            self._pool = ConnectionPool(network, clock, rng, options, cluster_id=cluster_id)
         return self._pool
 
     async def close(self) -> None:

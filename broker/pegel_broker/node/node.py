@@ -262,7 +262,8 @@ class Node:
         if error.code == ErrorCode.INCONSISTENT_CLUSTER_ID:
             directory = self.part(DataDirectory)
             assert directory is not None
-            self.context.fail(directory.or_restore_identity(f"{directory.path}: {error.message}"))
+            reason = f"{directory.path}: {error.message}. Check the controllers' addresses"
+            self.context.fail(directory.or_restore_identity(reason))
         else:
             _log.warning("a controller rejected this node: %s", error.message)
 

@@ -127,7 +127,7 @@ class Network(Protocol):
         """Open one connection. The caller sets the time-out (``asyncio.timeout``).
 
         Raises:
-            ConnectionRefusedError: nothing listens there (proof that the process is dead).
+            ConnectionRefusedError: nothing listens at the addresses to which ``host`` resolves.
             OSError: any other failure.
         """
         ...

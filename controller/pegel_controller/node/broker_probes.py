@@ -8,6 +8,7 @@ from collections.abc import Coroutine, Iterable
 
 from pegel.runtime import World
 from pegel.runtime.log_events import Event
+from pegel.runtime.parsing.addresses import may_move
 from pegel.runtime.timeouts import end_tasks
 from pegel_controller.control.controller import Controller
 from pegel_controller.node.leadership import Leadership
@@ -21,7 +22,12 @@ TAKEOVER_PROBE_DELAY = 0.030
 
 
 class BrokerProbes:
-    """Connects to the client listeners of brokers, and fences a broker whose port refuses."""
+    """Connects to the client listeners of brokers, and fences a broker whose port refuses.
+
+    A refusal at a host name proves nothing by itself, because a DNS cache may still have the
+    address of the broker's previous host. Fencing a live broker at once would allow two leaders, so
+    the port must also refuse at the IP address from which the broker was connected.
+    """
 
     def __init__(
         self, controller: Controller, leadership: Leadership, server: RpcServer, world: World
@@ -31,6 +37,7 @@ class BrokerProbes:
         self._server = server
         self._world = world
         self._tasks: dict[asyncio.Task[None], None] = {}
+        self._has_followed = False
 
     async def close(self) -> None:
         await end_tasks(self._tasks)
@@ -43,7 +50,11 @@ class BrokerProbes:
     def _may_be_dead(self, broker_id: int) -> bool:
         return self._leadership.active and broker_id not in self._server.connected_brokers()
 
-    def on_connection_closed(self, broker_id: int) -> bool:
+    def on_other_leader(self) -> None:
+        """Another controller leads, so brokers may hold leases that this one has not granted."""
+        self._has_followed = True
+
+    def on_connection_closed(self, broker_id: int, peer_host: str) -> bool:
         """Returns whether the broker is suspected, and is probed."""
         if not self._may_be_dead(broker_id):
             return False
@@ -51,7 +62,7 @@ class BrokerProbes:
         if not self._controller.on_broker_connection_lost(now, broker_id):
             return False
         _log.info(Event("noticed", broker=broker_id, what="connection_lost", at_ms=at_ms))
-        self._spawn(self._probe(broker_id), f"probe-{broker_id}")
+        self._spawn(self._probe(broker_id, peer_host), f"probe-{broker_id}")
         return True
 
     def on_takeover(self, dead: int | None) -> None:
@@ -71,15 +82,20 @@ class BrokerProbes:
             broker = self._controller.committed.brokers.get(broker_id)
             if broker is None or broker.fenced or not self._may_be_dead(broker_id):
                 continue
+            peer_host = self._server.controller_hosts.get(broker_id)
+            if peer_host is None and may_move(broker.host) and self._has_followed:
+                continue  # only its name is known, so its session has to expire
             now = self._world.clock.monotonic()
             if self._controller.on_broker_connection_lost(now, broker_id):
-                self._spawn(self._probe(broker_id), f"probe-{broker_id}")
+                self._spawn(self._probe(broker_id, peer_host), f"probe-{broker_id}")
 
-    async def _probe(self, broker_id: int) -> None:
+    async def _probe(self, broker_id: int, peer_host: str | None) -> None:
         broker = self._controller.committed.brokers.get(broker_id)
         if broker is None:
             return
-        gone = await process_is_gone(self._world.network, broker.host, broker.port)
+        hosts = [broker.host, peer_host] if peer_host and may_move(broker.host) else [broker.host]
+        probes = (process_is_gone(self._world.network, host, broker.port) for host in hosts)
+        gone = all(await asyncio.gather(*probes))
         if self._may_be_dead(broker_id):
             now = self._world.clock.monotonic()
             self._leadership.propose_without_response(

@@ -394,6 +394,8 @@ class ControllerNode:
             return
         if leader_id is not None:
             self.leader_known.set()
+            if leader_id != self.node_id:
+                self._probes.on_other_leader()
         now = self.world.clock.monotonic()
         self.stats.on_leader(now, leader_id, active=is_leader)
         if is_leader and not self.controller.active:
@@ -429,7 +431,8 @@ class ControllerNode:
     def greet(self, hello: HelloRequest) -> HelloResponse:
         ours, is_called_back = self.cluster_id(), self._formation.on_hello(hello)
         if hello.cluster_id and ours and hello.cluster_id != ours:
-            _log.warning("refused node %d of cluster %s", hello.node_id, hello.cluster_id)
+            if self._log_limit.due(("cluster", hello.node_id)) is not None:
+                _log.warning("refused node %d of cluster %s", hello.node_id, hello.cluster_id)
             raise RpcRefusedError(
                 ErrorCode.INCONSISTENT_CLUSTER_ID,
                 f"node {hello.node_id} belongs to cluster {hello.cluster_id}, but this is {ours}",
@@ -511,7 +514,9 @@ class ControllerNode:
         if connection.peer_role == ROLE_CONTROLLER:
             self.links.check(connection.peer_id)
             self._on_suspicion()
-        elif not self._closed and self._probes.on_connection_closed(connection.peer_id):
+        elif not self._closed and self._probes.on_connection_closed(
+            connection.peer_id, connection.peer_host
+        ):
             self._on_broker_suspected()
             self._on_suspicion()
 

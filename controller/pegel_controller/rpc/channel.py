@@ -65,8 +65,12 @@ class ControllerChannel:
     configured controllers are tried as well, even those that have left.
 
     ``on_connected`` is called for each new connection to an active controller, ``on_refused_hello``
-    when a controller rejects this node as such (because it belongs to another cluster, for
-    example). ``on_broken`` is called when the other end closes or resets the connection.
+    when a controller rejects this node as such. ``on_broken`` is called when the other end closes
+    or resets the connection.
+
+    A name may lead to the wrong node while a DNS cache is out of date. So a controller counts under
+    the id that it reports itself. And a rejection because this node belongs to another cluster is
+    passed on only if the remaining controllers are no majority.
 
     ``log_id`` returns the id of the metadata log that this node's data belongs to. Controllers of
     another log are passed over, and the search goes on. So is an active controller if
@@ -113,6 +117,7 @@ class ControllerChannel:
         self._served = False  # this connection has returned a response
         self._remembers = False  # its controller recognises repeated requests by id
         self._silent: set[int] = set()  # controllers that could not be reached at the last attempt
+        self._other_cluster: set[int] = set()  # those at whose address another cluster answered
         self._searching_since = world.clock.monotonic()
         self._task: asyncio.Task[None] | None = None
         self._patient_round: asyncio.Task[None] | None = None
@@ -292,7 +297,7 @@ class ControllerChannel:
     async def _connect_if_active(
         self, target: int, address: tuple[str, int], timeout: float
     ) -> bool:
-        """Whether ``target``, expected at ``address``, is active and now connected."""
+        """Whether the controller at ``address``, which should be ``target``, is now connected."""
         hello = HelloRequest(
             self._node_id,
             ROLE_BROKER,
@@ -306,18 +311,19 @@ class ControllerChannel:
                 self._world.network, self, address, hello, timeout, self._secrets
             )
         except RpcRefusedError as error:
-            self._silent.discard(target)
-            if self._on_refused_hello is not None and self._log_limit.due(error.code) is not None:
-                self._on_refused_hello(error)
+            self._on_rejected(target, error)
             return False
         except (OSError, RpcError) as error:
             self._silent.add(target)
+            self._other_cluster.discard(target)
             self._forget_foreign(target)
             if isinstance(error, RpcStrangerError) and self._log_limit.due(target) is not None:
                 _log.warning("no connection to controller %d: %s", target, error)
             _log.debug("controller %d: %s", target, in_words(error))
             return False
-        self._silent.discard(target)
+        self._silent.add(target)  # unless it is the one that has answered
+        self._silent.discard(response.node_id)
+        self._other_cluster.discard(target)
         if are_different(self.log_id(), response.log_id):
             connection.drop("it has another metadata log")
             self.foreign = target, response.log_id
@@ -336,15 +342,27 @@ class ControllerChannel:
         if not self._may_follow(response.recovery, response.recovery_time):
             connection.drop("it has another history")
             return False
-        self._connection, self.controller_id, self.foreign = connection, target, None
+        self._connection, self.controller_id, self.foreign = connection, response.node_id, None
         self._served, self._remembers = False, response.remembers
         self.cluster_id = response.cluster_id
         self._lost.clear()
         self._connected.set()
-        _log.info("connected to the active controller %d", target)
+        _log.info("connected to the active controller %d", response.node_id)
         if self._on_connected is not None:
             self._on_connected()
         return True
+
+    def _on_rejected(self, target: int, error: RpcRefusedError) -> None:
+        self._silent.discard(target)
+        if error.code == ErrorCode.INCONSISTENT_CLUSTER_ID:
+            self._other_cluster.add(target)
+            remaining = self._controllers.keys() - self._other_cluster
+            if 2 * len(remaining) > len(self._controllers):
+                if self._log_limit.due(target) is not None:
+                    _log.warning("the address of controller %d leads to another cluster", target)
+                return
+        if self._on_refused_hello is not None and self._log_limit.due(error.code) is not None:
+            self._on_refused_hello(error)
 
     def _forget_foreign(self, controller: int) -> None:
         if self.foreign is not None and self.foreign[0] == controller:

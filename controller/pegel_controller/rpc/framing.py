@@ -138,7 +138,7 @@ class RpcConnection(FrameProtocol):
 
     @cached_property
     def peer_host(self) -> str:
-        """The IP address of the other end, for people."""
+        """The IP address of the other end."""
         address = self.transport.get_extra_info("peername") if self.transport else None
         return str(address[0]) if address else "an unknown host"
 

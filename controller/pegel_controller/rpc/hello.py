@@ -5,12 +5,13 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 
+from pegel.protocol.errors import ErrorCode
 from pegel.protocol.immutable import immutable
 from pegel.runtime import Network
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import span
 from pegel_controller.metadata.wire import Wire
-from pegel_controller.rpc.framing import RpcConnection, RpcError, RpcOwner
+from pegel_controller.rpc.framing import RpcConnection, RpcError, RpcOwner, RpcRefusedError
 from pegel_controller.rpc.proof import PROVE, NodeSecrets, ProveRequest, Question
 
 HELLO = "hello"
@@ -25,10 +26,12 @@ CONNECT_TIMEOUT = 0.5
 LONG_CONNECT_TIMEOUT = 3 * CONNECT_TIMEOUT
 # Which end a proof is from. The responding end uses its role, but callers have the same roles.
 CALLER = "caller"
+# The error code for a hello that is meant for another controller.
+WRONG_NODE = ErrorCode.INVALID_VOTER_KEY
 
 
 class RpcStrangerError(RpcError):
-    """The other end failed to prove that it belongs to this cluster."""
+    """The other end is not the node that was called, or has not proved that it belongs here."""
 
 
 @immutable
@@ -59,6 +62,15 @@ class HelloRequest(Wire):
     recovery: str = ""
     is_voter: bool = False
     recovery_time: str = ""
+
+    def is_for_another(self, node_id: int) -> bool:
+        """Whether a controller is calling, and means another controller than ``node_id``.
+
+        A name may lead to the wrong node while a DNS cache is out of date. Raft would count that
+        node's messages for the one that was called, so both ends refuse such a connection: either
+        may run an older release, which does not. A broker takes whichever controller is active.
+        """
+        return self.role == ROLE_CONTROLLER and self.called_id not in {-1, node_id}
 
 
 @immutable
@@ -98,7 +110,21 @@ async def _greet(
     """Raises RpcError, or ValueError if the response is not a valid hello."""
 
     async def ask(method: str, request: Wire) -> HelloResponse:
-        return HelloResponse.from_wire(await connection.call(method, request.to_wire()))
+        try:
+            response = HelloResponse.from_wire(await connection.call(method, request.to_wire()))
+        except RpcRefusedError as error:
+            if error.code == WRONG_NODE:
+                raise wrong_node() from None
+            raise
+        if hello.is_for_another(response.node_id):
+            raise wrong_node()
+        return response
+
+    def wrong_node() -> RpcStrangerError:
+        return RpcStrangerError(
+            f"another node answers at {write_address(*address)}; if that lasts longer than a DNS "
+            "cache, correct the address in controller.quorum.voters"
+        )
 
     if secrets is None:
         return await ask(HELLO, hello)
@@ -132,6 +158,7 @@ async def open_rpc(
 
     Raises:
         ConnectionRefusedError: nothing listens there.
+        RpcStrangerError: another node has answered, or one that lacks the secret.
         OSError, RpcError: any other failure, including a rejection or a time-out.
     """
     connection = RpcConnection(owner)

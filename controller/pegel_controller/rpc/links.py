@@ -81,7 +81,8 @@ class _Link:
 class RaftLinks:
     """The ``RaftTransport`` of a controller.
 
-    ``on_refused(peer)`` reports that nothing listens at the peer's address: its process is dead.
+    ``on_refused(peer)`` reports that the peer's process is dead: nothing listens at its address,
+    and it has no connection to this node. If it has one, its name only leads to the wrong host.
 
     If this node cannot reach a peer, it responds on the connection that the peer has opened
     (``incoming``): it may not know the peer's address until it has received that peer's entries.
@@ -274,7 +275,8 @@ class RaftLinks:
                 if link is not None and self._links.get(peer) is link:
                     del self._links[peer]
                     link.connection.drop("its process has ended")
-                self._on_refused(peer)
+                if self._incoming(peer) is None:
+                    self._on_refused(peer)
             except (OSError, RpcError) as error:
                 if isinstance(error, RpcRefusedError) and error.code == ErrorCode.INVALID_REQUEST:
                     self._rejecting.add(peer)
@@ -299,7 +301,6 @@ class RaftLinks:
 
     def _use_connection(self, peer: int, connection: RpcConnection, recovery: str = "") -> None:
         """Switch to a new connection."""
-        connection.peer_id = peer
         old = self._links.get(peer)
         self._links[peer] = _Link(connection, recovery)
         if old is not None and old.recovery != recovery:

@@ -30,6 +30,7 @@ from pegel_controller.rpc.hello import (
     PING,
     ROLE_BROKER,
     ROLE_CONTROLLER,
+    WRONG_NODE,
     HelloRequest,
     HelloResponse,
 )
@@ -140,6 +141,8 @@ class RpcServer:
         self._asked: dict[RpcConnection, tuple[HelloRequest, Question]] = {}
         self._proved: dict[RpcConnection, bytes] = {}
         self.counters = ListenerCounters()
+        # The IP address from which each controller has last connected.
+        self.controller_hosts: dict[int, str] = {}
         self._strangers_max = strangers_max
         self._strangers: dict[RpcConnection, None] = {}
         self._world = world
@@ -234,6 +237,8 @@ class RpcServer:
             hello = HelloRequest.from_wire(frame.body)
         except ValueError as error:
             raise RpcRefusedError(ErrorCode.INVALID_REQUEST, str(error)) from None
+        if hello.is_for_another(self._service.node_id):
+            raise RpcRefusedError(WRONG_NODE, f"this is not controller {hello.called_id}")
         secrets = self._secrets
         if secrets is not None and hello.nonce:
             node_id, nonce = self._service.node_id, secrets.new_nonce()
@@ -283,6 +288,9 @@ class RpcServer:
         response = self._service.greet(hello)
         self._strangers.pop(connection, None)
         connection.peer_id, connection.peer_role = hello.node_id, hello.role
+        host = connection.peer_host  # read now: a closed connection no longer knows its peer
+        if hello.role == ROLE_CONTROLLER:
+            self.controller_hosts[hello.node_id] = host
         connection.max_frame_bytes = MAX_RPC_FRAME_BYTES
         connection.respond(frame, response.to_wire())
 

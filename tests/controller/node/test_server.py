@@ -17,6 +17,8 @@ from pegel_controller.rpc.server import RpcServer, RpcService
 
 async def test_idle_connections_make_room_and_authenticated_ones_stay() -> None:
     class Service:
+        node_id = 1
+
         def greet(self, hello: HelloRequest) -> HelloResponse:
             return HelloResponse(1, "cluster")
 

@@ -393,7 +393,8 @@ class GroupLag:
                 connect_timeout=CONNECT_TIMEOUT,
                 credentials=BrokerCredentials.of(image),
             )
-            self._pool = ConnectionPool(self._world.network, self._world.clock, rng, options)
+            network, clock = self._world.network, self._world.clock
+            self._pool = ConnectionPool(network, clock, rng, options, cluster_id=image.cluster_id)
             self._questions = LeaderQuestions(self._pool, rng, timeout=_TIMEOUT, on_error=_on_error)
         return self._questions
 

@@ -12,6 +12,7 @@ import logging
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from pegel.cluster.network.connection import WrongBrokerError
 from pegel.errors import PegelError, in_words
 from pegel.protocol.messages.fetch import (
     FetchRequest,
@@ -19,6 +20,7 @@ from pegel.protocol.messages.fetch import (
     ReplicaState,
 )
 from pegel.runtime import World
+from pegel.runtime.log_events import LogLimit
 from pegel.runtime.timeouts import end_tasks
 from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.replication.follower.copying import RecordCopier
@@ -113,6 +115,7 @@ class ReplicaFetcher:
         self._has_room = has_room
         self._reported_no_room = False  # whether the latest request said that the disk is full
         self._delays = ResponseDelays()
+        self._log_limit = LogLimit(world.clock.monotonic)
         self._loop = asyncio.get_running_loop()
         self._followed = FetcherSession(options.fetch_max_bytes)
         timeout = None if throttled is None else THROTTLED_REQUEST_TIMEOUT
@@ -226,6 +229,13 @@ class ReplicaFetcher:
                     # Check the partitions again before fetching, because one may have been added
                     # while the fetcher was connecting.
                     continue
+            except WrongBrokerError as error:
+                if self._log_limit.due("wrong broker") is not None:
+                    _log.warning(
+                        "cannot fetch: %s; if that lasts longer than a DNS cache, correct the "
+                        "brokers' advertised.listeners",
+                        error,
+                    )
             except (PegelError, OSError) as error:
                 _log.debug("fetching from broker %d: %s", self.leader_id, in_words(error))
             except Exception:

@@ -6,7 +6,7 @@ import asyncio
 from functools import partial
 
 from pegel.cluster.network.backoff import AnswerTimeout
-from pegel.cluster.network.connection import Connection
+from pegel.cluster.network.connection import BrokerIdentity, Connection
 from pegel.errors import ConnectionFailedError
 from pegel.protocol.messages.fetch import FetchRequest
 from pegel.protocol.schema import Message
@@ -88,6 +88,7 @@ class LeaderConnection:
             client_id=f"broker-{self._metadata.node_id}-fetcher",
             timeout=CONNECT_TIMEOUT,
             credentials=BrokerCredentials.of(image),
+            expected=BrokerIdentity(image.cluster_id, self._leader_id),
         )
         self._version = self._connection.version_for(FetchRequest.api_key)
         return True

@@ -6,7 +6,7 @@ import asyncio
 import functools
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from pegel.cluster.network.other_services import (
     CONTROLLER_APIS,
@@ -66,6 +66,19 @@ NEVER_LATE = {
     ApiKey.TXN_OFFSET_COMMIT, ApiKey.END_TXN, ApiKey.WRITE_TXN_MARKERS, ApiKey.STATE_TRANSACTION,
 }  # fmt: skip
 NEWEST_GREETING = APIS[ApiKey.API_VERSIONS].client_version
+# From this version on, ApiVersions can name the broker that it is meant for (KIP-1242).
+_GREETING_BY_NAME = 5
+
+
+class BrokerIdentity(NamedTuple):
+    """The broker that a connection is meant for."""
+
+    cluster_id: str
+    node_id: int
+
+
+class WrongBrokerError(ConnectionFailedError):
+    """Another broker has answered at the address, as happens while a DNS cache is out of date."""
 
 
 # Brokers that require authentication close the connection of a client that sends a request without
@@ -188,6 +201,7 @@ class Connection:
         credentials: Credentials | None = None,
         greeting: int = NEWEST_GREETING,
         on_greeted: Callable[[], None] = lambda: None,
+        expected: BrokerIdentity | None = None,
     ) -> Connection:
         """Connect, negotiate versions and authenticate, within ``timeout`` seconds.
 
@@ -199,9 +213,12 @@ class Connection:
             greeting: the version of ApiVersions to start with; using ``greeting`` of an earlier
                 connection avoids the second attempt.
             on_greeted: called when the versions are known, before the authentication.
+            expected: any other broker rejects the connection, unless it is too old for that check.
+                There is no second attempt then, because the oldest version would skip the check.
 
         Raises:
-            ConnectionFailedError: refused, unreachable, or broken during the handshake.
+            ConnectionFailedError: refused, unreachable, or broken during the handshake. It is a
+                ``WrongBrokerError`` if the broker is not the ``expected`` one.
             RequestTimeoutError: it took too long.
             UnsupportedVersionError: there is no common version of ApiVersions.
             AuthenticationError: the broker rejects the credentials.
@@ -213,9 +230,9 @@ class Connection:
                 await network.connect(lambda: connection._wire, host, port)
                 if negotiate:
                     try:
-                        await connection._negotiate(greeting)
+                        await connection._negotiate(greeting, expected)
                     except ConnectionFailedError as error:
-                        if not greeting or not connection.hung_up:
+                        if expected or not greeting or not connection.hung_up:
                             raise
                         connection = cls(host, port, client_id, max_frame_bytes)
                         await network.connect(lambda: connection._wire, host, port)
@@ -272,19 +289,28 @@ class Connection:
             self.stranger = IS_CONTROLLER
             raise ConnectionFailedError(f"{self.address} {IS_CONTROLLER}")
 
-    async def _negotiate(self, version: int) -> None:
+    async def _greet(self, version: int, expected: BrokerIdentity | None) -> ApiVersionsResponse:
         self.greeting = version
         request = ApiVersionsRequest(
             client_software_name=CLIENT_NAME, client_software_version=NUMBER
         )
+        if expected and version >= _GREETING_BY_NAME:
+            request.cluster_id, request.node_id = expected
         response = await self.send(request, version)
         assert isinstance(response, ApiVersionsResponse)
+        if expected and response.error_code == ErrorCode.REBOOTSTRAP_REQUIRED:
+            raise WrongBrokerError(
+                f"the broker at {self.address} is not broker {expected.node_id} of this cluster"
+            )
+        return response
+
+    async def _negotiate(self, version: int, expected: BrokerIdentity | None = None) -> None:
+        response = await self._greet(_GREETING_BY_NAME if expected else version, expected)
         if response.error_code == ErrorCode.UNSUPPORTED_VERSION:
             # An older broker responds in version 0 and lists what it supports (KIP-511).
             offered = {a.api_key: a.max_version for a in response.api_keys}
-            self.greeting = version = min(version, offered.get(ApiKey.API_VERSIONS, 0))
-            response = await self.send(request, version)
-            assert isinstance(response, ApiVersionsResponse)
+            common = min(self.greeting, offered.get(ApiKey.API_VERSIONS, 0))
+            response = await self._greet(common, expected)
         if response.error_code:
             raise UnsupportedVersionError(
                 f"{self.address} refused ApiVersions: {meaning(response.error_code)}"

@@ -18,7 +18,7 @@ from weakref import WeakKeyDictionary
 
 from pegel.cluster.network.attempts import first_to_answer
 from pegel.cluster.network.backoff import Backoff
-from pegel.cluster.network.connection import NEWEST_GREETING, Connection
+from pegel.cluster.network.connection import NEWEST_GREETING, BrokerIdentity, Connection
 from pegel.config import ClientOptions
 from pegel.errors import ClosedError, PegelError, RequestTimeoutError, client_user
 from pegel.protocol.errors import ErrorCode
@@ -106,13 +106,23 @@ def other_loop() -> ClosedError:
 
 
 class ConnectionPool:
-    """Opens, keeps and closes connections. Host names are resolved again for each one."""
+    """Opens, keeps and closes connections. Host names are resolved again for each one.
+
+    With a ``cluster_id``, each connection is checked to lead to the broker that it is meant for.
+    """
 
     def __init__(
-        self, network: Network, clock: Clock, rng: random.Random, options: ClientOptions
+        self,
+        network: Network,
+        clock: Clock,
+        rng: random.Random,
+        options: ClientOptions,
+        *,
+        cluster_id: str = "",
     ) -> None:
         self._network, self._clock, self._random = network, clock, rng
         self._options = options
+        self._cluster_id = cluster_id
         self._open: dict[tuple[int, str], Connection] = {}
         self._opening: dict[tuple[int, str], tuple[Endpoint, asyncio.Task[Connection]]] = {}
         # By address: how long to wait before the next attempt. Removed when a connection succeeds.
@@ -303,6 +313,7 @@ class ConnectionPool:
     async def _attempt(
         self, endpoint: Endpoint, timeout: float, on_greeted: Callable[[], None]
     ) -> Connection:
+        expected = BrokerIdentity(self._cluster_id, endpoint.node_id) if self._cluster_id else None
         return await Connection.open(
             self._network,
             self._clock,
@@ -313,6 +324,7 @@ class ConnectionPool:
             credentials=self._options.credentials,
             greeting=self._greetings.get((endpoint.host, endpoint.port), NEWEST_GREETING),
             on_greeted=on_greeted,
+            expected=expected,
         )
 
     async def reach(

@@ -49,6 +49,17 @@ def is_everywhere(host: str) -> bool:
         return False
 
 
+def may_move(host: str) -> bool:
+    """Whether ``host`` is a name that may lead to another machine tomorrow."""
+    from ipaddress import ip_address
+
+    try:
+        ip_address(host)
+    except ValueError:
+        return host != "localhost"
+    return False
+
+
 def address_here(host: str, port: int) -> str:
     """What to open on this machine to reach a server that listens there."""
     return write_address("localhost" if is_everywhere(host) else host, port)
