@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable, Iterator, Sequence, Set
-from functools import partial
+from struct import Struct
 from typing import cast
 
 from pegel.protocol.api_keys import ApiKey
@@ -32,7 +32,7 @@ from pegel.protocol.messages.list_transactions import (
     ListTransactionsResponse,
 )
 from pegel.protocol.messages.list_transactions import TransactionState as ListedTransaction
-from pegel.protocol.pre_encoded import StreamedStructs
+from pegel.protocol.pre_encoded import StreamedRows
 from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel.runtime.steps import Steps
@@ -44,11 +44,10 @@ from pegel_broker.coordinator.transaction.records import by_topic
 from pegel_broker.coordinator.transaction.shard import TransactionShard
 from pegel_broker.coordinator.transaction.states import BY_NAME, IDLE, NAMES
 from pegel_broker.coordinator.transaction.table import TransactionTable
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.turns import stepwise
+from pegel_broker.handlers.turns import answer_later, stepwise
 from pegel_broker.log.producers.producer_state import ProducerTable
-from pegel_broker.log.producers.store import FrozenProducers
 
 # After this many, other tasks get a turn: a partition may have a hundred thousand.
 TOLD_PER_TURN = 1_000
@@ -57,11 +56,22 @@ PRODUCER_IDS_AT_ONCE = 16_000
 # A partition with more producers has them encoded only as the client reads the response. A day of
 # a Flink job leaves tens of thousands in each partition, and every subtask asks for all of them.
 LISTED_PRODUCERS_MAX = 20
+# A ``ProducerState`` without tagged fields. It has the fields of a ``ProducerSummary``.
+_PRODUCER_ROW = Struct(">qiiqiqx")
 
 
 @handles(ApiKey.LIST_TRANSACTIONS)
-async def list_transactions(request: Request) -> ListTransactionsResponse:
+def list_transactions(request: Request) -> Answer:
     """The transactions that this broker coordinates."""
+    assert isinstance(request.message, ListTransactionsRequest)
+    if len(request.message.producer_id_filters) <= PRODUCER_IDS_AT_ONCE:
+        return _list(request)
+    # The request stays in memory for many turns. This way it counts toward the limit for waiting
+    # requests, which holds back those of other connections.
+    return answer_later(request.run_alone(_list(request)))
+
+
+async def _list(request: Request) -> ListTransactionsResponse:
     message = request.message
     assert isinstance(message, ListTransactionsRequest)
     coordinators = request.broker.coordinators
@@ -106,8 +116,8 @@ async def _listed(request: Request, shards: Iterable[TransactionShard]) -> list[
                         producer_id=known.producer_id,
                         transaction_state=NAMES[known.state],
                     )
-            if len(producer_ids) > TOLD_PER_TURN:
-                await asyncio.sleep(0)
+        if len(producer_ids) > TOLD_PER_TURN:
+            await asyncio.sleep(0)
     return list(found.values())
 
 
@@ -257,19 +267,17 @@ def _in_transaction(producers: ProducerTable) -> list[ProducerState]:
 
 
 def _all_producers(producers: ProducerTable) -> list[ProducerState]:
-    states = partial(_states, producers.store.freeze())
-    if len(producers) <= LISTED_PRODUCERS_MAX:
-        return sorted(states(), key=lambda state: state.producer_id)
-    return cast("list[ProducerState]", StreamedStructs(len(producers), states))
-
-
-def _states(producers: FrozenProducers) -> Iterator[ProducerState]:
-    for producer_id, epoch, sequence, timestamp, coordinator_epoch, first in producers.summaries():
-        yield ProducerState(
+    summaries = producers.store.freeze().summaries
+    if len(producers) > LISTED_PRODUCERS_MAX:
+        return cast("list[ProducerState]", StreamedRows(len(producers), _PRODUCER_ROW, summaries))
+    return [
+        ProducerState(
             producer_id=producer_id,
             producer_epoch=epoch,
             last_sequence=sequence,
             last_timestamp=timestamp,
-            coordinator_epoch=coordinator_epoch,
+            coordinator_epoch=coordinator,
             current_txn_start_offset=first,
         )
+        for producer_id, epoch, sequence, timestamp, coordinator, first in sorted(summaries())
+    ]

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from itertools import islice
+from itertools import islice, starmap
+from struct import Struct
 from typing import Any, Generic, Protocol, TypeVar
 
 from pegel.protocol.wire import Writer
@@ -16,8 +17,8 @@ class _Answer(Protocol):
 T = TypeVar("T", bound=_Answer)
 S = TypeVar("S")
 
-# Creating and encoding this many structs takes a few milliseconds.
-STRUCTS_PER_CHUNK = 2_000
+# Making and encoding this many rows takes a few milliseconds.
+ROWS_PER_CHUNK = 2_000
 
 
 class CachedStructs(Generic[T]):
@@ -71,7 +72,10 @@ class EncodedList(list[S]):
         self._pieces: list[bytes] = []
 
     def add(self, structs: Sequence[S]) -> None:
-        self._pieces.append(_encoded(structs, self._encode))
+        writer = Writer()
+        for struct in structs:
+            self._encode(struct, writer)
+        self._pieces.append(writer.joined())
         self.extend(structs)
 
     def write(self, writer: Writer, encode: Callable[[Any, Writer], None]) -> None:
@@ -100,36 +104,27 @@ class Chunks:
         return chunk
 
 
-class StreamedStructs(Generic[S]):
-    """A long list of structs that is never in memory as a whole.
+class StreamedRows:
+    """Stands in for a long list of structs of one size, which is never in memory as a whole.
 
-    Each call of ``make`` must yield the same ``count`` structs, at least one, and all of them must
-    have the same encoded size.
+    Each call of ``make`` must yield the same ``count`` rows, at least one. ``layout`` encodes a row
+    as the struct would be encoded.
     """
 
-    __slots__ = ("_count", "_make")
+    __slots__ = ("_count", "_layout", "_make")
 
-    def __init__(self, count: int, make: Callable[[], Iterator[S]]) -> None:
-        self._count, self._make = count, make
+    def __init__(
+        self, count: int, layout: Struct, make: Callable[[], Iterator[tuple[int, ...]]]
+    ) -> None:
+        self._count, self._layout, self._make = count, layout, make
 
     def __len__(self) -> int:
         return self._count
 
-    def __iter__(self) -> Iterator[S]:
-        return self._make()
+    def write(self, writer: Writer, _encode: Callable[[Any, Writer], None]) -> None:
+        writer.put_large(Chunks(self._count * self._layout.size, self._chunks()))
 
-    def write(self, writer: Writer, encode: Callable[[Any, Writer], None]) -> None:
-        size = len(_encoded(islice(self, 1), encode)) * self._count
-        writer.put_large(Chunks(size, self._chunks(encode)))
-
-    def _chunks(self, encode: Callable[[Any, Writer], None]) -> Iterator[bytes]:
-        structs = self._make()
-        while chunk := _encoded(islice(structs, STRUCTS_PER_CHUNK), encode):
+    def _chunks(self) -> Iterator[bytes]:
+        encoded = starmap(self._layout.pack, self._make())
+        while chunk := b"".join(islice(encoded, ROWS_PER_CHUNK)):
             yield chunk
-
-
-def _encoded(structs: Iterable[object], encode: Callable[[Any, Writer], None]) -> bytes:
-    writer = Writer()
-    for struct in structs:
-        encode(struct, writer)
-    return writer.joined()

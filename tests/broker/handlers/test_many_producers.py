@@ -144,3 +144,22 @@ async def test_a_filter_may_have_a_million_producer_ids() -> None:
         assert await listed(most + 1, "Ongoing") == (ErrorCode.INVALID_REQUEST, [])
         assert await listed(most, "Ongoing") == (0, ["running"])
         assert await listed(20_000, "CompleteCommit") == (0, ["job-99"])
+
+
+async def test_a_long_filter_counts_as_waiting_until_it_is_answered(monkeypatch) -> None:
+    """Otherwise the requests of all subtasks would be in memory at once."""
+    counted: list[int] = []
+    async with unhurried_node() as node:
+        client = await node.connect()
+        await begin(client)
+        (connection,) = (one for one in node.node.listener._connections if one._client_id == "raw")
+
+        def candidates(*_: object, **__: object) -> list[str]:
+            counted.append(connection._receiving._queued_bytes)
+            return []
+
+        monkeypatch.setattr(handlers, "_candidates", candidates)
+        request = ListTransactionsRequest(producer_id_filters=range(50_000))
+        await client.ask(request, 1, ListTransactionsResponse)
+        assert min(counted) > 8 * 50_000
+        assert connection._receiving._queued_bytes == 0
