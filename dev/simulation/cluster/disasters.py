@@ -208,7 +208,8 @@ def _machine_is_cloned(site: DisasterSite, *, boots_first: bool, is_probed: bool
     site.until_healthy()
     site.write()
     site.wait(4.0, check_clone_is_out)
-    if {node.node_id: node.second_process for node in site.reports()}.get(3) != clone.name:
+    reported = {node.node_id: node.second_process for node in site.reports()}
+    if reported.get(3) != cluster.network.names.address_of(clone.name):
         cluster.fail("health does not name a second process")
     site.check_records()
 
