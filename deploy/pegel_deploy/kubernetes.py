@@ -34,6 +34,9 @@ SECRETS = {
 # Where pegel.yaml mounts a pod's persistent volume, and the one that ends with the pod.
 _VOLUME, _TEMPORARY = "/var/lib/kafka/data", "/tmp"
 OF_EACH_POD = frozenset(("advertised.listeners", "broker.id", "broker.rack", "node.id"))
+# Seconds until everybody finds a new pod by its name: DNS caches keep the old address for 30, and
+# Kubernetes needs a moment to publish the new one.
+_NAME_DELAY = 35
 _LABEL = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
 _SUBDOMAIN = re.compile(rf"{_LABEL.pattern}(\.{_LABEL.pattern})*")
 # No volume has so few bytes: a shorter number lacks its unit.
@@ -124,9 +127,10 @@ def changes(earlier: Options, options: Options) -> list[str]:
 
 def certificate_names(namespace: str, *, registry: bool = False) -> list[str]:
     """What clients and nodes call the pods; one certificate serves all of them."""
-    service = f"pegel.{namespace}.svc"
-    names = [f"*.pegel-nodes.{namespace}.svc", service, "pegel", "localhost", "127.0.0.1", "::1"]
-    return [*names, f"pegel-registry.{namespace}.svc", "pegel-registry"] if registry else names
+    services = ["pegel", "pegel-nodes", *(["pegel-registry"] if registry else [])]
+    domains = f"{namespace}.svc", f"{namespace}.svc.cluster.local", namespace
+    names = [f"{name}.{domain}" for name in ("*.pegel-nodes", *services) for domain in domains]
+    return [*names, *services, "localhost", "127.0.0.1", "::1"]
 
 
 def check_data_directory(directory: str) -> list[str]:
@@ -164,6 +168,9 @@ def server_properties(options: Options, own: str = "") -> str:
                 "listener.security.protocol.map": "CONTROLLER:SSL",
                 "http.listener": f"https://0.0.0.0:{PAGES}",
             },
+            "A new pod leads only when DNS caches no longer have the address of the old one.": {
+                "leader.imbalance.check.interval.seconds": str(_NAME_DELAY),
+            },
             **access_settings(SECRETS_DIR),
             **replication_settings(options.nodes),
         },
@@ -192,6 +199,8 @@ def manifests(template: str, options: Options) -> str:
         namespace=namespace,
         nodes=options.nodes,
         voters=options.voters,
+        # A single pod has no other to wait for it, and its clients need the Service at once.
+        name_delay=_NAME_DELAY if options.nodes > 1 else 0,
         image=json.dumps(options.image),
         storage=storage,
         # An empty name would mean "no class" rather than the default.

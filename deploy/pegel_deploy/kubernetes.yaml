@@ -5,7 +5,8 @@ metadata:
   name: pegel-nodes
   labels: {app: pegel, monitoring: pegel}
 spec:
-  # A DNS name for each pod. Nodes have to find each other before they can be ready.
+  # A DNS name for each pod. Nodes have to find each other before they can be ready. The name of
+  # this Service has the addresses of all pods, so it also works while no pod is ready.
   clusterIP: None
   publishNotReadyAddresses: true
   selector: {app: pegel}
@@ -20,8 +21,7 @@ metadata:
   name: pegel
   labels: {app: pegel}
 spec:
-  # Brokers that are behind can still tell clients where the leaders are.
-  publishNotReadyAddresses: true
+  # Only pods that are ready: the pod of a dead Kubernetes node stays until somebody deletes it.
   selector: {app: pegel}
   ports:
     - {name: clients, port: 9092}
@@ -98,8 +98,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - name: KAFKA_ADVERTISED_LISTENERS
               value: SASL_SSL://$$(POD_NAME).pegel-nodes.$namespace.svc:9092
-            # For `kubectl exec pegel-1 -- pegel ...`
-            - {name: PEGEL_BOOTSTRAP, value: "pegel.$namespace.svc:9092"}
+            # For `kubectl exec pegel-1 -- pegel ...`, also while no pod is ready.
+            - {name: PEGEL_BOOTSTRAP, value: "pegel-nodes.$namespace.svc:9092,localhost:9092"}
             - {name: PEGEL_USER, value: admin}
             - {name: PEGEL_PASSWORD_FILE, value: /etc/kafka/secrets/admin.password}
             - {name: PEGEL_TLS_CA, value: /etc/kafka/secrets/authority.pem}
@@ -120,6 +120,9 @@ spec:
           # Ready means that another pod may stop: updates and evictions wait for it.
           readinessProbe:
             httpGet: {path: "/readyz?replicas=in-sync", port: pages, scheme: HTTPS}
+            # The next pod must not stop while DNS caches have this pod's old address. Evictions
+            # would ignore minReadySeconds, and so would updates with podManagementPolicy: Parallel.
+            initialDelaySeconds: $name_delay
             periodSeconds: 5
             timeoutSeconds: 5
           resources:

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 import yaml
 from click.testing import CliRunner
+from cryptography import x509
 
 import pegel_deploy
 from dev.support.earlier_release import deploy_of_format_3
@@ -51,6 +52,42 @@ def test_pods_that_are_not_ready_can_be_evicted(tmp_path: Path) -> None:
     budgets = [one["spec"] for one in documents if one["kind"] == "PodDisruptionBudget"]
     found = [(one["maxUnavailable"], one["unhealthyPodEvictionPolicy"]) for one in budgets]
     assert found == [(1, "AlwaysAllow")] * 2
+
+
+def test_only_the_headless_service_has_pods_that_are_not_ready(tmp_path: Path) -> None:
+    assert _plan(tmp_path) == ""
+    nodes, clients, *_ = yaml.safe_load_all((tmp_path / "pegel.yaml").read_text())
+    assert (nodes["spec"]["clusterIP"], nodes["spec"]["publishNotReadyAddresses"]) == ("None", True)
+    assert "publishNotReadyAddresses" not in clients["spec"]
+    (container,) = _stateful_set(tmp_path)["template"]["spec"]["containers"]
+    variables = {one["name"]: one.get("value") for one in container["env"]}
+    assert variables["PEGEL_BOOTSTRAP"] == "pegel-nodes.default.svc:9092,localhost:9092"
+
+
+def test_nobody_relies_on_a_new_pod_while_caches_have_its_old_address(tmp_path: Path) -> None:
+    assert _plan(tmp_path) == ""
+    (container,) = _stateful_set(tmp_path)["template"]["spec"]["containers"]
+    assert container["readinessProbe"]["initialDelaySeconds"] > 30
+    settings = properties_file.parse((tmp_path / "server.properties").read_text())
+    assert int(settings["leader.imbalance.check.interval.seconds"]) > 30
+
+
+def test_the_next_run_gives_the_certificate_all_usual_names(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with monkeypatch.context() as earlier:
+        earlier.setattr("pegel_deploy.kubernetes.certificate_names", lambda *_, **__: ["pegel"])
+        assert _plan(tmp_path, "--namespace=shop", "--registry") == ""
+    authority = (tmp_path / "secrets" / "authority.pem").read_text()
+    assert _plan(tmp_path) == ""
+    assert (tmp_path / "secrets" / "authority.pem").read_text() == authority
+    certificate = x509.load_pem_x509_certificate((tmp_path / "secrets" / "node.pem").read_bytes())
+    names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    assert set(names.get_values_for_type(x509.DNSName)) >= {
+        f"{service}.shop{ending}"
+        for service in ("pegel", "pegel-nodes", "*.pegel-nodes", "pegel-registry")
+        for ending in ("", ".svc", ".svc.cluster.local")
+    }
 
 
 def test_the_image_can_back_up_to_s3() -> None:
