@@ -23,6 +23,15 @@ os.register_at_fork(after_in_child=_running.clear)  # the threads are not in the
 
 async def look_up(host: str, port: int, flags: int = 0) -> Found:
     """``getaddrinfo`` for TCP. Raises OSError."""
+    return await asyncio.wrap_future(_ask(host, port, flags))
+
+
+def look_up_blocking(host: str) -> Found:
+    """Like ``look_up``, without an event loop. Signal handlers still run during the wait."""
+    return _ask(host, 0, 0).result()
+
+
+def _ask(host: str, port: int, flags: int) -> Future[Found]:
     question, new = (host, port, flags), Future[Found]()
     new.set_running_or_notify_cancel()  # so no waiter can cancel it
     answer = _running.setdefault(question, new)
@@ -30,7 +39,7 @@ async def look_up(host: str, port: int, flags: int = 0) -> Found:
         threading.Thread(
             target=_answer, args=(question, answer), name=f"look-up-{host}", daemon=True
         ).start()
-    return await asyncio.wrap_future(answer)
+    return answer
 
 
 def _answer(question: _Question, answer: Future[Found]) -> None:

@@ -15,7 +15,7 @@ from typing import Protocol, TypeVar
 from weakref import WeakValueDictionary
 
 from pegel.runtime.addresses import Address, first_to_connect, in_turn
-from pegel.runtime.name_lookup import look_up
+from pegel.runtime.name_lookup import look_up, look_up_blocking
 from pegel.runtime.parsing.addresses import is_everywhere, write_address
 
 _log = logging.getLogger("pegel.network")
@@ -300,7 +300,7 @@ _borrowed: WeakValueDictionary[tuple[int, int], _RealListener] = WeakValueDictio
 def is_this_host(host: str) -> bool:
     """Whether ``host`` resolves to this machine. Blocks during the look-up, and sends nothing."""
     try:
-        found = socket.getaddrinfo(host, 0, type=socket.SOCK_STREAM)
+        found = look_up_blocking(host)
     except (OSError, UnicodeError):  # in Kubernetes, a pod's own name may not be known yet
         return host.partition(".")[0] == socket.gethostname().partition(".")[0]
     for family, kind, protocol, _, address in found:

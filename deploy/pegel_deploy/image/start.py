@@ -6,7 +6,6 @@ import asyncio
 import logging
 import os
 import re
-import signal
 import subprocess
 import sys
 from collections.abc import Mapping
@@ -27,6 +26,7 @@ from pegel_deploy.image.conventions import BITNAMI, ContainerError
 from pegel_deploy.image.environment import prepare
 from pegel_deploy.image.forming import Claim
 from pegel_deploy.image.membership import membership
+from pegel_tools.cli.early_sigterm import exit_on_sigterm
 
 _log = logging.getLogger("pegel.container")
 
@@ -57,8 +57,7 @@ def run_container(environment: Mapping[str, str], mounted: str | None) -> int:
     Raises:
         ContainerError, NodeConfigError, OSError, PropertiesError: it cannot start.
     """
-    # The first process of a container ignores signals that it has no handler for.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
+    exit_on_sigterm(0)
     found = prepare(environment, mounted, lambda name: read(Path(name)))
     settings = dict(found.settings)
     level = _LEVELS.get(environment.get("KAFKA_LOG4J_ROOT_LOGLEVEL", "").upper(), "info")

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import asdict
 
+from pegel.runtime.name_lookup import look_up_blocking
 from pegel.runtime.parsing.addresses import parse_address
 from pegel_deploy.image.conventions import ContainerError
 from pegel_deploy.image.forming import Claim, UnreachableError
@@ -168,7 +169,7 @@ def addresses(connect: str) -> list[tuple[str, int]]:
 def resolve(host: str) -> list[str]:
     """Its IP addresses; none if the name is not known."""
     try:
-        found = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
+        found = look_up_blocking(host)
     except (OSError, UnicodeError):
         return []
     return [str(address[4][0]) for address in found]

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import errno
 import io
+import os
+import signal
 import sys
 
 import click
 
+from pegel_tools.cli.early_sigterm import exit_on_sigterm
 from pegel_tools.cli.group import OpenGroup
 
 GROUP = "pegel.commands"
@@ -105,6 +108,8 @@ _FOR_THE_USER = {errno.ENOSPC, errno.EDQUOT, errno.EROFS}
 
 def main() -> None:
     """Entry point. Exit codes: 0 done, 1 failed, 2 wrong usage."""
+    if os.getpid() == 1:  # in a container
+        exit_on_sigterm(128 + signal.SIGTERM)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):  # a terminal may not support all characters
             stream.reconfigure(errors="backslashreplace")

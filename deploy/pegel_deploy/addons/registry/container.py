@@ -22,6 +22,7 @@ from pegel_deploy import jaas
 from pegel_deploy.addons.registry.variables import treatment
 from pegel_deploy.files import SECRET, save
 from pegel_deploy.image.scripts.connecting import broker_in
+from pegel_tools.cli.early_sigterm import exit_on_sigterm
 
 _PREFIX = "SCHEMA_REGISTRY_"
 _BOOTSTRAP = "KAFKASTORE_BOOTSTRAP_SERVERS"
@@ -169,8 +170,7 @@ def _with_bootstrap(environment: Mapping[str, str]) -> dict[str, str]:
 
 
 def main() -> None:
-    # The first process of a container ignores signals that it has no handler for.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
+    exit_on_sigterm(0)
     try:
         found = translate(_with_bootstrap(os.environ), _as_pem)
     except (OSError, ValueError) as error:
@@ -179,6 +179,8 @@ def main() -> None:
         print(f"ignored: {name} ({treatment(name.removeprefix(_PREFIX)).why})", flush=True)
     waiting = ["--wait", str(_WAIT), "--announce", _READY]
     command = ["-m", "pegel", "registry", *found.arguments, *waiting]
+    if os.getpid() == 1:  # the signal would be lost until the next program has a handler
+        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
     os.execve(sys.executable, [sys.executable, *command], os.environ | found.environment)
 
 
