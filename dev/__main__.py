@@ -63,6 +63,14 @@ TOOLS = {
     "bit-flips": Tool(
         "dev.campaigns.bit_flips", "flip a bit on each broker under load; nobody intervenes"
     ),
+    "rolling-update": Tool(
+        "dev.campaigns.kubernetes.rolling_update",
+        "replace the pods of the manifests under load, while DNS is 30 s behind",
+    ),
+    "api-server": Tool(
+        "dev.campaigns.kubernetes.api_server",
+        "give the manifests and the manual's commands to a Kubernetes API server",
+    ),
     "mutants": Tool(
         "dev.mutants", "plant small bugs in dangerous code; list those that tests miss"
     ),

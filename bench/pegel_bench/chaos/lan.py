@@ -157,8 +157,11 @@ class Lan:
     def cut(self, source: int, target: int) -> None:
         """Drop everything that ``source`` sends to ``target``; neither is notified."""
         self._cuts.add((source, target))
-        at = self._addresses[target]
-        self._neighbour(source, "replace", at, "lladdr", _NOWHERE, "nud", "permanent")
+        self.silence(source, self._addresses[target])
+
+    def silence(self, source: int, address: str) -> None:
+        """Drop everything that ``source`` sends to this address, which no host need have."""
+        self._neighbour(source, "replace", address, "lladdr", _NOWHERE, "nud", "permanent")
 
     def separate(self, some: Iterable[int], others: Iterable[int]) -> None:
         """Drop everything between two groups, in both directions."""

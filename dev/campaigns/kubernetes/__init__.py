@@ -1,0 +1,1 @@
+"""Checks the manifests of `pegel deploy kubernetes`: their pods, and their acceptance."""
