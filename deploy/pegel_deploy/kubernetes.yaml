@@ -121,7 +121,7 @@ spec:
           readinessProbe:
             httpGet: {path: "/readyz?replicas=in-sync", port: pages, scheme: HTTPS}
             # The next pod must not stop while DNS caches have this pod's old address. Evictions
-            # would ignore minReadySeconds, and so would updates with podManagementPolicy: Parallel.
+            # would ignore minReadySeconds, and in older versions so would a Parallel StatefulSet.
             initialDelaySeconds: $name_delay
             periodSeconds: 5
             timeoutSeconds: 5

@@ -115,7 +115,7 @@ def main() -> None:
         earlier = Release(options.earlier, scratch / "release", (*PACKAGES, "deploy", "grafana"))
         plane = ControlPlane(scratch)
         with plane.running():
-            print(plane.must("kubectl version").splitlines()[-1])
+            print(plane.must("kube-apiserver --version"))
             verdicts = []
             for namespace, release in ("new", None), ("upgraded", earlier):
                 print(f"{namespace}:", flush=True)

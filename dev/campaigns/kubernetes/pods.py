@@ -129,6 +129,7 @@ class Pods:
                 stdout=subprocess.PIPE if command != self.container["command"] else log,
                 stderr=log,
                 text=True,
+                start_new_session=True,  # Linux then gives each pod its own share of the processors
             )
 
     def start(self, node: int) -> subprocess.Popen[str]:

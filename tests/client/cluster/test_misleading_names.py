@@ -81,6 +81,17 @@ async def test_later_attempts_do_not_keep_a_client_from_a_slow_broker(site, othe
 
 
 @simulated
+async def test_a_broker_that_is_known_to_be_slow_gets_no_further_attempts(site):
+    network = Misleading(site, _service("n1"), delay=3.0)
+    async with network.client("service") as client:
+        pool, (service,) = client._cluster.pool, client._cluster.metadata.endpoints()
+        await pool.get(service)
+        network.attempts = 0
+        await pool.get(service, "other")
+        assert network.attempts == 1
+
+
+@simulated
 async def test_attempts_end_with_the_time_out(site):
     network = Misleading(site, _service(UNANSWERED))
     async with network.client("service") as client:

@@ -20,17 +20,23 @@ from pegel.runtime.addresses import SKIPPED_ADDRESSES
 
 # Seconds of silence before the second attempt, and the factor for each further pause. Six attempts
 # begin within 10 seconds, which is the default time-out of connections and of commands.
-_PAUSE_FIRST, _GROWTH = 1.0, 1.3
+_PAUSE_FIRST, _GROWTH = 1.0, 1.25
 
 # Gets its time-out in seconds, and a function to call when a broker has responded.
 Attempt = Callable[[float, Callable[[], None]], Coroutine[None, None, Connection]]
 
 
-async def first_to_answer(attempt: Attempt, clock: Clock, *, timeout: float) -> Connection:
+async def first_to_answer(
+    attempt: Attempt, clock: Clock, *, timeout: float, usual: float
+) -> Connection:
     """Begin attempts until a broker responds to one, and return that attempt's connection.
 
     Only that attempt goes on to authenticate. A passing failure of a later attempt does not count,
     because a broker that limits its connections may still respond to the first.
+
+    Args:
+        usual: the seconds that the latest response took. Further attempts would only add to the
+            load of a broker that is known to be slow, so they begin later then.
 
     Raises:
         PegelError: the error of the first attempt, of the one that got a response, or of any that
@@ -56,11 +62,11 @@ async def first_to_answer(attempt: Attempt, clock: Clock, *, timeout: float) -> 
             if is_decisive:
                 choose(number)
 
-    winner, pause = None, _PAUSE_FIRST
+    winner, pause = None, max(_PAUSE_FIRST, min(2 * usual, timeout / 2))
     try:
         while not chosen.done():
             left = deadline - clock.monotonic() if attempts else timeout
-            if left > 0:
+            if not attempts or left > _PAUSE_FIRST:
                 attempts.append(asyncio.create_task(run(len(attempts), left)))
             await asyncio.wait([chosen], timeout=pause)
             pause *= _GROWTH

@@ -129,6 +129,7 @@ class ConnectionPool:
         self._backoffs: dict[tuple[str, int], Backoff] = {}
         self._not_before: dict[tuple[str, int], float] = {}
         self._failures: dict[tuple[str, int], ConnectFailure] = {}
+        self._greeting_time = 0.0  # seconds until a broker responded, on the latest connection
         # The times of the first and the latest of a series of ``_DENIALS``.
         self._denied: WeakKeyDictionary[Connection, tuple[float, float]] = WeakKeyDictionary()
         self._log = LimitedLog(_log, clock)
@@ -276,6 +277,7 @@ class ConnectionPool:
                     partial(self._attempt, endpoint),
                     self._clock,
                     timeout=self._options.connect_timeout,
+                    usual=self._greeting_time,
                 )
             except PegelError as error:
                 self._note_failure(endpoint, began, error)
@@ -313,6 +315,12 @@ class ConnectionPool:
     async def _attempt(
         self, endpoint: Endpoint, timeout: float, on_greeted: Callable[[], None]
     ) -> Connection:
+        began = self._clock.monotonic()
+
+        def on_response() -> None:
+            self._greeting_time = self._clock.monotonic() - began
+            on_greeted()
+
         expected = BrokerIdentity(self._cluster_id, endpoint.node_id) if self._cluster_id else None
         return await Connection.open(
             self._network,
@@ -323,7 +331,7 @@ class ConnectionPool:
             timeout=timeout,
             credentials=self._options.credentials,
             greeting=self._greetings.get((endpoint.host, endpoint.port), NEWEST_GREETING),
-            on_greeted=on_greeted,
+            on_greeted=on_response,
             expected=expected,
         )
 
