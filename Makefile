@@ -161,6 +161,7 @@ test-campaigns: $(STAMP) ## run short versions of campaigns that no test runs (n
 	$(CAMPAIGN).small_site.churn --minutes 1 --partitions 1000
 	$(CAMPAIGN).ordinary_life --minutes 3
 	$(CAMPAIGN).uneventful_day
+	$(CAMPAIGN).kubernetes.rolling_update
 	$(CAMPAIGN).corrected --times 1 --workers 0 -k test_each_order_once
 	$(CAMPAIGN).overload --seconds 90
 	$(CAMPAIGN).mirror.outage --kills 3 --down 30

@@ -1,4 +1,4 @@
-"""Some tier runs each campaign: either a test does, or ``make test-campaigns``."""
+"""A test or ``make test-campaigns`` runs each campaign that CI has the programs for."""
 
 import re
 
@@ -19,6 +19,8 @@ RUN_BY_TESTS = {
     "shop": "client/testing/suite/test_applications.py",
     "sinks": "system/campaigns/test_sinks.py",
 }
+# These need programs that CI does not have.
+BY_HAND = ("kubernetes.api_server",)
 STARTED_BY_CAMPAIGNS = {
     "exactly_once.loops",
     "imports.program",
@@ -36,7 +38,7 @@ def test_each_campaign_is_scheduled():
         if file.stem == "__main__" or '__name__ == "__main__"' in file.read_text()
     }
     nightly = re.findall(r"^\t\$\(CAMPAIGN\)\.(\S+)", (ROOT / "Makefile").read_text(), re.MULTILINE)
-    assert programs == {*nightly, *RUN_BY_TESTS, *STARTED_BY_CAMPAIGNS}
+    assert programs == {*nightly, *RUN_BY_TESTS, *STARTED_BY_CAMPAIGNS, *BY_HAND}
 
 
 @pytest.mark.parametrize("campaign", RUN_BY_TESTS)
