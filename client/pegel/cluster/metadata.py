@@ -415,8 +415,10 @@ class Metadata:
                     wanted = None
                     if portion is not None:
                         wanted = [MetadataRequestTopic(name=n) for n in portion]
+                    # Nobody repeats this request, so the first connection gets the whole time.
                     answer, version = await self._ask_any(
-                        MetadataRequest(topics=wanted, allow_auto_topic_creation=False)
+                        MetadataRequest(topics=wanted, allow_auto_topic_creation=False),
+                        to_connect=0.0 if self._pool.greeted else timeout,
                     )
                     if only_sure_epochs and version < EPOCHS_COUNT_FROM:
                         for partition in (p for t in answer.topics for p in t.partitions):
@@ -467,9 +469,11 @@ class Metadata:
             raise self.no_answer(timeout) from None
         self.notify()
 
-    async def _ask_any(self, request: MetadataRequest) -> tuple[MetadataResponse, int]:
-        """The first response, and its version."""
-        return await self.ask_hedged(lambda endpoint: self._ask_one(endpoint, request))
+    async def _ask_any(
+        self, request: MetadataRequest, *, to_connect: float = 0.0
+    ) -> tuple[MetadataResponse, int]:
+        """The first response, and its version. Connecting gets at least ``to_connect`` seconds."""
+        return await self.ask_hedged(lambda endpoint: self._ask_one(endpoint, request, to_connect))
 
     async def ask_hedged(self, ask: Callable[[Endpoint], Coroutine[None, None, T]]) -> T:
         """The first response (see ``hedge``); only for requests without effects."""
@@ -477,13 +481,14 @@ class Metadata:
         return await ask_hedged(self.endpoints(is_hedged=True), ask)
 
     async def _ask_one(
-        self, endpoint: Endpoint, request: MetadataRequest
+        self, endpoint: Endpoint, request: MetadataRequest, to_connect: float
     ) -> tuple[MetadataResponse, int]:
         needed = _ATTEMPT_ROUND_TRIPS * self.round_trip
         timeout = min(max(_ATTEMPT_TIMEOUT, needed), _ATTEMPT_TIMEOUT_MAX)
-        connection, left = await self._pool.reach(endpoint, timeout=timeout)
-        if not self._round_trips and left < timeout:  # connecting takes a round trip too
-            self._round_trips.append(timeout - left)
+        to_connect = max(to_connect, timeout)
+        connection, left = await self._pool.reach(endpoint, timeout=to_connect)
+        if not self._round_trips and left < to_connect:  # connecting takes a round trip too
+            self._round_trips.append(to_connect - left)
         version = connection.version_for(ApiKey.METADATA)
         began = self._clock.monotonic()
         response = await ask(connection, request, MetadataResponse, timeout=timeout)

@@ -61,10 +61,13 @@ def _service(*fates):
 
 
 @pytest.mark.parametrize("dead", [[DROPPED], [UNANSWERED], [DROPPED, UNANSWERED, REFUSED, DROPPED]])
+@pytest.mark.parametrize("first", ["list", "send"])
 @simulated
-async def test_a_client_gets_past_dead_brokers_behind_a_service(site, dead):
+async def test_a_client_gets_past_dead_brokers_behind_a_service(site, dead, first):
     network = Misleading(site, _service(*dead, "n1"))
     async with network.client("service", request_timeout=10.0) as client:
+        if first == "list":
+            assert "orders" in await client.admin.list_topics()
         assert (await client.send("orders", b"order", timeout=10.0)).offset == 0
     assert all(transport.is_closing() for transport in network.transports)
 
