@@ -10,6 +10,7 @@ import asyncio
 import uuid
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Protocol, SupportsIndex, TypeVar
 
 from pegel.admin import events
@@ -18,6 +19,7 @@ from pegel.admin.events import EventPage
 from pegel.admin.features import FeatureAdmin
 from pegel.admin.groups import GroupAdmin
 from pegel.admin.levels import PartitionLevel, levels_of
+from pegel.admin.listings import ask_live_brokers, despite_moves
 from pegel.admin.quorum import QuorumAdmin
 from pegel.admin.quotas import QuotaAdmin
 from pegel.admin.reassignments import ReassignmentAdmin
@@ -470,17 +472,15 @@ class Admin(
             PegelError: one of the brokers does not respond.
         """
         wait = self._timeout(timeout)
+        request, kind = DescribeLogDirsRequest(topics=None), DescribeLogDirsResponse
         if brokers is None:
-            cluster = await self.describe_cluster(timeout=wait)
-            live = [b.node_id for b in cluster.brokers if not b.fenced]
+            attempt = partial(ask_live_brokers, self._cluster, request, kind)
+            answers = await despite_moves(self._cluster, attempt, wait)
         else:
-            live = list(brokers)
-        request = DescribeLogDirsRequest(topics=None)
-        answers = await asyncio.gather(
-            *(self._ask_broker(n, request, DescribeLogDirsResponse, wait) for n in live)
-        )
+            asked = (self._ask_broker(n, request, kind, wait) for n in brokers)
+            answers = dict(zip(brokers, await asyncio.gather(*asked), strict=True))
         found: list[LogDir] = []
-        for node_id, answer in zip(live, answers, strict=True):
+        for node_id, answer in answers.items():
             if answer.error_code:
                 raise broker_error(
                     answer.error_code, f"log directories of broker {node_id}", needs="describe"

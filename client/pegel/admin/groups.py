@@ -7,12 +7,13 @@ import itertools
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 
 from pegel.admin.base import AdminBase, soon_known
 from pegel.admin.describe_groups import describe_at
 from pegel.admin.group_kinds import GroupKind
 from pegel.admin.lag import find_unread, with_losses
-from pegel.admin.listings import COORDINATOR_MOVED, list_on_all_brokers, offline
+from pegel.admin.listings import despite_moves, list_on_all_brokers, offline
 from pegel.admin.types import (
     GroupActivity,
     GroupDescription,
@@ -52,7 +53,6 @@ from pegel.protocol.messages.offset_delete import (
     OffsetDeleteRequestTopic,
     OffsetDeleteResponse,
 )
-from pegel.runtime.plurals import span
 from pegel.runtime.steps import listed
 from pegel.runtime.turns import completed
 from pegel.types import CommittedOffset, TopicPartition
@@ -73,7 +73,7 @@ class GroupAdmin(AdminBase):
     ) -> list[GroupListing]:
         """Return the groups of all brokers, sorted by name.
 
-        Waits for coordinators that are moving or loading, until the time-out. Groups whose
+        Retries until the time-out while a broker fails, or coordinators move or load. Groups whose
         partition of ``__consumer_offsets`` is offline are missing.
 
         Args:
@@ -119,32 +119,10 @@ class GroupAdmin(AdminBase):
         Raises:
             PegelError: a group cannot be described; errors never cause an omission.
         """
-        wait = self._timeout(timeout)
-        clock = self._cluster.clock
-        deadline = clock.monotonic() + wait
-        found: dict[str, GroupDescription] = {}
-        missing, attempts = list(dict.fromkeys(groups)), 0
-        error: PegelError | None = None
-        while missing:
-            left = deadline - clock.monotonic()
-            if left <= 0:
-                raise error or PegelError(f"groups were not described in {span(wait)}")
-            try:
-                again, error = await self._describe(missing, found, left)
-            except PegelError as caught:
-                if not caught.retriable:
-                    raise
-                again, error = missing, caught
-            missing = again
-            if missing:
-                await asyncio.sleep(min(left, self._cluster.retry_pause(attempts)))
-                attempts += 1
-        return found
+        attempt = partial(self._describe, list(dict.fromkeys(groups)))
+        return await despite_moves(self._cluster, attempt, self._timeout(timeout)) if groups else {}
 
-    async def _describe(
-        self, groups: Sequence[str], found: dict[str, GroupDescription], wait: float
-    ) -> tuple[list[str], PegelError | None]:
-        """Add results to ``found``; returns the groups to retry, and the reason."""
+    async def _describe(self, groups: Sequence[str], wait: float) -> dict[str, GroupDescription]:
         by_node: dict[Endpoint, list[str]] = {}
         for name, endpoint in (await find_coordinators(self._cluster, groups, wait)).items():
             by_node.setdefault(endpoint, []).append(name)
@@ -156,18 +134,14 @@ class GroupAdmin(AdminBase):
         answers = await asyncio.gather(
             *(describe_at(self._cluster, endpoint, names, wait) for endpoint, names in requests)
         )
-        again: list[str] = []
-        error: PegelError | None = None
+        found: dict[str, GroupDescription] = {}
         for one in itertools.chain.from_iterable(answers):
-            if to_error_code(one.error_code) in COORDINATOR_MOVED:
-                again.append(one.group)
-                error = broker_error(one.error_code, f"group {one.group!r}")
-            elif one.error_code:
+            if one.error_code:
                 what = f"group {one.group!r}"
                 raise broker_error(one.error_code, what, needs="describe", name=one.group)
-            elif one.description is not None:
+            if one.description is not None:
                 found[one.group] = one.description
-        return again, error
+        return found
 
     async def group_activity(
         self, group: str, topics: Sequence[str] = (), *, timeout: float | None = None

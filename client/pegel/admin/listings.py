@@ -8,34 +8,37 @@ Apache Kafka and brokers before 0.5.0 name none.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Coroutine, Mapping
 from functools import partial
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from pegel.admin.types import ProducerDescription
 from pegel.cluster.cluster import Cluster
-from pegel.errors import PegelError, broker_error
+from pegel.errors import (
+    PegelError,
+    RequestTimeoutError,
+    broker_error,
+    is_better_reason,
+    is_shut_out,
+)
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
 from pegel.protocol.messages.list_transactions import (
     ListTransactionsRequest,
     ListTransactionsResponse,
 )
+from pegel.protocol.schema import Message
+from pegel.runtime.timeouts import unless
 from pegel.types import TopicPartition
 
 GROUPS_TOPIC = "__consumer_offsets"
 TRANSACTIONS_TOPIC = "__transaction_state"
 
-COORDINATOR_MOVED = {
-    ErrorCode.NOT_COORDINATOR,
-    ErrorCode.COORDINATOR_NOT_AVAILABLE,
-    ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
-}
-
 # The default of transaction.max.timeout.ms. Kafka's own tool suspects no younger transaction.
 _LONGEST_TRANSACTION_MINUTES = 15
 
 T = TypeVar("T")
+M = TypeVar("M", bound=Message)
 Listing = TypeVar("Listing", ListGroupsResponse, ListTransactionsResponse)
 
 
@@ -56,21 +59,64 @@ async def list_on_all_brokers(
 
 
 async def despite_moves(
-    cluster: Cluster, attempt: Callable[[float], Awaitable[T]], timeout: float
+    cluster: Cluster, attempt: Callable[[float], Coroutine[Any, Any, T]], timeout: float
 ) -> T:
-    """Repeat ``attempt``, which gets the seconds that are left, while coordinators move."""
+    """Repeat ``attempt`` after every retriable error, as when a broker dies or a coordinator moves.
+
+    ``attempt`` gets the seconds that are left. It has to look up whom to ask, and change nothing.
+    """
     clock, attempts = cluster.clock, 0
     deadline = clock.monotonic() + timeout
+    reason: PegelError | None = None
     while True:
         left = max(0.001, deadline - clock.monotonic())
         try:
-            return await attempt(left)
+            return await _while_none_is_fenced(cluster, attempt(left))
         except PegelError as error:
-            pause = cluster.retry_pause(attempts)
-            if error.code not in COORDINATOR_MOVED or clock.monotonic() + pause >= deadline:
+            # Brokers that have never let this client in will not change their minds.
+            if not error.retriable or (is_shut_out(error) and not cluster.metadata.view.brokers):
                 raise
+            if reason is None or is_better_reason(error, reason, left=left, timeout=timeout):
+                reason = error
+        pause = cluster.retry_pause(attempts)
+        if clock.monotonic() + pause >= deadline:
+            raise reason
+        cluster.metadata.request_refresh()
         await asyncio.sleep(pause)
         attempts += 1
+
+
+async def _while_none_is_fenced(cluster: Cluster, answer: Coroutine[Any, Any, T]) -> T:
+    """Await ``answer``, but give up if it is late and a broker has been fenced in the meantime.
+
+    A host that has vanished closes no connections, so the wait would use up the whole time-out.
+    """
+    asked_at, known = cluster.clock.monotonic(), set(cluster.metadata.view.brokers)
+
+    async def doubt() -> None:
+        if gone := known.difference(cluster.metadata.view.brokers):
+            raise RequestTimeoutError(f"broker {min(gone)} does not answer, and has been fenced")
+        known.update(cluster.metadata.view.brokers)
+        cluster.doubt(cluster.clock.monotonic() - asked_at)
+
+    return await unless(answer, doubt, cluster.options.stall)
+
+
+async def ask_live_brokers(
+    cluster: Cluster, request: Message, response_type: type[M], timeout: float
+) -> dict[int, M]:
+    """Ask each broker that is live now once, and return the responses by broker."""
+    await cluster.metadata.refresh(timeout=timeout)
+    brokers = dict(sorted(cluster.metadata.view.brokers.items()))
+    responses = await asyncio.gather(
+        *(cluster.pool.ask(at, request, response_type, timeout=timeout) for at in brokers.values())
+    )
+    return dict(zip(brokers, responses, strict=True))
+
+
+def unlisted(responses: Collection[Listing]) -> set[int]:
+    """The partitions of the coordinators' topic that none of these responses covers."""
+    return _in_all([response.left_out for response in responses])
 
 
 def offline(responses: Collection[Listing]) -> set[int]:
@@ -113,16 +159,11 @@ async def _list_once(
     what: str,
     timeout: float,
 ) -> dict[int, Listing]:
-    await cluster.metadata.refresh(timeout=timeout)
-    brokers = dict(sorted(cluster.metadata.view.brokers.items()))
-    responses: list[Listing] = await asyncio.gather(
-        *(cluster.pool.ask(at, request, response_type, timeout=timeout) for at in brokers.values())
-    )
-    by_broker = dict(zip(brokers, responses, strict=True))
+    by_broker = await ask_live_brokers(cluster, request, response_type, timeout)
     for node_id, response in by_broker.items():
         if response.error_code:
             raise broker_error(response.error_code, f"{what} of broker {node_id}")
-    if _in_all([response.left_out for response in responses]) - offline(responses):
+    if unlisted(by_broker.values()) - offline(by_broker.values()):
         why = "no broker coordinates some of them now; try again"
         raise broker_error(ErrorCode.COORDINATOR_NOT_AVAILABLE, f"the list of {what}", why)
     return by_broker

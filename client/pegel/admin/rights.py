@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from pegel.admin.base import AdminBase
+from pegel.admin.listings import despite_moves
 from pegel.admin.types import ConfigResourceType, Explanation
 from pegel.errors import broker_error
 from pegel.protocol.errors import ErrorCode
@@ -273,9 +274,11 @@ class RightsAdmin(AdminBase):
 
     async def _settings(self, timeout: float | None) -> tuple[list[str], bool]:
         """The super users, and whether everybody may use a resource that has no rules."""
+        return await despite_moves(self._cluster, self._read_settings, self._timeout(timeout))
+
+    async def _read_settings(self, timeout: float) -> tuple[list[str], bool]:
         metadata = self._cluster.metadata
-        if not metadata.view.brokers:
-            await metadata.refresh(timeout=self._timeout(timeout))
+        await metadata.refresh(timeout=timeout)
         broker = min(metadata.view.brokers)
         resource = DescribeConfigsResource(
             resource_type=ConfigResourceType.BROKER,
@@ -283,10 +286,7 @@ class RightsAdmin(AdminBase):
             configuration_keys=[_SUPER_USERS, _OPEN],
         )
         response = await self._ask_broker(
-            broker,
-            DescribeConfigsRequest(resources=[resource]),
-            DescribeConfigsResponse,
-            self._timeout(timeout),
+            broker, DescribeConfigsRequest(resources=[resource]), DescribeConfigsResponse, timeout
         )
         found: dict[str, str] = {}
         for result in response.results:

@@ -94,6 +94,49 @@ def test_a_moving_coordinator_hides_no_group_and_no_transaction(monkeypatch):
         assert (sorted(saved.committed), saved.why_incomplete) == (NAMES, "")
 
 
+@pytest.mark.parametrize("node", [1, *(pytest.param(n, marks=pytest.mark.ci) for n in (2, 3))])
+@pytest.mark.parametrize("failure", ["kill", "power_off"])
+def test_calls_that_only_read_outlast_the_death_of_a_broker(failure, node):
+    with _in_use() as told:
+        admin, wait = told.client.admin, {"timeout": 15.0}
+
+        async def read():
+            calls = {
+                "groups": admin.list_groups(**wait),
+                "transactions": admin.list_transactions(**wait),
+                "described groups": admin.describe_groups(NAMES, **wait),
+                "described transactions": admin.describe_transactions(NAMES, **wait),
+                "lag": admin.group_lag(OLDEST, seconds=True, **wait),
+                "activity": admin.group_activity(OLDEST, **wait),
+                "hanging": search(admin, (), 15.0),
+                "directories": admin.describe_log_dirs(**wait),
+                "topics": admin.list_topics(**wait),
+                "topic": admin.describe_topic("t", offsets=True, **wait),
+                "config": admin.describe_config("topic", "t", **wait),
+                "eligible": admin.eligible_leader_replicas("t", **wait),
+                "cluster": admin.describe_cluster(**wait),
+                "nodes": admin.describe_nodes(**wait),
+                "events": admin.events(**wait),
+                "features": admin.describe_features(**wait),
+                "quorum": admin.describe_quorum(**wait),
+                "quotas": admin.describe_quotas(**wait),
+                "throttled": admin.describe_throttled(**wait),
+                "moves": admin.list_reassignments(**wait),
+                "users": admin.describe_users(**wait),
+            }
+            results = await asyncio.gather(*calls.values(), return_exceptions=True)
+            return dict(zip(calls, results, strict=True))
+
+        before = told.run(read())
+        told.cluster.nodes[node].down = 1
+        getattr(told.cluster.nodes[node], failure)()
+        after = told.run(read(), 60.0)
+        assert {name: found for name, found in after.items() if isinstance(found, Exception)} == {}
+        assert after["hanging"] == ([], {})
+        for name in "groups", "transactions", "described groups", "described transactions":
+            assert len(after[name]) == len(before[name]) == len(NAMES)
+
+
 @pytest.mark.parametrize("cause", ["no leader", "failed to load"])
 def test_an_offline_coordinator_hides_only_its_own_and_makes_no_transaction_hang(cause):
     with _in_use(ONE_REPLICA) as told:
